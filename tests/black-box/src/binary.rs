@@ -86,7 +86,8 @@ impl Binary {
         let mut command = Command::new(cargo);
         command
             .current_dir(env!("CARGO_MANIFEST_DIR"))
-            .args(["build", "--package", self.package, "--bin", self.name])
+            // These options select the features of `cargo test --workspace`, so that nothing is compiled again.
+            .args(["build", "--workspace", "--examples", "--bin", self.name])
             .args(["--message-format", "json-render-diagnostics"])
             .args(place());
         if let Some(folder) = self.workspace {

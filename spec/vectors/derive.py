@@ -91,6 +91,8 @@ def main():
         if not only_check:
             path.write_text(written(trace))
         check.form(path, trace, "trace")
+    for path in sorted((HERE / "cases").glob("*.json")):
+        check.form(path, json.loads(path.read_text()), "cases")
     wrong = check.wrong
     print("\n".join(wrong + [f"{len(check.seen)} cases, {len(wrong)} {'wrong' if only_check else 'changed or wrong'}"]))
     return 1 if only_check and wrong else 0

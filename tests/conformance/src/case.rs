@@ -77,8 +77,12 @@ pub struct Case {
     pub name: String,
     /// What has to be, in a sentence.
     pub title: String,
+    /// What is wrong with an implementation that fails it, in a sentence.
+    pub wrong: Option<String>,
+    /// The index of its step of `--first`, if the case names the step itself.
+    pub first: Option<usize>,
     /// How long it takes at least, if the server is right.
-    pub lasts: fn(&Limits) -> Duration,
+    pub lasts: Arc<dyn Fn(&Limits) -> Duration + Send + Sync>,
     /// How many connections it has at most at a time.
     pub connections: usize,
     /// Which others may run at the same time.
@@ -111,7 +115,9 @@ pub(crate) fn case(
     Case {
         name: name.into(),
         title: String::new(),
-        lasts: |_| Duration::ZERO,
+        wrong: None,
+        first: None,
+        lasts: Arc::new(|_| Duration::ZERO),
         connections: 3,
         isolation: Isolation::Any,
         procedure: Procedure::Server(Arc::new(run)),
@@ -148,8 +154,11 @@ impl Case {
     }
 
     /// The same, which takes at least this long.
-    pub(crate) fn lasts(mut self, lasts: fn(&Limits) -> Duration) -> Self {
-        self.lasts = lasts;
+    pub(crate) fn lasts(
+        mut self,
+        lasts: impl Fn(&Limits) -> Duration + Send + Sync + 'static,
+    ) -> Self {
+        self.lasts = Arc::new(lasts);
         self
     }
 

@@ -1,14 +1,14 @@
-//! The cases, a module for each part of the specification.
+//! The cases. Most are data ([`files`]); those that need code have a module for each part of the specification.
 
 mod auth;
 pub mod basics;
 mod clients;
 mod closing;
+pub mod files;
 mod header;
 mod history;
 mod join;
 mod keep_alive;
-mod leaving;
 mod messages;
 pub mod needs;
 pub mod order;
@@ -17,6 +17,8 @@ mod slow;
 mod transport;
 mod unjudged;
 
+pub(crate) use closing::{has_code_and_reason, sentence};
+pub(crate) use header::is_accepted;
 pub use unjudged::UNJUDGED;
 
 use crate::case::Case;
@@ -24,21 +26,23 @@ use crate::case::Case;
 /// All cases, in the order of the text.
 #[must_use]
 pub fn all() -> Vec<Case> {
-    [
+    let mut cases = [
+        files::cases(),
         transport::cases(),
         header::cases(),
         auth::cases(),
         join::cases(),
         messages::cases(),
         history::cases(),
-        leaving::cases(),
         slow::cases(),
         keep_alive::cases(),
         closing::cases(),
         peering::cases(),
         clients::cases(),
     ]
-    .concat()
+    .concat();
+    cases.sort_by_cached_key(|case| crate::clause::rank(case.clause_id()));
+    cases
 }
 
 /// Those of these cases that a selection means: the one with this name, or else all whose names begin so.

@@ -10,6 +10,7 @@ mod connection;
 mod dialer_test;
 mod limits;
 mod link;
+mod player;
 pub mod report;
 mod runner;
 mod server_test;

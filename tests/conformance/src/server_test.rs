@@ -196,21 +196,30 @@ impl ServerTest {
         request: &Request,
     ) -> Judged<Result<(Session, Response), Response>> {
         let response = connection.request(request)?;
-        if response.status == 503 && self.limits().takes_few_sessions() {
-            return Err(Stop::Skip(
-                "the server has as many sessions as it takes (max-sessions)".into(),
-            ));
-        }
+        self.has_room(&response)?;
         if response.status != 101 {
             return Ok(Err(response));
         }
+        Ok(Ok((
+            self.session(connection, request, &response)?,
+            response,
+        )))
+    }
+
+    /// The session on a connection whose request was answered with 101.
+    pub(crate) fn session(
+        &self,
+        connection: Connection,
+        request: &Request,
+        response: &Response,
+    ) -> Judged<Session> {
         self.headers_have_time()?;
         if let Some(why) = response.why_not_upgraded(request) {
             return Err(Stop::fail("an upgrade as in RFC 6455", why));
         }
         let mut session = Session::new(connection, &response.body, true, &self.channel);
         session.dead_after = Some(self.limits().ping_interval * 4);
-        Ok(Ok((session, response)))
+        Ok(session)
     }
 
     /// A session that has sent no header.

@@ -8,6 +8,9 @@ mod last;
 mod order;
 mod shutdown;
 
+pub(crate) use causes::has_code_and_reason;
+pub(crate) use http::sentence;
+
 use crate::case::Case;
 
 pub(super) fn cases() -> Vec<Case> {

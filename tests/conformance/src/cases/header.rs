@@ -66,9 +66,21 @@ pub(super) fn accepted_before(
     channel: &str,
     what: &str,
 ) -> Judged {
-    let expected = format!("{what} is accepted");
     let mut session = test.open("alice")?;
     session.send_together(frames)?;
+    is_accepted(test, watcher, session, uid, channel, what)
+}
+
+/// The same for a session that has sent its header. It leaves afterwards.
+pub(crate) fn is_accepted(
+    test: &mut ServerTest,
+    watcher: &mut Session,
+    mut session: Session,
+    uid: &str,
+    channel: &str,
+    what: &str,
+) -> Judged {
+    let expected = format!("{what} is accepted");
     let marker = test.marker();
     session.say(&marker)?;
     let Some(heard) = heard_behind(test, watcher, &mut session, &marker, &expected)? else {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::ServerTest;
 use crate::case::{Judged, Stop};
+use crate::wire::Response;
 
 /// Why what is about links is skipped.
 pub(crate) const NO_PEERS: &str =
@@ -41,19 +42,33 @@ impl ServerTest {
         key.ok_or_else(|| Stop::Skip(NO_PEERS.into()))
     }
 
+    /// Skips the case if a server that takes few sessions answers that it is full.
+    pub(crate) fn has_room(&self, response: &Response) -> Judged {
+        match response.status == 503 && self.limits().takes_few_sessions() {
+            false => Ok(()),
+            true => Err(Stop::Skip(
+                "the server has as many sessions as it takes (max-sessions)".into(),
+            )),
+        }
+    }
+
+    /// The bytes of history that a channel of the case can rely on.
+    pub(crate) fn history_bytes(&self) -> u64 {
+        let limits = self.limits();
+        // Other cases may fill the rest meanwhile (M3.7).
+        let share = if self.is_shared { 8 } else { 2 };
+        limits
+            .history_channel_bytes
+            .min(limits.history_bytes / share)
+    }
+
     /// Goes on only if a channel's history keeps so many small messages, and so many bytes.
     ///
     /// # Errors
     /// It keeps less: the case is skipped.
     pub fn keeps(&self, messages: u64, bytes: u64) -> Judged {
-        let limits = self.limits();
-        // Other cases may fill the rest meanwhile (M3.7).
-        let share = if self.is_shared { 8 } else { 2 };
-        let bound = limits
-            .history_channel_bytes
-            .min(limits.history_bytes / share);
         // What an entry costs besides (M3.5).
-        match limits.limit >= messages && bound >= bytes + messages * 256 {
+        match self.limits().limit >= messages && self.history_bytes() >= bytes + messages * 256 {
             true => Ok(()),
             false => Err(Stop::Skip(format!(
                 "the histories of the server keep less than {messages} messages of {bytes} bytes together"
@@ -65,7 +80,7 @@ impl ServerTest {
     ///
     /// # Errors
     /// It is taken for dead before: the case is skipped.
-    pub(super) fn members_live(&self) -> Judged {
+    pub(crate) fn members_live(&self) -> Judged {
         const LEAST: Duration = Duration::from_millis(250);
         let interval = self.limits().ping_interval;
         match interval >= LEAST {

@@ -204,7 +204,7 @@ const TABLE: [u16; 15] = [
     1000, 1002, 1007, 1009, 1012, 4000, 4001, 4002, 4003, 4004, 4005, 4008, 4010, 4011, 4012,
 ];
 
-pub(super) fn has_code_and_reason(close: &Close) -> Judged {
+pub(crate) fn has_code_and_reason(close: &Close) -> Judged {
     let expected = "a close frame with a code of the table and a reason, a sentence in UTF-8 of up to 123 bytes";
     let wrong = |why: &str| Err(Stop::fail(expected, format!("{close}: {why}")));
     let Some(code) = close.code else {

@@ -231,7 +231,8 @@ fn nothing_is_served(refused: Refused, response: &Response) -> Judged {
     }
 }
 
-fn sentence(response: &Response) -> Judged<String> {
+/// The body of a response, which must be a sentence in plain text.
+pub(crate) fn sentence(response: &Response) -> Judged<String> {
     let wrong = |why: &str| {
         let came = format!("{why}: {}", shown(&response.body));
         Err(Stop::fail("a sentence in plain text", came))

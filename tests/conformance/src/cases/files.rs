@@ -1,0 +1,89 @@
+//! Cases from files: those of `spec/vectors/cases`, and those of `--cases`.
+
+use std::collections::HashSet;
+use std::sync::{Arc, LazyLock};
+
+use mles_cases::{FILES, Script, Server};
+
+use super::order::STEPS;
+use crate::case::{Case, case};
+use crate::{clause, player};
+
+pub(super) fn cases() -> Vec<Case> {
+    static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
+        let cases = |(name, text): &(&str, &str)| {
+            parse(text).unwrap_or_else(|error| panic!("spec/vectors/cases/{name}: {error}"))
+        };
+        FILES.iter().flat_map(cases).collect()
+    });
+    CASES.clone()
+}
+
+/// The cases in the text of a file.
+///
+/// # Errors
+/// The first mistake in the text, with its case and step.
+pub fn parse(text: &str) -> Result<Vec<Case>, String> {
+    let (mut cases, mut ids) = (Vec::new(), HashSet::new());
+    for script in mles_cases::read(text)? {
+        let id = script.id().to_owned();
+        if !ids.insert(id.clone()) {
+            return Err(format!("case {id}: an earlier case has the same id"));
+        }
+        cases.push(checked(script).map_err(|error| format!("case {id}: {error}"))?);
+    }
+    match cases.is_empty() {
+        true => Err("the file has no cases".into()),
+        false => Ok(cases),
+    }
+}
+
+fn checked(script: Script) -> Result<Case, String> {
+    let head = script.head.clone();
+    let clauses: Vec<_> = head.text("clause").unwrap_or_default().split(' ').collect();
+    if let Some(unknown) = clauses.iter().find(|id| clause::find(id).is_none()) {
+        return Err(format!("the specification has no clause {unknown:?}"));
+    }
+    if !script.id().starts_with(&format!("{}/", clauses[0])) {
+        return Err(format!("the id must begin with {}/", clauses[0]));
+    }
+    let connections = connections(&script)?;
+    let script = Arc::new(script);
+    let played = script.clone();
+    let mut case = case(script.id(), move |test| player::play(test, &played))
+        .title(head.text("given").unwrap_or_default())
+        .connections(connections)
+        .lasts(move |limits| script.lasts(&player::server_with(limits)));
+    case.wrong = head.text("wrong").map(Into::into);
+    case.first = head.text("first").map(step_number).transpose()?;
+    Ok(if head.is("alone") { case.alone() } else { case })
+}
+
+/// Checks the steps for a server with keys and for one without, and counts their connections.
+fn connections(script: &Script) -> Result<usize, String> {
+    let (mut most, mut can_fail) = (0, false);
+    for has_keys in [false, true] {
+        let server = Server {
+            key: has_keys.then(|| "key".into()),
+            takes_peers: has_keys,
+            ..Server::default()
+        };
+        script.unmet(&server)?;
+        let steps = script.steps(&server)?;
+        most = most.max(mles_cases::connections(&steps)?);
+        let mut judged = steps.iter().filter(|step| !step.options.is("setup"));
+        can_fail |= judged.any(|step| !step.expect.is_empty());
+    }
+    match can_fail {
+        true => Ok(most),
+        false => Err(
+            "the case cannot fail: it needs a step with \"expect\" and without \"setup\"".into(),
+        ),
+    }
+}
+
+fn step_number(title: &str) -> Result<usize, String> {
+    let titles: Vec<_> = STEPS.iter().map(|step| step.title).collect();
+    let found = titles.iter().position(|known| *known == title);
+    found.ok_or_else(|| format!("\"first\" must be one of {titles:?}"))
+}

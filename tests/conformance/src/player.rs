@@ -1,0 +1,273 @@
+//! Plays a case of `spec/vectors/cases` over the network: its steps and their events.
+
+mod actions;
+mod frames;
+mod http;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use mles_cases::{Item, Script, Server, Step};
+
+use crate::wire::Request;
+use crate::{Connection, Judged, Limits, ServerTest, Session, Stop, lasted, random_digits};
+
+struct Player<'a> {
+    test: &'a mut ServerTest,
+    sessions: BTreeMap<String, Session>,
+    /// Connections that wait for the response to a request.
+    requests: BTreeMap<String, (Connection, Request)>,
+    /// What the step sends in its next write.
+    unsent: Option<Write>,
+    /// The latest write, if the step repeats it, and the interval.
+    repeated: Option<(Write, Duration)>,
+    /// How long an action of the step may take.
+    patience: Duration,
+    /// When the latest step with `start` began.
+    started: Instant,
+}
+
+#[derive(Clone, Default)]
+struct Write {
+    who: String,
+    bytes: Vec<u8>,
+    /// Its parts, for the transcript.
+    shown: Vec<String>,
+}
+
+/// A server with these limits.
+pub(crate) fn server_with(limits: &Limits) -> Server {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    Server {
+        limits: BTreeMap::from([
+            ("limit", limits.limit),
+            ("max-message", limits.max_message),
+            ("outbox", limits.outbox),
+            ("header-timeout", millis(limits.header_timeout)),
+            ("ping-interval", millis(limits.ping_interval)),
+            ("probe-timeout", millis(limits.probe_timeout)),
+        ]),
+        ..Server::default()
+    }
+}
+
+/// Plays a case, and repeats it on a new channel if it fails and has `tries` left.
+pub(crate) fn play(test: &mut ServerTest, script: &Script) -> Judged {
+    for _ in 1..script.head.number("tries").unwrap_or(1) {
+        match play_once(test, script) {
+            Err(Stop::Fail { .. }) => test.channel = test.another_channel(),
+            result => return result,
+        }
+    }
+    play_once(test, script)
+}
+
+fn play_once(test: &mut ServerTest, script: &Script) -> Judged {
+    let server = Server {
+        channel: test.channel.clone(),
+        random: random_digits(),
+        host: test.target().host.clone(),
+        key: test.target().key.clone(),
+        takes_peers: test.target().peer_key.is_some(),
+        history_bytes: test.history_bytes(),
+        ..server_with(test.limits())
+    };
+    if let Some(why) = script.unmet(&server).map_err(Stop::Inconclusive)? {
+        return Err(Stop::Skip(why));
+    }
+    let mut player = Player {
+        sessions: BTreeMap::new(),
+        requests: BTreeMap::new(),
+        unsent: None,
+        repeated: None,
+        patience: test.patience(),
+        started: Instant::now(),
+        test,
+    };
+    for step in script.steps(&server).map_err(Stop::Inconclusive)? {
+        if let Err(stop) = player.step(&step) {
+            player
+                .test
+                .note(format!("the case stops in its step {}", step.number));
+            let is_setup = step.options.is("setup");
+            return Err(if is_setup { stop.on_the_way() } else { stop });
+        }
+    }
+    Ok(())
+}
+
+impl Player<'_> {
+    fn step(&mut self, step: &Step) -> Judged {
+        let millis = |name| step.options.millis(name);
+        let longer = millis("after").or(millis("within")).unwrap_or_default();
+        self.patience = self.test.patience() + longer * 5 / 4;
+        if step.options.is("start") {
+            self.started = Instant::now();
+        }
+        step.events.iter().try_for_each(|event| self.event(event))?;
+        self.repeated = millis("repeat").and_then(|every| Some((self.unsent.clone()?, every)));
+        self.flush()?;
+        step.expect
+            .iter()
+            .try_for_each(|action| self.expect(action))?;
+        if millis("before").is_some_and(|time| self.started.elapsed() >= time) {
+            let why = "it took so long that a timeout of the server may have been the cause";
+            return Err(Stop::Inconclusive(why.into()));
+        }
+        millis("after").map_or(Ok(()), |time| {
+            lasted(
+                self.started,
+                Instant::now(),
+                time,
+                self.test.patience(),
+                "the server acts",
+            )
+        })
+    }
+
+    fn event(&mut self, event: &Item) -> Judged {
+        let who = &*event.who;
+        if let Some((bytes, shown)) = frames::encode(event) {
+            return self.write(who, &bytes, shown);
+        }
+        self.flush()?;
+        let channel = event
+            .text("channel")
+            .unwrap_or(&self.test.channel)
+            .to_owned();
+        match &*event.verb {
+            "members" => {
+                let joined = self.members(&event.texts("members"), &channel);
+                joined.map_err(Stop::on_the_way)?;
+            }
+            "opened" | "join" => {
+                self.open(who, &channel)?;
+                self.set(event)?;
+                if event.verb == "join" {
+                    self.join(who, event.text("uid").unwrap_or(who), &channel)?;
+                }
+            }
+            "set" => self.set(event)?,
+            "leave" => self.take(who)?.leave(),
+            "lost" if event.is("orderly") => self.take(who)?.connection().stream.finish(),
+            "lost" => self.take(who)?.vanish(),
+            "request" => self.request(event)?,
+            verb => {
+                return Err(Stop::Inconclusive(format!(
+                    "no player for the event {verb}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn open(&mut self, who: &str, channel: &str) -> Judged {
+        self.forget(who);
+        let mut session = self.test.open(who)?;
+        session.is_on(channel);
+        self.sessions.insert(who.to_owned(), session);
+        Ok(())
+    }
+
+    fn join(&mut self, who: &str, uid: &str, channel: &str) -> Judged {
+        self.test.members_live()?;
+        let (bytes, shown) = frames::text(&self.test.header_on(uid, channel));
+        self.write(who, &bytes, shown)
+    }
+
+    fn set(&mut self, event: &Item) -> Judged {
+        let session = self.session(&event.who)?;
+        session.answers_pings = event.flag("answers").unwrap_or(session.answers_pings);
+        session.hears_announcements = event
+            .flag("announcements")
+            .unwrap_or(session.hears_announcements);
+        Ok(())
+    }
+
+    /// These uids join, and each reads everything that the server has for it.
+    fn members(&mut self, uids: &[&str], channel: &str) -> Judged {
+        for (nth, uid) in uids.iter().enumerate() {
+            self.open(uid, channel)?;
+            self.join(uid, uid, channel)?;
+            self.flush()?;
+            if nth == 1 {
+                self.with_both(uids[0], uid, ServerTest::meet)?;
+            } else if nth > 1 {
+                self.tell(uid, &uids[..nth], &format!("{uid} is here"))?;
+                self.tell(uids[0], &uids[1..=nth], &format!("hello {uid}"))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn tell(&mut self, speaker: &str, listeners: &[&str], text: &str) -> Judged {
+        self.session(speaker)?.say(text)?;
+        for listener in listeners {
+            self.session(listener)?.until(text)?;
+        }
+        Ok(())
+    }
+
+    /// Adds bytes to the next write.
+    fn write(&mut self, who: &str, bytes: &[u8], shown: String) -> Judged {
+        if self.unsent.as_ref().is_some_and(|write| write.who != who) {
+            self.flush()?;
+        }
+        let write = self.unsent.get_or_insert_default();
+        write.who = who.to_owned();
+        write.bytes.extend(bytes);
+        write.shown.push(shown);
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Judged {
+        let Some(Write { who, bytes, shown }) = self.unsent.take() else {
+            return Ok(());
+        };
+        let shown = match shown.len() {
+            1 => shown.concat(),
+            ..=8 => format!("{} (in one write)", shown.join(", ")),
+            count => format!("{} … ({count} in one write)", shown[..4].join(", ")),
+        };
+        match self.requests.get_mut(&who) {
+            Some((connection, _)) => connection.send(&bytes, &shown),
+            None => self.session(&who)?.send_bytes(&bytes, &shown),
+        }
+    }
+
+    /// The session with this name, with the patience of the step.
+    fn session(&mut self, who: &str) -> Judged<&mut Session> {
+        let session = self.sessions.get_mut(who).ok_or_else(|| not_open(who))?;
+        session.connection().patience = self.patience;
+        Ok(session)
+    }
+
+    fn take(&mut self, who: &str) -> Judged<Session> {
+        let session = self.sessions.remove(who).ok_or_else(|| not_open(who))?;
+        Ok(session.patient_for(self.patience))
+    }
+
+    fn forget(&mut self, who: &str) {
+        self.sessions.remove(who);
+        self.requests.remove(who);
+    }
+
+    fn with_both<T>(
+        &mut self,
+        one: &str,
+        other: &str,
+        work: impl FnOnce(&mut ServerTest, &mut Session, &mut Session) -> Judged<T>,
+    ) -> Judged<T> {
+        let (mut first, mut second) = (self.take(one)?, self.take(other)?);
+        let result = work(self.test, &mut first, &mut second);
+        self.sessions
+            .extend([(one.into(), first), (other.into(), second)]);
+        result
+    }
+}
+
+fn not_open(who: &str) -> Stop {
+    Stop::Inconclusive(format!(
+        "the case is wrong: {who:?} is not open for this step"
+    ))
+}

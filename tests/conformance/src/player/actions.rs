@@ -1,0 +1,203 @@
+//! Waits for the actions that a step expects of the server.
+
+use std::time::{Duration, Instant};
+
+use mles_cases::Item;
+
+use super::Player;
+use crate::case::holds;
+use crate::cases::{has_code_and_reason, is_accepted};
+use crate::wire::End;
+use crate::{Event, Judged, Message, ServerTest, Stop, listed};
+
+impl Player<'_> {
+    pub(super) fn expect(&mut self, action: &Item) -> Judged {
+        let (who, patience) = (&*action.who, self.patience);
+        let from = action.text("from").unwrap_or_default();
+        match &*action.verb {
+            "send" => {
+                let mut message = Message::binary(action.payload());
+                message.text = action.is_text();
+                self.receives(action, &message)
+            }
+            "quiet" => {
+                let marker = self.test.marker();
+                self.session(from)?.say(&marker)?;
+                self.receives(action, &Message::text(&marker))
+            }
+            "hears" => check_skipped(action, &self.with_both(from, who, ServerTest::fence)?),
+            "accepted" => self.accepted(action),
+            "ping" => self.session(who)?.ping(patience),
+            "pong" => {
+                let before = self.session(who)?.pong(&action.payload())?;
+                let is_right = before.is_empty() || action.is("eventually");
+                holds(is_right, "nothing but the pong", listed(&before))
+            }
+            "silent" => self
+                .session(who)?
+                .hears_nothing(action.millis("for").unwrap_or_default()),
+            "close" | "refused" => self.closed(action),
+            "end" => self.ends(action),
+            "response" => self.response(action),
+            verb => Err(Stop::Inconclusive(format!(
+                "no player for the action {verb}"
+            ))),
+        }
+    }
+
+    /// The next event of a session. The step's write is repeated meanwhile, if the step says so.
+    fn next(&mut self, who: &str, deadline: Instant, expected: &str) -> Judged<Event> {
+        loop {
+            let left = deadline.saturating_duration_since(Instant::now());
+            let pause = self
+                .repeated
+                .as_ref()
+                .map_or(left, |(_, every)| left.min(*every));
+            if let Some(event) = self.session(who)?.next(pause)? {
+                return Ok(event);
+            }
+            if pause == left {
+                let came = format!("nothing within {:.1} s", self.patience.as_secs_f32());
+                return Err(Stop::fail(expected, came));
+            }
+            self.unsent = self.repeated.clone().map(|(write, _)| write);
+            self.flush()?;
+        }
+    }
+
+    fn receives(&mut self, action: &Item, message: &Message) -> Judged {
+        let when = match &*action.verb {
+            "quiet" => "nothing before ",
+            _ => "",
+        };
+        let expected = format!("{} receives {when}{message}", action.who);
+        let deadline = Instant::now() + self.patience;
+        let mut skipped = Vec::new();
+        loop {
+            let event = self.next(&action.who, deadline, &expected)?;
+            let is_allowed = match &event {
+                Event::Message(came) if came.equals(message) => {
+                    check_whole(action, came)?;
+                    return check_skipped(action, &skipped);
+                }
+                Event::Message(came) => {
+                    skipped.push(came.clone());
+                    action.is("eventually")
+                }
+                Event::Ping(_) if action.flag("pings") == Some(false) => false,
+                Event::Ping(payload) | Event::Pong(payload) => {
+                    action.forbidden_in(payload).is_none()
+                }
+                Event::Close(_) | Event::End(_) => false,
+            };
+            holds(is_allowed, &*expected, event.to_string())?;
+        }
+    }
+
+    fn accepted(&mut self, action: &Item) -> Judged {
+        let uid = action.text("uid").unwrap_or(&action.who);
+        let channel = action
+            .text("channel")
+            .unwrap_or(&self.test.channel)
+            .to_owned();
+        let by = action.text("by").unwrap_or_default();
+        let (session, mut member) = (self.take(&action.who)?, self.take(by)?);
+        is_accepted(self.test, &mut member, session, uid, &channel, "the header")?;
+        self.sessions.insert(by.to_owned(), member);
+        Ok(())
+    }
+
+    fn closed(&mut self, action: &Item) -> Judged {
+        let (who, code) = (&*action.who, action.small::<u16>("code"));
+        let with = code.map(|code| format!(" with {code}")).unwrap_or_default();
+        let expected = format!("{who} is closed{with}");
+        let deadline = Instant::now() + self.patience;
+        let close = loop {
+            match self.next(who, deadline, &expected)? {
+                Event::Close(close) if close.code.is_some() || action.verb == "close" => {
+                    break close;
+                }
+                Event::End(end) if action.verb == "close" => {
+                    return Err(Stop::fail(
+                        expected,
+                        format!("{end}, without a close frame"),
+                    ));
+                }
+                Event::Close(_) | Event::End(_) => {
+                    let why = "it is refused, but no code says for what";
+                    return code.map_or(Ok(()), |_| Err(Stop::Inconclusive(why.into())));
+                }
+                other @ (Event::Message(_) | Event::Ping(_) | Event::Pong(_)) => {
+                    let expected = format!("{expected}, and receives nothing before");
+                    holds(!action.is("next"), expected, other.to_string())?;
+                }
+            }
+        };
+        let came = close.to_string();
+        holds(code.is_none() || code == close.code, expected, &*came)?;
+        if let Some(part) = action.forbidden_in(came.as_bytes()) {
+            return Err(Stop::fail(format!("a close frame without {part:?}"), came));
+        }
+        match action.is("sentence") {
+            true => has_code_and_reason(&close),
+            false => Ok(()),
+        }
+    }
+
+    fn ends(&mut self, action: &Item) -> Judged {
+        let who = &*action.who;
+        let time = action
+            .millis("for")
+            .unwrap_or(Duration::MAX)
+            .min(self.patience);
+        let end = match self.requests.get_mut(who) {
+            Some((connection, _)) => connection.rest(time)?.1,
+            None if action.is("optional") => {
+                return match self.session(who)?.next(time)? {
+                    None | Some(Event::End(_)) => Ok(()),
+                    Some(other) => Err(Stop::fail(
+                        format!("{who} receives nothing more"),
+                        other.to_string(),
+                    )),
+                };
+            }
+            None => self.session(who)?.ends(time)?,
+        };
+        // A reset may overtake what was sent before it.
+        let is_right = end == End::Orderly || !action.is("orderly");
+        holds(
+            is_right,
+            "the server ends its direction, and reads on for a while",
+            end.to_string(),
+        )
+    }
+}
+
+/// Checks the messages that came before the awaited one.
+fn check_skipped(action: &Item, skipped: &[Message]) -> Judged {
+    let who = &action.who;
+    for message in skipped {
+        check_whole(action, message)?;
+        if let Some(part) = action.forbidden_in(&message.payload) {
+            let expected = format!("{who} receives nothing with {part:?}");
+            return Err(Stop::fail(expected, message.to_string()));
+        }
+    }
+    for once in action.texts("once").into_iter().map(Message::text) {
+        let count = skipped.iter().filter(|came| came.equals(&once)).count();
+        holds(
+            count == 1,
+            format!("{who} receives {once}, once"),
+            listed(skipped),
+        )?;
+    }
+    Ok(())
+}
+
+fn check_whole(action: &Item, message: &Message) -> Judged {
+    holds(
+        message.frames == 1 || !action.is("whole"),
+        "one frame",
+        message.to_string(),
+    )
+}

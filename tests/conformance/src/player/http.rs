@@ -1,0 +1,134 @@
+//! The event `request` and the action `response`.
+
+use mles_cases::Item;
+use serde_json::Value;
+
+use super::{Player, not_open};
+use crate::case::holds;
+use crate::cases::sentence;
+use crate::wire::Response;
+use crate::{Judged, Stop};
+
+impl Player<'_> {
+    pub(super) fn request(&mut self, event: &Item) -> Judged {
+        let who = &*event.who;
+        let mut request = match event.flag("upgrade") {
+            Some(false) => self.test.plain_request(),
+            _ => self.test.upgrade_request(),
+        };
+        request.method = event.text("method").map_or(request.method, Into::into);
+        request.target = event.text("target").map_or(request.target, Into::into);
+        request.version = event.text("version").map_or(request.version, Into::into);
+        for (name, lines) in fields(event, "fields") {
+            request = request.without(name);
+            request
+                .fields
+                .extend(lines.into_iter().map(|line| (name.into(), line)));
+        }
+        let bytes = match event.text("text") {
+            Some(_) => event.payload(),
+            None => request.encode(),
+        };
+        self.forget(who);
+        let connection = match event.flag("tls") {
+            Some(false) => self.test.tcp(who)?,
+            _ => self.test.tls(who)?,
+        };
+        self.requests.insert(who.to_owned(), (connection, request));
+        let head = String::from_utf8_lossy(&bytes)
+            .trim_end()
+            .replace("\r\n", "; ");
+        self.write(
+            who,
+            &bytes,
+            format!("{:.400}", head.escape_debug().to_string()),
+        )
+    }
+
+    pub(super) fn response(&mut self, action: &Item) -> Judged {
+        let who = action.who.clone();
+        let (mut connection, request) = self.requests.remove(&who).ok_or_else(|| not_open(&who))?;
+        let response = connection.response(self.patience)?;
+        self.test.has_room(&response)?;
+        if action.is("unless_served") && (200..400).contains(&response.status) {
+            let why = format!(
+                "the server serves something at any path: {}",
+                response.status
+            );
+            return Err(Stop::Skip(why));
+        }
+        check(action, &response)?;
+        if response.status == 101 {
+            let session = self.test.session(connection, &request, &response)?;
+            self.sessions.insert(who, session);
+        } else {
+            self.requests.insert(who, (connection, request));
+        }
+        Ok(())
+    }
+}
+
+fn check(action: &Item, response: &Response) -> Judged {
+    let came = &format!("{} {:?}", response.status, response.text().trim());
+    match &*values(&action.members["status"]) {
+        [] => holds(response.status != 101, "the request is refused", came)?,
+        any => holds(
+            any.contains(&response.status.to_string()),
+            format!("status {}", any.join(" or ")),
+            came,
+        )?,
+    }
+    for (name, expected) in fields(action, "fields") {
+        let lines: Vec<_> = response.all(name).map(str::trim).collect();
+        holds(
+            lines == expected,
+            format!("{name}: {expected:?}"),
+            format!("{name}: {lines:?}"),
+        )?;
+    }
+    for (name, expected) in fields(action, "tokens") {
+        let line = response.all(name).collect::<Vec<_>>().join(",");
+        for token in expected {
+            let is_there = line
+                .split(',')
+                .any(|one| one.trim().eq_ignore_ascii_case(&token));
+            holds(
+                is_there,
+                format!("{name}: {token}"),
+                format!("{name}: {line}"),
+            )?;
+        }
+    }
+    if let Some(part) = action.text("with") {
+        holds(
+            response.text().contains(part),
+            format!("a body with {part:?}"),
+            came,
+        )?;
+    }
+    if let Some(part) = action.forbidden_in(&response.body) {
+        return Err(Stop::fail(format!("a body without {part:?}"), came));
+    }
+    if action.is("sentence") {
+        sentence(response)?;
+    }
+    Ok(())
+}
+
+/// The names of fields, each with its lines.
+fn fields<'a>(item: &'a Item, member: &str) -> Vec<(&'a str, Vec<String>)> {
+    let fields = item.members[member].as_object().into_iter().flatten();
+    fields
+        .map(|(name, lines)| (&**name, values(lines)))
+        .collect()
+}
+
+/// Null, a value or a list of values, as texts.
+fn values(value: &Value) -> Vec<String> {
+    match value {
+        Value::Null => Vec::new(),
+        Value::String(text) => vec![text.clone()],
+        Value::Array(list) => list.iter().flat_map(values).collect(),
+        Value::Bool(_) | Value::Number(_) | Value::Object(_) => vec![value.to_string()],
+    }
+}

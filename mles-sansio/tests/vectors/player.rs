@@ -31,6 +31,8 @@ pub(crate) struct Player {
     answering: BTreeSet<ConnId>,
     /// Links on which the next frame is a payload.
     labelled: BTreeSet<String>,
+    /// Connections whose header the node has accepted.
+    pub(crate) resumed: BTreeSet<ConnId>,
     pub(crate) peers: Vec<String>,
     pub(crate) outputs: Vec<(String, Output)>,
 }
@@ -144,6 +146,7 @@ impl Player {
             groups: BTreeMap::new(),
             answering: BTreeSet::new(),
             labelled: BTreeSet::new(),
+            resumed: BTreeSet::new(),
             peers: Vec::new(),
             outputs: Vec::new(),
         }
@@ -229,8 +232,10 @@ impl Player {
                     let name = self.peers[usize::try_from(peer.0).unwrap()].clone();
                     self.outputs.push((name, Output::Dial));
                 }
-                Action::Resume { .. }
-                | Action::Discard { .. }
+                Action::Resume { conn, .. } => {
+                    self.resumed.insert(conn);
+                }
+                Action::Discard { .. }
                 | Action::StoreHistory { .. }
                 | Action::DialBridge { .. }
                 | Action::Notice(_) => {}

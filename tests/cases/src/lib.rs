@@ -6,6 +6,7 @@ mod scope;
 mod server;
 mod step;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Map, Value};
@@ -22,7 +23,7 @@ pub const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/files.rs"
 pub struct Script {
     /// The members of the case other than `steps`, expanded for a server with the default limits.
     pub head: Item,
-    source: Value,
+    source: Arc<Value>,
     row: Map<String, Value>,
 }
 
@@ -77,14 +78,14 @@ fn rows(case: &Value) -> Result<Vec<Script>, String> {
         let rows = scopes.iter().map(|scope| scope.unexpanded_rows(table));
         scopes = rows.collect::<Result<Vec<_>, _>>()?.concat();
     }
-    let source = Value::Object(source);
+    let source = Arc::new(Value::Object(source));
     let script = |scope: Scope| {
         let members = scope.members(&source, &["steps"])?;
         schema::check("case", &members)?;
         Ok(Script {
             head: Item::new("id", members),
             source: source.clone(),
-            row: scope.row,
+            row: (*scope.row).clone(),
         })
     };
     scopes.into_iter().map(script).collect()

@@ -17,18 +17,15 @@ pub(crate) fn check(definition: &str, object: &Value) -> Result<(), String> {
 /// Checks an event or an action, and returns its verb.
 pub(crate) fn verb(definition: &str, object: &Value) -> Result<&'static str, String> {
     let verbs = &SCHEMA["$defs"][definition]["$defs"];
-    let mut error = format!(
-        "expected an object with one of: {}",
-        names(verbs).join(", ")
-    );
-    for verb in names(verbs) {
-        match object.get(verb).map(|_| conforms(&verbs[verb], object)) {
-            Some(Ok(())) => return Ok(verb),
-            Some(Err(why)) => error = format!("{verb}: {why}"),
-            None => {}
+    let mut error = None;
+    let find = |name| verbs.as_object()?.get_key_value(name);
+    for (verb, schema) in names(object).into_iter().filter_map(find) {
+        match conforms(schema, object) {
+            Ok(()) => return Ok(verb),
+            Err(why) => error = Some(format!("{verb}: {why}")),
         }
     }
-    Err(error)
+    Err(error.unwrap_or_else(|| format!("expected one of: {}", names(verbs).join(", "))))
 }
 
 pub(crate) fn names(object: &Value) -> Vec<&str> {

@@ -15,10 +15,10 @@ const EXPANDED_MAX: usize = 64 << 20;
 #[derive(Clone)]
 pub(crate) struct Scope<'a> {
     server: &'a Server,
-    /// The row of the case's table. Its values may contain variables of the server.
-    pub(crate) row: Map<String, Value>,
+    /// The row of the case's table. Its values may contain variables.
+    pub(crate) row: Rc<Map<String, Value>>,
     /// The rows of the enclosing steps, expanded.
-    locals: Map<String, Value>,
+    locals: Rc<Map<String, Value>>,
     spent: Rc<Cell<usize>>,
 }
 
@@ -26,8 +26,8 @@ impl<'a> Scope<'a> {
     pub(crate) fn new(server: &'a Server, row: &Map<String, Value>) -> Self {
         Self {
             server,
-            row: row.clone(),
-            locals: Map::new(),
+            row: Rc::new(row.clone()),
+            locals: Rc::default(),
             spent: Rc::default(),
         }
     }
@@ -64,7 +64,11 @@ impl<'a> Scope<'a> {
             }
             (Value::Null, times) => {
                 let times = times.as_u64().ok_or("\"times\" must be a whole number")?;
-                let scope = |n| self.child(|scope| scope.locals.extend([("n".into(), json!(n))]));
+                let scope = |n| {
+                    self.child(|scope| {
+                        Rc::make_mut(&mut scope.locals).extend([("n".into(), json!(n))])
+                    })
+                };
                 (0..times).map(scope).collect()
             }
             _ => Err("\"each\" and \"times\" exclude each other".into()),
@@ -84,7 +88,7 @@ impl<'a> Scope<'a> {
                     members.extend(more);
                 }
                 name if later.contains(&name) => members.extend([(name.into(), Value::Null)]),
-                name => members.extend([(self.text(name)?, self.fill(value)?)]),
+                name => members.extend([(name.into(), self.fill(value)?)]),
             }
         }
         Ok(members.into())
@@ -93,7 +97,7 @@ impl<'a> Scope<'a> {
     /// The value with its variables replaced.
     pub(crate) fn fill(&self, value: &Value) -> Result<Value, String> {
         match value {
-            Value::String(text) => match first_variable(text)? {
+            Value::String(text) if text.contains('$') => match first_variable(text)? {
                 Some(("", variable, "")) => self.evaluate(variable),
                 _ => self.text(text).map(Value::String),
             },
@@ -103,7 +107,7 @@ impl<'a> Scope<'a> {
                     |(name, value): (&String, _)| Ok((self.text(name)?, self.fill(value)?));
                 members.iter().map(member).collect()
             }
-            Value::Null | Value::Bool(_) | Value::Number(_) => Ok(value.clone()),
+            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => Ok(value.clone()),
         }
     }
 
@@ -135,7 +139,12 @@ impl<'a> Scope<'a> {
             return Ok(value.clone());
         }
         if let Some(value) = self.row.get(name) {
-            let mut outer = Self::new(server, &Map::new());
+            if !value.to_string().contains("${") {
+                return Ok(value.clone());
+            }
+            // Without the variable itself, so that no value can contain itself.
+            let mut outer = Self::new(server, &self.row);
+            Rc::make_mut(&mut outer.row).remove(name);
             outer.spent = self.spent.clone();
             return outer.fill(value);
         }
@@ -189,7 +198,6 @@ impl<'a> Scope<'a> {
             "names" => names(&first, &second),
             "auth" => self.server.auth(&first, &second),
             "hash" => self.server.hash(&first, &second),
-            "HASH" => self.server.hash(&first, &second).to_uppercase(),
             "repeat" => {
                 let count = second.parse().map_err(|_| "repeat needs a count")?;
                 self.spend(first.len().saturating_mul(count))?;
@@ -216,7 +224,8 @@ fn rows(table: &Value) -> Result<&Vec<Value>, &'static str> {
     rows.ok_or("\"each\" must be a list of at least one row")
 }
 
-fn bind(variables: &mut Map<String, Value>, row: &Value) {
+fn bind(variables: &mut Rc<Map<String, Value>>, row: &Value) {
+    let variables = Rc::make_mut(variables);
     variables.insert("it".into(), row.clone());
     variables.extend(row.as_object().cloned().unwrap_or_default());
 }

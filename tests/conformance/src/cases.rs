@@ -19,6 +19,7 @@ mod unjudged;
 
 pub(crate) use closing::{has_code_and_reason, sentence};
 pub(crate) use header::is_accepted;
+pub(crate) use transport::lives;
 pub use unjudged::UNJUDGED;
 
 use crate::case::Case;

@@ -127,7 +127,7 @@ impl Player<'_> {
 
     fn event(&mut self, event: &Item) -> Judged {
         let who = &*event.who;
-        if let Some((bytes, shown)) = frames::encode(event) {
+        if let Some((bytes, shown)) = frames::encode(event, self.sessions.get(who)) {
             return self.write(who, &bytes, shown);
         }
         self.flush()?;

@@ -65,6 +65,8 @@ pub struct Session {
     silence: Duration,
     /// When the latest frame was read.
     heard: Instant,
+    /// The payload of the latest ping.
+    pub(crate) pinged_with: Vec<u8>,
 }
 
 /// The longest frame that is taken from an implementation.
@@ -93,6 +95,7 @@ impl Session {
             spoke: Instant::now(),
             silence: Duration::ZERO,
             heard: Instant::now(),
+            pinged_with: Vec::new(),
         }
     }
 
@@ -296,6 +299,7 @@ impl Session {
         }
         Ok(match frame.opcode {
             Opcode::PING => {
+                self.pinged_with.clone_from(&frame.payload);
                 if self.answers_pings {
                     self.send(&Frame::pong(frame.payload.clone()))?;
                 }

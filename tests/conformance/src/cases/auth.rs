@@ -4,21 +4,15 @@ mod forms;
 
 use serde_json::json;
 
-use super::header::{
-    accepted, accepted_before, keeps_nothing, random_letters, undisturbed, watcher,
-};
+use super::header::{accepted, random_letters};
 use crate::case::{Case, Judged, Stop, case};
 use crate::link::Heard;
 use crate::server_test::{ServerTest, random_digits};
-use crate::session::Message;
 use crate::target::hash;
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
     let mut cases = vec![
-        case("A1.1/any-length", any_length)
-            .title("the hash is that of uid, channel and key, whatever their length")
-            .connections(2),
         case("A1.1/256-bytes", |test| {
             let channel = test.another_channel();
             let uid = uid_for(test, &channel, 256)?;
@@ -34,76 +28,12 @@ pub(super) fn cases() -> Vec<Case> {
         })
         .title("the hash is right also for seven, eight and nine bytes of names")
         .connections(2),
-        case("A1.1/utf-8", |test| {
-            for name in [
-                "Zo\u{eb}",
-                "\u{1f600}",
-                "e\u{301}",
-                "\u{65e5}\u{672c}\u{8a9e}",
-                "\"\\\n",
-            ] {
-                let channel = format!("{} {name}", test.another_channel());
-                right(test, name, &channel)?;
-            }
-            Ok(())
-        })
-        .title("the hash is that of the names in UTF-8, not normalised")
-        .connections(2),
-        case("A1.1/nothing-between", |test| {
-            let channel = test.another_channel();
-            let digits = digits(test.target().hash("ab", &channel));
-            let header = header("ab", &channel, Some(&digits));
-            takes(test, "ab", &channel, &header)?;
-            let channel = format!("b{channel}");
-            let header = self::header("a", &channel, Some(&digits));
-            takes(test, "a", &channel, &header)
-        })
-        .title("nothing stands between uid and channel: ab on c and a on bc have one hash")
-        .connections(2),
-        case("A2.1/missing", |test| {
-            test.key()?;
-            control(test)?;
-            let header = header("alice", &test.channel, None);
-            refuses(test, &header, "a header without auth")
-        })
-        .title("a server with a key refuses a header without auth")
-        .connections(2),
         case("A2.2/wrong", wrong_with_key)
             .title("a server with a key refuses every other auth than the hash of the pair")
             .connections(2),
-        case("A2.2/right", |test| {
-            test.key()?;
-            let channel = test.channel.clone();
-            right(test, "alice", &channel)
-        })
-        .title("a server with a key accepts the hash of the pair under it")
-        .connections(2),
-        case("A2.3/none", |test| {
-            test.no_key()?;
-            let channel = test.channel.clone();
-            let header = header("alice", &channel, None);
-            takes(test, "alice", &channel, &header)
-        })
-        .title("a server without a key accepts a header without auth")
-        .connections(2),
         case("A2.4/wrong", wrong_without_key)
             .title("a server without a key refuses auth that is not the hash of the pair under the empty key")
             .connections(2),
-        case("A2.4/right", |test| {
-            test.no_key()?;
-            let channel = test.channel.clone();
-            right(test, "alice", &channel)
-        })
-        .title("a server without a key accepts the hash of the pair under the empty key")
-        .connections(2),
-        case("A2.5/incumbent-undisturbed", incumbent_undisturbed)
-            .title("who fails auth is refused at once, and the member with its names is not disturbed"),
-        case("A2.5/4001", code)
-            .title("who fails auth is closed with 4001")
-            .connections(4),
-        case("A3.1/not-sent", not_sent)
-            .title("what reaches the other members, live or in a replay, has no auth in it")
-            .connections(4),
         case("A3.1/not-sent-to-servers", not_sent_to_servers)
             .title("what goes to another server, at once or when it joins the channel, has no auth in it")
             .connections(4),
@@ -112,7 +42,6 @@ pub(super) fn cases() -> Vec<Case> {
             .connections(1),
     ];
     cases.extend(forms::cases());
-    cases.sort_by_key(|case| crate::clause::rank(case.clause_id()));
     cases
 }
 
@@ -160,21 +89,6 @@ fn uid_for(test: &ServerTest, channel: &str, length: usize) -> Judged<String> {
             "the key is too long for {length} bytes"
         ))),
     }
-}
-
-fn any_length(test: &mut ServerTest) -> Judged {
-    let channel = test.channel.clone();
-    let mut watcher = watcher(test, &channel)?;
-    // Each number of bytes behind the last whole word of SipHash.
-    for length in 1..=8 {
-        let uid = &"abcdefgh"[..length];
-        let digits = digits(test.target().hash(uid, &channel));
-        let header = header(uid, &channel, Some(&digits));
-        let what = format!("the header {header}");
-        let frames = [Frame::text(header)];
-        accepted_before(test, &mut watcher, &frames, uid, &channel, &what)?;
-    }
-    Ok(())
 }
 
 fn wrong_with_key(test: &mut ServerTest) -> Judged {
@@ -251,71 +165,6 @@ fn wrong_without_key(test: &mut ServerTest) -> Judged {
         refuses(test, &header, &format!("auth that is {what}"))?;
     }
     Ok(())
-}
-
-fn code(test: &mut ServerTest) -> Judged {
-    control(test)?;
-    let wrong = digits(test.target().hash("alice", &test.channel) ^ 1);
-    for (auth, what) in [
-        (Some(&*wrong), "a wrong auth"),
-        (Some("no digits"), "a malformed auth"),
-        (None, "no auth"),
-    ] {
-        if auth.is_some() || test.target().key.is_some() {
-            let header = header("alice", &test.channel, auth);
-            super::header::refused_with(test, &Frame::text(header), 4001, what)?;
-        }
-    }
-    Ok(())
-}
-
-fn incumbent_undisturbed(test: &mut ServerTest) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    alice.hears_announcements = true;
-    // Were she probed, she would be alive: what is looked for is the probe.
-    alice.answers_pings = true;
-    let wrong = digits(test.target().hash("alice", &test.channel) ^ 1);
-    for (auth, what) in [(&*wrong, "a wrong auth"), ("no digits", "a malformed auth")] {
-        let header = header("alice", &test.channel, Some(auth));
-        undisturbed(test, &mut alice, &mut bob, what, |test| {
-            refuses(test, &header, what)
-        })?;
-    }
-    Ok(())
-}
-
-/// The first message that has these digits in it.
-fn with_digits<'a>(messages: &'a [Message], digits: &str) -> Option<&'a Message> {
-    let has = |message: &&Message| {
-        let text = String::from_utf8_lossy(&message.payload);
-        text.to_ascii_lowercase().contains(digits)
-    };
-    messages.iter().find(has)
-}
-
-fn not_sent(test: &mut ServerTest) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    alice.hears_announcements = true;
-    let hash = test.target().hash("carol", &test.channel);
-    let header = header("carol", &test.channel, Some(&digits(hash)));
-    let mut carol = test.open("carol")?;
-    carol.say(&header)?;
-    let live = test.fence(&mut carol, &mut alice);
-    let live = live.map_err(Stop::on_the_way)?;
-    // Leading zeros may have been left out.
-    let digits = format!("{hash:x}");
-    let expected = "carol's auth reaches nobody";
-    if let Some(message) = with_digits(&live, &digits) {
-        return Err(Stop::fail(expected, format!("alice receives {message}")));
-    }
-    if keeps_nothing(test) {
-        return Ok(());
-    }
-    let (replay, _dave) = test.replay("dave", &mut bob).map_err(Stop::on_the_way)?;
-    match with_digits(&replay, &digits) {
-        None => Ok(()),
-        Some(message) => Err(Stop::fail(expected, format!("dave is replayed {message}"))),
-    }
 }
 
 fn not_sent_to_servers(test: &mut ServerTest) -> Judged {

@@ -4,7 +4,6 @@ mod causes;
 mod connections;
 mod ends;
 mod http;
-mod last;
 mod order;
 mod shutdown;
 
@@ -18,7 +17,6 @@ pub(super) fn cases() -> Vec<Case> {
         causes::cases(),
         ends::cases(),
         http::cases(),
-        last::cases(),
         order::cases(),
         connections::cases(),
         shutdown::cases(),

@@ -1,8 +1,5 @@
 //! Header (client.md, section 3).
 
-mod form;
-mod names;
-mod time;
 mod vectors;
 mod waiting;
 
@@ -11,22 +8,13 @@ use std::time::{Duration, Instant};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use serde_json::Value;
 
-use crate::case::{Case, Judged, Stop, holds};
+use crate::case::{Case, Judged, Stop};
 use crate::server_test::{ServerTest, random_digits};
 use crate::session::{Event, Message, Session};
-use crate::wire::{Frame, Opcode};
+use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
-    let mut cases = [
-        vectors::cases(),
-        form::cases(),
-        names::cases(),
-        waiting::cases(),
-        time::cases(),
-    ]
-    .concat();
-    cases.sort_by_key(|case| crate::clause::rank(case.clause_id()));
-    cases
+    [vectors::cases(), waiting::cases()].concat()
 }
 
 /// So many letters and digits that nobody else has drawn, if they are not too few.
@@ -37,13 +25,6 @@ pub(super) fn random_letters(count: usize) -> String {
     letters
 }
 
-/// A member of a channel, in front of whom headers are tried.
-pub(super) fn watcher(test: &ServerTest, channel: &str) -> Judged<Session> {
-    let mut watcher = test.open("watcher")?.hearing_announcements();
-    watcher.say(&test.header_on("watcher", channel))?;
-    Ok(watcher)
-}
-
 /// These frames, the first of a session, are accepted as the header of this uid on this channel.
 pub(super) fn accepted(
     test: &mut ServerTest,
@@ -52,26 +33,15 @@ pub(super) fn accepted(
     channel: &str,
     what: &str,
 ) -> Judged {
-    let mut watcher = watcher(test, channel)?;
-    accepted_before(test, &mut watcher, frames, uid, channel, what)
-}
-
-/// The same in front of this member of the channel: what the session says behind its header reaches the member. If its
-/// join is announced, it is with this uid.
-pub(super) fn accepted_before(
-    test: &mut ServerTest,
-    watcher: &mut Session,
-    frames: &[Frame],
-    uid: &str,
-    channel: &str,
-    what: &str,
-) -> Judged {
+    let mut watcher = test.open("watcher")?.hearing_announcements();
+    watcher.say(&test.header_on("watcher", channel))?;
     let mut session = test.open("alice")?;
     session.send_together(frames)?;
-    is_accepted(test, watcher, session, uid, channel, what)
+    is_accepted(test, &mut watcher, session, uid, channel, what)
 }
 
-/// The same for a session that has sent its header. It leaves afterwards.
+/// What a session says behind its header reaches a member of the channel. If its join is announced, it is with this uid.
+/// The session leaves afterwards.
 pub(crate) fn is_accepted(
     test: &mut ServerTest,
     watcher: &mut Session,
@@ -167,29 +137,11 @@ fn heard_behind(
     }
 }
 
-/// Whether there is no history that a joiner could be replayed.
-pub(super) fn keeps_nothing(test: &ServerTest) -> bool {
-    let limits = test.limits();
-    [
-        limits.limit,
-        limits.history_bytes,
-        limits.history_channel_bytes,
-    ]
-    .contains(&0)
-}
-
 /// This frame, the first of a session, is refused: with which code is another clause's matter.
 pub(super) fn refused(test: &ServerTest, frame: &Frame, what: &str) -> Judged {
     let mut session = test.open("mallory")?;
     session.send(frame)?;
     turned_away(&mut session, what)
-}
-
-/// The same with this code.
-pub(super) fn refused_with(test: &ServerTest, frame: &Frame, code: u16, what: &str) -> Judged {
-    let mut session = test.open("mallory")?;
-    session.send(frame)?;
-    closed(&mut session, code, what)
 }
 
 /// The same where the code only shows which of several things was looked at first: a server that gives no code shows
@@ -229,93 +181,4 @@ pub(super) fn turned_away(session: &mut Session, what: &str) -> Judged {
             None => return Err(Stop::fail(format!("{what} is refused: closed"), came)),
         }
     }
-}
-
-/// The session is closed with this code for what it has sent.
-pub(super) fn closed(session: &mut Session, code: u16, what: &str) -> Judged {
-    let expected = format!("{what} is refused: closed with {code}");
-    let patience = session.patience();
-    let close = session.close_frame(patience, &expected)?;
-    holds(close.code == Some(code), expected, close.to_string())
-}
-
-/// A text frame in parts of these lengths, the last with what remains.
-fn in_parts(payload: &str, lengths: &[usize]) -> Vec<Frame> {
-    let mut rest = payload.as_bytes();
-    let mut frames = Vec::new();
-    for length in lengths {
-        let (part, behind) = rest.split_at((*length).min(rest.len()));
-        rest = behind;
-        frames.push(Frame::continuation(part).unfinished());
-    }
-    frames.push(Frame::continuation(rest));
-    frames[0].opcode = Opcode::TEXT;
-    frames
-}
-
-/// What a member hears while this is done to the server, until the other says something new: its pings are counted.
-fn pings_meanwhile(
-    test: &mut ServerTest,
-    member: &mut Session,
-    other: &mut Session,
-    done: &mut dyn FnMut(&mut ServerTest) -> Judged,
-) -> Judged<(usize, Vec<Message>)> {
-    // What has come before is of no interest.
-    while let Some(event) = member.next(Duration::from_millis(1))? {
-        if let Event::Close(_) | Event::End(_) = event {
-            let why = format!("{} is gone: {event}", member.who());
-            return Err(Stop::Inconclusive(why));
-        }
-    }
-    done(test)?;
-    let marker = test.marker();
-    other.say(&marker).map_err(Stop::on_the_way)?;
-    let deadline = Instant::now() + test.patience();
-    let (mut pings, mut heard) = (0, Vec::new());
-    loop {
-        let left = deadline.saturating_duration_since(Instant::now());
-        match member.next(left)? {
-            Some(Event::Ping(_)) => pings += 1,
-            Some(Event::Pong(_)) => {}
-            Some(Event::Message(message)) if message.equals(&Message::text(&marker)) => {
-                return Ok((pings, heard));
-            }
-            Some(Event::Message(message)) => heard.push(message),
-            Some(end @ (Event::Close(_) | Event::End(_))) => {
-                let expected = format!("{} is not disturbed", member.who());
-                return Err(Stop::fail(expected, end.to_string()));
-            }
-            None => {
-                let why = format!("{} hears nothing any more", member.who());
-                return Err(Stop::Inconclusive(why));
-            }
-        }
-    }
-}
-
-/// A member hears nothing of what is done to the server, and gets no ping for it.
-pub(super) fn undisturbed(
-    test: &mut ServerTest,
-    member: &mut Session,
-    other: &mut Session,
-    what: &str,
-    mut done: impl FnMut(&mut ServerTest) -> Judged,
-) -> Judged {
-    // A ping may come at that moment for another reason, but not each time.
-    for _ in 0..3 {
-        let (pings, heard) = pings_meanwhile(test, member, other, &mut done)?;
-        if !heard.is_empty() {
-            return Err(Stop::fail(
-                format!("{} hears nothing of {what}", member.who()),
-                crate::session::listed(&heard),
-            ));
-        }
-        if pings == 0 {
-            return Ok(());
-        }
-    }
-    Err(Stop::fail(
-        format!("{} is not pinged for {what}", member.who()),
-        "a ping each time",
-    ))
 }

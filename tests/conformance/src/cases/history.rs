@@ -2,11 +2,9 @@
 
 mod book;
 mod bytes;
-mod frames;
 mod numbers;
 mod size;
 mod total;
-mod utf8;
 
 use crate::case::Case;
 
@@ -16,8 +14,6 @@ pub(super) fn cases() -> Vec<Case> {
         bytes::cases(),
         total::cases(),
         size::cases(),
-        frames::cases(),
-        utf8::cases(),
     ]
     .concat()
 }

@@ -6,7 +6,7 @@ use mles_cases::Item;
 
 use super::Player;
 use crate::case::holds;
-use crate::cases::{has_code_and_reason, is_accepted};
+use crate::cases::{has_code_and_reason, is_accepted, lives};
 use crate::wire::End;
 use crate::{Event, Judged, Message, ServerTest, Stop, listed};
 
@@ -27,6 +27,7 @@ impl Player<'_> {
             }
             "hears" => check_skipped(action, &self.with_both(from, who, ServerTest::fence)?),
             "accepted" => self.accepted(action),
+            "alive" => self.take(who).and_then(|session| lives(self.test, session)),
             "ping" => self.session(who)?.ping(patience),
             "pong" => {
                 let before = self.session(who)?.pong(&action.payload())?;
@@ -110,7 +111,10 @@ impl Player<'_> {
     fn closed(&mut self, action: &Item) -> Judged {
         let (who, code) = (&*action.who, action.small::<u16>("code"));
         let with = code.map(|code| format!(" with {code}")).unwrap_or_default();
-        let expected = format!("{who} is closed{with}");
+        let expected = match &*action.verb {
+            "refused" => format!("{who} is refused: closed{with}"),
+            _ => format!("{who} is closed{with}"),
+        };
         let deadline = Instant::now() + self.patience;
         let close = loop {
             match self.next(who, deadline, &expected)? {

@@ -3,13 +3,13 @@
 use mles_cases::Item;
 
 use crate::wire::{Frame, Length, Opcode, head};
-use crate::{shown, shown_frame};
+use crate::{Session, shown, shown_frame};
 
 /// Bytes, and their description for the transcript.
 type Encoded = (Vec<u8>, String);
 
 /// None if the event sends nothing on a WebSocket.
-pub(super) fn encode(event: &Item) -> Option<Encoded> {
+pub(super) fn encode(event: &Item, session: Option<&Session>) -> Option<Encoded> {
     let data = if event.is_text() {
         Opcode::TEXT
     } else {
@@ -19,6 +19,10 @@ pub(super) fn encode(event: &Item) -> Option<Encoded> {
     Some(match &*event.verb {
         "frame" => plain(&[frame(data)]),
         "ping" => plain(&[frame(Opcode::PING)]),
+        "pong" if event.text("text").is_none() && event.payload().is_empty() => {
+            let payload = session.map(|session| session.pinged_with.clone());
+            plain(&[Frame::pong(payload.unwrap_or_default())])
+        }
         "pong" => plain(&[frame(Opcode::PONG)]),
         "closes" => {
             let code = event.small("code").into_iter().flat_map(u16::to_be_bytes);

@@ -6,72 +6,13 @@ use crate::server_test::ServerTest;
 use crate::transcript::shown;
 use crate::wire::Request;
 
-/// What is asked for.
-type Asked = fn(&ServerTest) -> Request;
-
-/// The first of two reasons, its status, the request that gives both, and which the second is.
-const PAIRS: [(&str, u16, Asked, &str); 7] = [
-    (
-        "head-before-method",
-        505,
-        |test| http2(test.plain_request().method("POST")),
-        "method",
-    ),
-    ("head-before-path", 505, |test| http2(nowhere(test)), "path"),
-    (
-        "head-before-version",
-        505,
-        |test| http2(old(test)),
-        "version of WebSocket",
-    ),
-    (
-        "method-before-path",
-        405,
-        |test| nowhere(test).method("DELETE"),
-        "path",
-    ),
-    (
-        "method-before-version",
-        405,
-        |test| old(test).method("POST"),
-        "version of WebSocket, for what is no GET asks for no upgrade",
-    ),
-    (
-        "version-before-key",
-        426,
-        |test| old(test).without("Sec-WebSocket-Key"),
-        "missing key",
-    ),
-    (
-        "version-before-token",
-        426,
-        |test| old(test).without("Sec-WebSocket-Protocol"),
-        "missing subprotocol",
-    ),
-];
-
 pub(super) fn cases() -> Vec<Case> {
-    let mut cases: Vec<_> = PAIRS
-        .into_iter()
-        .map(|(name, status, asked, second)| {
-            case(format!("X1.17/{name}"), move |test| {
-                is_first(test, status, &asked(test))
-            })
-            .title(format!("the answer is {status}, whatever the {second}"))
-        })
-        .collect();
-    cases.push(
+    vec![
         case("X1.17/room-last", room_last)
             .title("a server without room for a session has its other reasons first")
             .connections(super::connections::MOST + 2)
             .isolation(Isolation::Disruptive),
-    );
-    cases
-}
-
-fn http2(mut request: Request) -> Request {
-    request.version = "HTTP/2.0".into();
-    request
+    ]
 }
 
 fn nowhere(test: &ServerTest) -> Request {

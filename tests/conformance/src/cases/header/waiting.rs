@@ -1,10 +1,10 @@
-//! What a client sends behind its header before it has joined.
+//! A newcomer that waits between its header and its join.
 
 use std::time::{Duration, Instant};
 
-use crate::case::{Case, Judged, Stop, case, holds};
+use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::ServerTest;
-use crate::session::{Event, Message, Session, listed};
+use crate::session::Event;
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -13,28 +13,10 @@ pub(super) fn cases() -> Vec<Case> {
             .title("what a newcomer sends while it waits stays unread in the transport")
             .connections(3)
             .alone(),
-        case("H2.3/in-one-write", in_one_write)
-            .title("messages that come with the header are all processed, in order"),
-        case("H2.3/behind-the-wait", behind_the_wait)
-            .title("what a newcomer has sent while it waited is all processed once it has joined, in order"),
-        case("H2.3/not-before-the-join", not_before_the_join)
-            .title("no message of a newcomer is distributed while it waits, nor if it is refused")
-            .connections(4),
-        case("H2.3/no-pong-before-the-join", no_pong_before_the_join)
-            .title("a newcomer's ping is not answered while it waits"),
+        case("H3.2/wait-of-a-newcomer", wait_of_a_newcomer)
+            .title("a newcomer is not closed with 4003 while it waits for the incumbent")
+            .lasts(|limits| limits.header_timeout + limits.probe_timeout / 2),
     ]
-}
-
-/// A newcomer with alice's names, who has sent these frames behind its header, while alice, who is silent, has been
-/// pinged for it.
-fn newcomer(test: &ServerTest, alice: &mut Session, behind: &[Frame]) -> Judged<Session> {
-    alice.answers_pings = false;
-    let mut newcomer = test.open("newcomer")?;
-    let mut frames = vec![Frame::text(test.header("alice"))];
-    frames.extend_from_slice(behind);
-    newcomer.send_together(&frames)?;
-    alice.ping(test.patience()).map_err(Stop::on_the_way)?;
-    Ok(newcomer)
 }
 
 fn stays_unread(test: &mut ServerTest) -> Judged {
@@ -86,126 +68,52 @@ fn stays_unread(test: &mut ServerTest) -> Judged {
     )))
 }
 
-/// So many messages of 100 bytes.
-fn numbered(count: usize) -> Vec<Message> {
-    let numbers = 0..count;
-    let text = |number| format!("{number:3} {}", "behind the header ".repeat(6));
-    numbers
-        .map(|number| Message::text(&text(number)[..100]))
-        .collect()
-}
-
-fn frames(messages: &[Message]) -> Vec<Frame> {
-    let frames = messages.iter();
-    frames
-        .map(|message| Frame::text(message.payload.clone()))
-        .collect()
-}
-
-/// What was heard is all that was said.
-fn none_lost(said: &[Message], heard: &[Message]) -> Judged {
-    if said.len() == heard.len() && said.iter().zip(heard).all(|(one, other)| one.equals(other)) {
-        return Ok(());
+fn wait_of_a_newcomer(test: &mut ServerTest) -> Judged {
+    let limits = test.limits();
+    let (time, wait) = (limits.header_timeout, limits.probe_timeout);
+    if wait < Duration::from_secs(1)
+        || time < wait / 2 + Duration::from_millis(500)
+        || limits.ping_interval * 4 < time + wait
+    {
+        let why = "the times for the header and for the probe, or until the incumbent is taken for dead, are too short to tell";
+        return Err(Stop::Skip(why.into()));
     }
-    let differs = said
-        .iter()
-        .zip(heard)
-        .position(|(one, other)| !one.equals(other));
-    let at = differs.unwrap_or(said.len().min(heard.len()));
-    let shown = match heard.get(at) {
-        Some(message) => message.to_string(),
-        None => "the end".into(),
-    };
-    Err(Stop::fail(
-        format!("all {} messages, in order", said.len()),
-        format!("{} messages; number {at} is {shown}", heard.len()),
-    ))
-}
-
-fn in_one_write(test: &mut ServerTest) -> Judged {
-    let (mut alice, _bob) = test.pair()?;
-    let said = numbered(60);
-    let mut carol = test.open("carol")?;
-    let mut all = vec![Frame::text(test.header("carol"))];
-    all.extend(frames(&said));
-    carol.send_together(&all)?;
-    let marker = test.marker();
-    carol.say(&marker)?;
-    let heard = alice.until(&marker)?;
-    none_lost(&said, &heard)
-}
-
-fn behind_the_wait(test: &mut ServerTest) -> Judged {
     let (mut alice, mut bob) = test.pair()?;
-    // More than a server may hold.
-    let said = numbered(200);
-    let mut newcomer = newcomer(test, &mut alice, &frames(&said))?;
-    alice.leave();
-    let marker = test.marker();
-    newcomer.say(&marker)?;
-    match bob.until(&marker) {
-        Ok(heard) => none_lost(&said, &heard),
-        Err(stop) => {
-            // It is the point only if the newcomer has joined: then it has heard the history.
-            newcomer.until(ServerTest::HERE).map_err(Stop::on_the_way)?;
-            Err(stop)
+    alice.answers_pings = false;
+    let began = Instant::now();
+    let mut newcomer = test.open("newcomer")?;
+    // So that the time for the header ends in the middle of the wait.
+    while began.elapsed() < time - wait / 2 {
+        let left = (time - wait / 2).saturating_sub(began.elapsed());
+        for session in [&mut alice, &mut bob] {
+            session.next(left / 2)?;
         }
     }
-}
-
-/// The incumbent shows that it is alive, and the newcomer is closed with 4002. Pongs before that are counted.
-fn refused(newcomer: &mut Session, alice: &mut Session) -> Judged<usize> {
-    alice.send(&Frame::pong(""))?;
-    alice.answers_pings = true;
-    let deadline = Instant::now() + newcomer.patience();
-    let mut pongs = 0;
-    while Instant::now() < deadline {
-        alice.next(Duration::from_millis(1))?;
-        match newcomer.next(Duration::from_millis(20))? {
-            Some(Event::Pong(_)) => pongs += 1,
-            Some(Event::Close(close)) if close.code == Some(4002) => return Ok(pongs),
-            Some(other @ (Event::Close(_) | Event::End(_) | Event::Message(_))) => {
-                let why = format!("the newcomer is not closed with 4002: {other}");
+    let marker = test.marker();
+    newcomer.send_together(&[Frame::text(test.header("alice")), Frame::text(&*marker)])?;
+    let expected = "the newcomer waits, joins, and what it says is heard";
+    let deadline = Instant::now() + wait + wait / 4 + test.patience();
+    loop {
+        match bob.next(Duration::from_millis(20))? {
+            Some(Event::Message(message)) if message.payload == marker.as_bytes() => return Ok(()),
+            Some(Event::Close(_) | Event::End(_)) => {
+                return Err(Stop::Inconclusive("bob is gone".into()));
+            }
+            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) | None => {}
+        }
+        match newcomer.next(Duration::from_millis(1))? {
+            Some(Event::Close(close)) if close.code == Some(4003) => {
+                return Err(Stop::fail(expected, close.to_string()));
+            }
+            Some(end @ (Event::Close(_) | Event::End(_))) => {
+                let why = format!("the newcomer is refused for another reason: {end}");
                 return Err(Stop::Inconclusive(why));
             }
-            Some(Event::Ping(_)) | None => {}
+            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) | None => {}
         }
-    }
-    let why = "the newcomer is not closed with 4002 in time";
-    Err(Stop::Inconclusive(why.into()))
-}
-
-fn not_before_the_join(test: &mut ServerTest) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    let mut carol = test.join("carol")?;
-    test.meet(&mut carol, &mut bob)?;
-    let said = [Frame::text("too early"), Frame::binary("too early")];
-    let mut newcomer = newcomer(test, &mut alice, &said)?;
-    let expected = "bob hears nothing of the newcomer";
-    let nothing = |heard: Vec<Message>| holds(heard.is_empty(), expected, listed(&heard));
-    nothing(test.fence(&mut carol, &mut bob)?)?;
-    refused(&mut newcomer, &mut alice)?;
-    nothing(test.fence(&mut carol, &mut bob)?)
-}
-
-fn no_pong_before_the_join(test: &mut ServerTest) -> Judged {
-    let (mut alice, _bob) = test.pair()?;
-    let behind = [Frame::ping("too early")];
-    let mut newcomer = newcomer(test, &mut alice, &behind)?;
-    // A pong would be there by now, or come ahead of the close frame.
-    let pause = test.limits().probe_timeout / 20;
-    let early = newcomer.next(pause.min(Duration::from_millis(200)))?;
-    let pongs = match early {
-        Some(Event::Pong(_)) => 1,
-        Some(Event::Message(_) | Event::Ping(_) | Event::Close(_) | Event::End(_)) | None => {
-            refused(&mut newcomer, &mut alice)?
+        if Instant::now() > deadline {
+            let why = "neither the newcomer joins nor is it refused";
+            return Err(Stop::Inconclusive(why.into()));
         }
-    };
-    match pongs {
-        0 => Ok(()),
-        _ => Err(Stop::fail(
-            "the newcomer's ping is not answered while it waits",
-            "a pong before the close frame",
-        )),
     }
 }

@@ -4,24 +4,17 @@ use std::thread;
 
 use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::ServerTest;
-use crate::session::{Event, Message, Session, listed};
+use crate::session::{Message, Session, listed};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
-        case("M3.2/order-of-acceptance", order_of_acceptance)
-            .title("what several members have said is replayed in the order in which it was accepted"),
         case("M3.2/the-same-order-for-all", the_same_order)
             .title("what is said at the same time is replayed in the order in which it was distributed")
             .connections(4),
-        case("M3.3/newest-messages", newest_messages)
-            .title("a history keeps as many messages as the limit says, the newest"),
         case("M3.3/newest-announcements", newest_announcements)
             .title("a history keeps as many announcements as the limit says, the newest")
             .connections(JOINERS + 3)
             .alone(),
-        case("M3.4/nothing-is-kept", nothing_is_kept)
-            .title("with a limit of 0 there is no history")
-            .connections(4),
     ]
 }
 
@@ -35,21 +28,6 @@ fn keeps(test: &ServerTest, messages: u64) -> Judged {
         )));
     }
     Ok(())
-}
-
-fn order_of_acceptance(test: &mut ServerTest) -> Judged {
-    keeps(test, 16)?;
-    let (mut alice, mut bob) = test.pair()?;
-    let mut said = ServerTest::met().to_vec();
-    for nth in 0..4 {
-        let (first, second) = (format!("alice {nth}"), format!("bob {nth}"));
-        alice.say(&first)?;
-        bob.hears(&first).map_err(Stop::on_the_way)?;
-        bob.say(&second)?;
-        alice.hears(&second).map_err(Stop::on_the_way)?;
-        said.extend([Message::text(&first), Message::text(&second)]);
-    }
-    test.join("carol")?.hears_all(&said)
 }
 
 fn the_same_order(test: &mut ServerTest) -> Judged {
@@ -88,47 +66,6 @@ fn the_same_order(test: &mut ServerTest) -> Judged {
     let mut carol = test.join("carol")?;
     carol.hears_all(&ServerTest::met())?;
     carol.hears_all(&live)
-}
-
-fn newest_messages(test: &mut ServerTest) -> Judged {
-    const MORE: u64 = 5;
-    const MOST: u64 = 2000;
-    let limit = test.limits().limit;
-    if limit == 0 || limit > MOST {
-        return Err(Stop::Skip(format!(
-            "the server keeps {limit} messages; this is tried with 1 to {MOST}"
-        )));
-    }
-    keeps(test, limit)?;
-    let (mut alice, mut bob) = test.pair()?;
-    let mut said = ServerTest::met().to_vec();
-    let all = limit + MORE;
-    for nth in 1..=all {
-        let text = format!("message {nth}");
-        alice.say(&text)?;
-        said.push(Message::text(&text));
-        // By turns, so that neither has much to wait for.
-        if nth % 50 == 0 || nth == all {
-            bob.until(&text).map_err(Stop::on_the_way)?;
-        }
-    }
-    let mut carol = test.join("carol")?;
-    let mut heard = carol.until(&format!("message {all}"))?;
-    heard.push(Message::text(&format!("message {all}")));
-    let kept = usize::try_from(limit).unwrap_or(usize::MAX);
-    let newest = &said[said.len() - kept..];
-    if heard == newest {
-        return Ok(());
-    }
-    let first = heard.first().map_or("nothing".into(), Message::to_string);
-    Err(Stop::fail(
-        format!(
-            "carol is replayed {kept} messages, from {} to {}",
-            newest[0],
-            newest[kept - 1]
-        ),
-        format!("{} messages, the first is {first}", heard.len()),
-    ))
 }
 
 /// How many join at a time.
@@ -199,34 +136,4 @@ fn newest_announcements(test: &mut ServerTest) -> Judged {
         ),
         format!("{} announcements: {}", heard.len(), listed(&heard)),
     ))
-}
-
-fn nothing_is_kept(test: &mut ServerTest) -> Judged {
-    let limit = test.limits().limit;
-    if limit != 0 {
-        return Err(Stop::Skip(format!(
-            "the server keeps {limit} messages (--set limit=0 would say that it keeps none)"
-        )));
-    }
-    let (mut alice, mut bob) = test.pair()?;
-    alice.say("not kept")?;
-    bob.until("not kept").map_err(Stop::on_the_way)?;
-    let mut carol = test.join("carol")?.hearing_announcements();
-    // Said again and again, until carol is there to hear it.
-    const TRIES: usize = 20;
-    for nth in 0..TRIES {
-        alice.say(&format!("live {nth}"))?;
-        let within = carol.patience() / 8;
-        match carol.next_but_pings(within)? {
-            Some(Event::Message(message)) if message.payload.starts_with(b"live ") => return Ok(()),
-            Some(Event::Ping(_) | Event::Pong(_)) => {}
-            Some(other) => {
-                let expected = "carol receives nothing that was there before her";
-                return Err(Stop::fail(expected, other.to_string()));
-            }
-            None => alice.note("carol has not heard it; once more"),
-        }
-    }
-    let why = format!("carol has not heard any of {TRIES} messages");
-    Err(Stop::Inconclusive(why))
 }

@@ -16,7 +16,6 @@ pub(super) fn cases() -> Vec<Case> {
             .connections(4),
     ];
     cases.extend(of_vectors());
-    cases.sort_by_key(|case| crate::clause::rank(case.clause_id()));
     cases
 }
 

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::pair::stays;
 use crate::Message;
 use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::ServerTest;
@@ -25,19 +24,6 @@ pub(super) fn cases() -> Vec<Case> {
             one_member(test, auth_otherwise)
         })
         .title("two headers that differ in their auth mean the same pair"),
-        case("J1.1/another-channel", |test| {
-            let channel = test.another_channel();
-            two_members(test, "alice", &channel)
-        })
-        .title("the same uid on another channel is another pair")
-        .connections(4),
-        case("J1.1/same-when-put-together", |test| {
-            let (first, rest) = test.channel.split_at(1);
-            let (uid, channel) = (format!("alice{first}"), rest.to_owned());
-            two_members(test, &uid, &channel)
-        })
-        .title("two pairs whose uid and channel make the same text when put together are two pairs")
-        .connections(4),
     ]
 }
 
@@ -112,20 +98,4 @@ fn auth_otherwise(test: &ServerTest) -> String {
     );
     // Without a key the first has none, and with a key it is in lower case.
     format!(r#"{names},"auth":"{hash:016X}"}}"#)
-}
-
-/// Alice's pair and this one have a member each.
-fn two_members(test: &mut ServerTest, uid: &str, channel: &str) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    let mut second = test.join_on(uid, channel)?;
-    let mut third = test.join_on("third", channel)?;
-    let expected = "the second session is a member of its channel";
-    let met = test.meet(&mut second, &mut third);
-    met.map_err(|stop| match stop {
-        Stop::Inconclusive(why) => Stop::fail(expected, why),
-        Stop::Fail { .. } | Stop::Skip(_) => stop,
-    })?;
-    stays(test.fence(&mut alice, &mut bob))?;
-    stays(test.fence(&mut bob, &mut alice))?;
-    Ok(())
 }

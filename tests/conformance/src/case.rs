@@ -199,20 +199,13 @@ impl Case {
     /// there are it does not know: [`crate::cases::meant_by`] does.
     #[must_use]
     pub fn is_meant_by(&self, selection: &str) -> bool {
-        let Some(rest) = self.name.strip_prefix(selection) else {
-            return false;
-        };
-        let whole = !selection.ends_with(|last: char| last.is_ascii_digit());
-        whole || !rest.starts_with(|next: char| next.is_ascii_digit())
+        begins_with(&self.name, selection)
     }
 
     /// Whether a table of cases means it: by its whole name, or by a letter, group or clause.
     #[must_use]
     pub fn is_named_by(&self, which: &str) -> bool {
-        match which.contains('/') {
-            true => self.name == which,
-            false => self.is_meant_by(which),
-        }
+        names(which, &self.name)
     }
 
     /// Whether it judges a client, not a server.
@@ -237,6 +230,18 @@ impl Case {
     pub(crate) fn procedure(&self) -> &Procedure {
         &self.procedure
     }
+}
+
+/// Whether a name begins so, and no number of it is cut.
+fn begins_with(name: &str, start: &str) -> bool {
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let rest = name.strip_prefix(start);
+    rest.is_some_and(|rest| !(start.ends_with(is_digit) && rest.starts_with(is_digit)))
+}
+
+/// Whether `which` is this name of a case, or its letter, group or clause.
+pub(crate) fn names(which: &str, name: &str) -> bool {
+    name == which || begins_with(name, which) && !which.contains('/')
 }
 
 /// What a case has come to, and how.

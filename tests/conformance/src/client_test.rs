@@ -109,7 +109,7 @@ impl ClientTest {
         let broken = |what: &str, error: &dyn std::fmt::Display| {
             Stop::Inconclusive(format!("{what}: {error}"))
         };
-        let listener = TcpListener::bind("127.0.0.1:0");
+        let listener = TcpListener::bind(("127.0.0.1", self.program.port));
         let listener = listener.map_err(|error| broken("no address to listen on", &error))?;
         let mut address = listener
             .local_addr()

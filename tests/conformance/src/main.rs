@@ -10,12 +10,13 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use mles_common::io::file::NamedFile;
 use mles_conformance::cases::basics::BASICS;
-use mles_conformance::cases::order::{self, STEPS};
+use mles_conformance::cases::order::{self, Goal, STEPS};
 use mles_conformance::report::terminal::{Detail, Style};
-use mles_conformance::report::{Report, Status, html, json, terminal};
+use mles_conformance::report::{NOT_REACHED, Report, Status, html, json, terminal};
 use mles_conformance::wire::Trust;
 use mles_conformance::{
-    Case, Program, Run, Stop, Subject, Target, Verdict, cases, clause, run, run_step, untried,
+    Case, Isolation, Known, Program, Run, Stop, Subject, Target, Verdict, cases, clause, run,
+    run_step, untried,
 };
 
 /// Judges an implementation of Mles over the network, clause by clause of the specification.
@@ -31,8 +32,11 @@ use mles_conformance::{
 /// $MLES_PEER_KEY, and bridges to the servers in $MLES_BRIDGE: lists of URLs separated by commas, which may be empty; and to
 /// trust the certificate in the file $MLES_PEER_CA.
 ///
+/// A server is interoperable if nothing fails that correct clients notice in ordinary use; a stock WebSocket library is
+/// enough for that. It is complete if it keeps every MUST.
+///
 /// Exit status: 0 if every MUST that was tried is kept, 1 if one is not, 2 if there was nothing to judge, 3 if of some
-/// MUSTs it cannot be said.
+/// MUSTs it cannot be said. Known failures (--except) do not count.
 #[derive(Debug, Parser)]
 #[command(name = "mles-conformance", version)]
 struct Options {
@@ -42,6 +46,9 @@ struct Options {
     /// Judge a client: the command that runs it, for the shell
     #[arg(long, value_name = "COMMAND")]
     client: Option<String>,
+    /// The port on which to wait for that client; cases then run one at a time [default: any that is free]
+    #[arg(long, requires = "client", conflicts_with_all = ["server", "dialer"])]
+    port: Option<u16>,
     /// Judge how a server dials its peers and bridges: the command that runs it, for the shell
     #[arg(long, value_name = "COMMAND", conflicts_with = "client")]
     dialer: Option<String>,
@@ -63,11 +70,20 @@ struct Options {
     /// Judge only these: a letter, group, clause or case, such as J, J2, J2.1 or J2.1/oldest-first (may be repeated)
     #[arg(long, value_name = "WHICH")]
     only: Vec<String>,
+    /// Try only the cases that this verdict needs, so that the exit status follows it
+    #[arg(long, value_enum, default_value_t = Goal::Complete)]
+    goal: Goal,
+    /// Known failures: a letter, group, clause or case that neither decides the exit status nor stops --first (may be repeated)
+    #[arg(long, value_name = "WHICH")]
+    except: Vec<String>,
+    /// A file of known failures, one a line; # begins a comment (may be repeated)
+    #[arg(long, value_name = "FILE")]
+    except_file: Vec<PathBuf>,
     /// What the server is configured to, named as its options: limit=100, ping-interval=2s (may be repeated)
     #[arg(long, value_name = "LIMIT=VALUE")]
     set: Vec<String>,
     /// One thing to do after the other: try the cases in the order in which one builds a server, and stop at the first that
-    /// fails. With =WHERE, begin at this step, or at this case, clause, group or letter
+    /// fails. With =WHERE, begin at this step (number or name), or at this case, clause, group or letter
     #[arg(long, value_name = "WHERE", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     first: Option<String>,
     /// Go on if the basics fail. So do --verbose, --json and --html
@@ -102,30 +118,24 @@ struct Options {
     list: bool,
 }
 
+#[expect(clippy::print_stderr, reason = "it is an error")]
 fn main() -> ExitCode {
     let options = Options::parse();
-    if options.list {
-        return match list(&options) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => complain(&error.to_string()),
-        };
-    }
-    match judge(&options) {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => complain(&error),
-    }
-}
-
-#[expect(clippy::print_stderr, reason = "it is an error")]
-fn complain(error: &str) -> ExitCode {
-    eprintln!("mles-conformance: {error}");
-    ExitCode::from(2)
+    let code = match options.list {
+        true => list(&options).map(|()| 0),
+        false => judge(&options),
+    };
+    ExitCode::from(code.unwrap_or_else(|error| {
+        eprintln!("mles-conformance: {error}");
+        2
+    }))
 }
 
 /// The cases that are meant, of those that this keeps.
-fn chosen(only: &[String], keeps: impl Fn(&Case) -> bool) -> Result<Vec<Case>, String> {
+fn chosen(options: &Options, keeps: impl Fn(&Case) -> bool) -> Result<Vec<Case>, String> {
     let mut all = cases::all();
     all.retain(keeps);
+    let only = &options.only;
     let mut meant = HashSet::new();
     for selection in only {
         let cases = cases::meant_by(&all, selection);
@@ -137,7 +147,23 @@ fn chosen(only: &[String], keeps: impl Fn(&Case) -> bool) -> Result<Vec<Case>, S
     if !only.is_empty() {
         all.retain(|case| meant.contains(&case.name));
     }
-    Ok(all)
+    all.retain(|case| Goal::of(case) <= options.goal);
+    match all.is_empty() {
+        true => Err("--goal needs none of the chosen cases: leave it out to try them".into()),
+        false => Ok(all),
+    }
+}
+
+fn known(options: &Options) -> Result<Known, String> {
+    let (all, mut known) = (cases::all(), Known::default());
+    for list in &options.except {
+        let added = known.add(list, &all);
+        added.map_err(|error| format!("--except: {error}"))?;
+    }
+    for file in &options.except_file {
+        known.add_file(file, &all)?;
+    }
+    Ok(known)
 }
 
 fn no_such_case(option: &str, selection: &str) -> String {
@@ -148,7 +174,7 @@ fn target(options: &Options, server: &str) -> Result<Target, String> {
     let mut again = Vec::new();
     let trust = match &options.ca {
         Some(file) => {
-            again.push(format!("--ca {}", file.display()));
+            again.push(repeated("--ca", file.display()));
             Trust::File(file.clone())
         }
         None if options.insecure => {
@@ -160,11 +186,11 @@ fn target(options: &Options, server: &str) -> Result<Target, String> {
     let mut target = Target::new(server, trust)?;
     if let Some(file) = &options.key_file {
         target.key = Some(key("--key-file", file)?);
-        again.push(format!("--key-file {}", file.display()));
+        again.push(repeated("--key-file", file.display()));
     }
     if let Some(file) = &options.peer_key_file {
         target.peer_key = Some(key("--peer-key-file", file)?);
-        again.push(format!("--peer-key-file {}", file.display()));
+        again.push(repeated("--peer-key-file", file.display()));
     } else if options.peering {
         target.peer_key = Some(String::new());
         again.push("--peering".into());
@@ -175,7 +201,7 @@ fn target(options: &Options, server: &str) -> Result<Target, String> {
     }
     if let Some(command) = &options.shutdown_command {
         target.shutdown = Some(command.clone());
-        again.push(format!("--shutdown-command '{command}'"));
+        again.push(repeated("--shutdown-command", command));
     }
     target.patience = patience(options)?;
     again.extend(common(options));
@@ -186,6 +212,7 @@ fn target(options: &Options, server: &str) -> Result<Target, String> {
 fn program(options: &Options, command: &str) -> Result<Program, String> {
     let mut program = Program::new(command);
     program.patience = patience(options)?;
+    program.port = options.port.unwrap_or(0);
     program.options = common(options);
     Ok(program)
 }
@@ -197,14 +224,30 @@ fn patience(options: &Options) -> Result<Duration, String> {
 
 /// What has to be said again to judge a client or a server in the same way.
 fn common(options: &Options) -> Vec<String> {
-    [
-        (options.slow, "--slow"),
-        (options.disruptive, "--disruptive"),
-    ]
-    .iter()
-    .filter(|(given, _)| *given)
-    .map(|(_, option)| (*option).to_owned())
-    .collect()
+    let mut again = Vec::new();
+    again.extend(options.slow.then(|| "--slow".into()));
+    again.extend(options.disruptive.then(|| "--disruptive".into()));
+    again.extend(options.port.map(|port| format!("--port {port}")));
+    if options.goal != Goal::Complete {
+        again.push(format!("--goal {}", options.goal.word()));
+    }
+    for list in &options.except {
+        again.push(repeated("--except", list));
+    }
+    for file in &options.except_file {
+        again.push(repeated("--except-file", file.display()));
+    }
+    again
+}
+
+/// An option with its value, quoted for the shell where that is needed.
+fn repeated(option: &str, value: impl std::fmt::Display) -> String {
+    let value = value.to_string();
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/.,-_".contains(letter);
+    match !value.is_empty() && value.chars().all(is_plain) {
+        true => format!("{option} {value}"),
+        false => format!("{option} '{}'", value.replace('\'', r"'\''")),
+    }
 }
 
 /// The key in a file: its first line.
@@ -221,6 +264,7 @@ fn key(option: &str, file: &Path) -> Result<String, String> {
 }
 
 fn judge(options: &Options) -> Result<u8, String> {
+    let known = known(options)?;
     let subject = match (&options.client, &options.dialer) {
         (Some(command), _) => Subject::Client(Arc::new(program(options, command)?)),
         (None, Some(command)) => Subject::Dialer(Arc::new(program(options, command)?)),
@@ -232,13 +276,16 @@ fn judge(options: &Options) -> Result<u8, String> {
             Subject::Server(Arc::new(target))
         }
     };
-    let cases = chosen(&options.only, |case| is_about(options, case))?;
+    let cases = chosen(options, |case| is_about(options, case))?;
     let usual = match &subject {
         Subject::Server(target) if target.is_near() => 48,
         Subject::Server(_) | Subject::Client(_) | Subject::Dialer(_) => 24,
     };
     let how = Run {
-        connections: options.connections.unwrap_or(usual).max(1),
+        connections: match options.port {
+            Some(_) => 1,
+            None => options.connections.unwrap_or(usual).max(1),
+        },
         longest: (!options.slow).then_some(Duration::from_secs(30)),
         disruptive: options.disruptive,
     };
@@ -249,9 +296,16 @@ fn judge(options: &Options) -> Result<u8, String> {
         (false, _) => Detail::Clauses,
     };
     let style = Style { colour, detail };
+    let job = Job {
+        subject,
+        how,
+        known,
+        style,
+        began: Instant::now(),
+    };
     let report = match &options.first {
-        Some(from) => walk(&subject, cases, how, from, style)?,
-        None => judge_all(options, &subject, cases, how, style)?,
+        Some(from) => job.walk(cases, from)?,
+        None => job.judge_all(cases, options)?,
     };
     if let Some(file) = &options.json {
         save(file, &format!("{:#}\n", json::value(&report)))?;
@@ -262,130 +316,122 @@ fn judge(options: &Options) -> Result<u8, String> {
     Ok(report.exit_code())
 }
 
-/// Tries all cases, the basics first. If these fail, the others are tried only if they are asked for.
-fn judge_all(
-    options: &Options,
-    subject: &Subject,
-    cases: Vec<Case>,
-    how: Run,
-    style: Style,
-) -> Result<Report, String> {
-    let began = Instant::now();
-    let mut verdicts = Vec::new();
-    let is_basic = |case: &Case| BASICS.iter().any(|basic| basic.case == case.name);
-    let (basics, rest) = match &*options.only {
-        [] => cases.into_iter().partition(is_basic),
-        _ => (Vec::new(), cases),
-    };
-    if !basics.is_empty() {
-        judge_some(subject, &basics, how, &mut verdicts);
-        let report = Report::new(subject, verdicts.clone(), began.elapsed());
-        let mut works = true;
-        tell(|out| {
-            works = terminal::write_basics(&report, style, out)?;
-            Ok(())
-        })?;
-        if !works && !goes_on(options) {
-            tell(|out| terminal::write_why_only_basics(&report, style, out))?;
-            return Ok(report);
-        }
-    }
-    judge_some(subject, &rest, how, &mut verdicts);
-    let report = Report::new(subject, verdicts, began.elapsed());
-    tell(|out| terminal::write(&report, style, out))?;
-    Ok(report)
-}
-
 /// Whether all cases are tried though the basics fail: who asks for a report of everything gets that.
 fn goes_on(options: &Options) -> bool {
-    let Options {
-        keep_going,
-        verbose,
-        json,
-        html,
-        ..
-    } = options;
-    *keep_going || *verbose || json.is_some() || html.is_some()
+    options.keep_going || options.verbose || options.json.is_some() || options.html.is_some()
 }
 
-/// Tries these cases, and shows on a terminal how far it is.
-fn judge_some(subject: &Subject, cases: &[Case], how: Run, verdicts: &mut Vec<Verdict>) {
-    let is_shown = io::stderr().is_terminal();
-    let (count, mut done, mut failed) = (cases.len(), 0, 0);
-    run(subject, cases, how, |verdict| {
-        done += 1;
-        failed += usize::from(Status::of(&verdict.result) == Status::Fail);
-        verdicts.push(verdict);
-        if is_shown {
-            let _ = write!(io::stderr(), "\r{done} of {count} cases, {failed} failed ");
-        }
-    });
-    if is_shown {
-        let _ = write!(io::stderr(), "\r\x1b[K");
-    }
-}
-
-/// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
-fn walk(
-    subject: &Subject,
-    cases: Vec<Case>,
+/// One run of the program.
+struct Job {
+    subject: Subject,
     how: Run,
-    from: &str,
+    known: Known,
     style: Style,
-) -> Result<Report, String> {
-    const NOT_REACHED: &str =
-        "it stands behind the first that fails, or before where --first began";
-    let began = Instant::now();
-    let cases = order::ordered(cases);
-    let step = |case: &Case| order::place(case).map_or(STEPS.len(), |(step, _)| step);
-    let begin = match (from, from.parse::<usize>()) {
-        ("", _) => 0,
-        (_, Ok(number)) => {
-            let begin = cases.iter().position(|case| step(case) + 1 >= number);
-            begin.ok_or_else(|| format!("--first={number}: there are {} steps", STEPS.len()))?
-        }
-        (from, Err(_)) => {
-            let meant = cases::meant_by(&cases, from);
-            let first = meant
-                .first()
-                .ok_or_else(|| no_such_case("--first=", from))?;
-            let place = cases.iter().position(|case| case.name == first.name);
-            place.unwrap_or_default()
-        }
-    };
-    let mut verdicts = Vec::new();
-    let mut stopped = None;
-    for of_step in cases[begin..].chunk_by(|one, next| step(one) == step(next)) {
-        let number = step(&of_step[0]);
-        let walked = run_step(subject, of_step, how);
-        let title = STEPS.get(number).map_or("", |step| step.title);
-        tell(|out| terminal::write_step(number + 1, title, &walked, style, out))?;
-        stopped = walked.stopped.map(|nth| walked.verdicts[nth].clone());
-        verdicts.extend(walked.verdicts);
-        if stopped.is_some() {
-            break;
-        }
+    began: Instant,
+}
+
+impl Job {
+    fn report(&self, verdicts: Vec<Verdict>) -> Report {
+        let mut report = Report::new(&self.subject, verdicts, self.began.elapsed());
+        report.known = self.known.clone();
+        report
     }
-    for case in &cases {
-        if !verdicts
-            .iter()
-            .any(|verdict: &Verdict| verdict.case.name == case.name)
-        {
-            verdicts.push(untried(case, Stop::Skip(NOT_REACHED.into())));
+
+    /// Tries all cases, the basics first. If these fail, the others are tried only if they are asked for.
+    fn judge_all(&self, cases: Vec<Case>, options: &Options) -> Result<Report, String> {
+        let is_basic = |case: &Case| BASICS.iter().any(|basic| basic.case == case.name);
+        let (basics, rest) = match &*options.only {
+            [] => cases.into_iter().partition(is_basic),
+            _ => (Vec::new(), cases),
+        };
+        let mut verdicts = self.judge_some(&basics);
+        if !basics.is_empty() {
+            let report = self.report(verdicts.clone());
+            let mut works = true;
+            tell(|out| terminal::write_basics(&report, self.style, out).map(|all| works = all))?;
+            if !works && !goes_on(options) {
+                tell(|out| terminal::write_why_only_basics(&report, self.style, out))?;
+                return Ok(report);
+            }
         }
+        verdicts.extend(self.judge_some(&rest));
+        let report = self.report(verdicts);
+        tell(|out| terminal::write(&report, self.style, out))?;
+        Ok(report)
     }
-    let report = Report::new(subject, verdicts, began.elapsed());
-    match stopped {
-        Some(verdict) => {
-            let mut behind = cases
-                .iter()
-                .skip_while(|case| case.name != verdict.case.name);
-            let next = behind.nth(1);
-            tell(|out| terminal::write_stop(&report, &verdict, next, style, out))?;
+
+    /// Tries these cases, and shows on a terminal how far it is.
+    fn judge_some(&self, cases: &[Case]) -> Vec<Verdict> {
+        let is_shown = io::stderr().is_terminal();
+        let (mut verdicts, mut failed) = (Vec::new(), 0);
+        run(&self.subject, cases, self.how, |verdict| {
+            failed += usize::from(verdict.status() == Status::Fail);
+            verdicts.push(verdict);
+            if is_shown {
+                let (done, count) = (verdicts.len(), cases.len());
+                let _ = write!(io::stderr(), "\r{done} of {count} cases, {failed} failed ");
+            }
+        });
+        if is_shown {
+            let _ = write!(io::stderr(), "\r\x1b[K");
         }
-        None => tell(|out| terminal::write_end(&report, style, out))?,
+        verdicts
     }
-    Ok(report)
+
+    /// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
+    fn walk(&self, cases: Vec<Case>, from: &str) -> Result<Report, String> {
+        let mut cases = order::ordered(cases);
+        let mut ahead = cases[beginning(&cases, from)?..].to_vec();
+        if matches!(&self.subject, Subject::Server(target) if target.peer_key.is_some()) {
+            // The step about links needs a server that still runs.
+            ahead.sort_by_key(|case| case.isolation == Isolation::Last);
+        }
+        let mut verdicts = Vec::new();
+        let mut stopped = None;
+        for of_step in ahead.chunk_by(|one, next| step(one) == step(next)) {
+            let number = step(&of_step[0]);
+            let walked = run_step(&self.subject, of_step, self.how, &self.known);
+            let title = STEPS.get(number).map_or("", |step| step.title);
+            tell(|out| terminal::write_step(number + 1, title, &walked, self.style, out))?;
+            stopped = walked.stopped.map(|nth| walked.verdicts[nth].clone());
+            verdicts.extend(walked.verdicts);
+            if stopped.is_some() {
+                break;
+            }
+        }
+        cases.retain(|case| verdicts.iter().all(|it| it.case.name != case.name));
+        let not_reached = |case| untried(case, Stop::Skip(NOT_REACHED.into()));
+        verdicts.extend(cases.iter().map(not_reached));
+        let report = self.report(verdicts);
+        match stopped {
+            Some(verdict) => {
+                let mut behind = ahead.iter().skip_while(|it| it.name != verdict.case.name);
+                tell(|out| {
+                    terminal::write_stop(&report, &verdict, behind.nth(1), self.style, out)
+                })?;
+            }
+            None => tell(|out| terminal::write_end(&report, self.style, out))?,
+        }
+        Ok(report)
+    }
+}
+
+/// The index of a case's step.
+fn step(case: &Case) -> usize {
+    order::place(case).map_or(STEPS.len(), |(step, _)| step)
+}
+
+/// The index of the case with which `--first=FROM` begins.
+fn beginning(cases: &[Case], from: &str) -> Result<usize, String> {
+    let named = STEPS.iter().position(|step| step.name == from);
+    if let Some(number) = named.map(|index| index + 1).or(from.parse().ok()) {
+        let begin = cases.iter().position(|case| step(case) + 1 >= number);
+        return begin.ok_or_else(|| format!("--first={from}: there are {} steps", STEPS.len()));
+    }
+    let meant = cases::meant_by(cases, from);
+    let place = |first: &Case| cases.iter().position(|case| case.name == first.name);
+    let begin = meant.first().and_then(place);
+    begin.ok_or_else(|| no_such_case("--first=", from))
 }
 
 /// Writes to the standard output. Whoever reads it may stop, as `head` does.
@@ -410,7 +456,7 @@ fn save(file: &PathBuf, text: &str) -> Result<(), String> {
 fn list(options: &Options) -> Result<(), String> {
     let only = &options.only;
     let all = options.client.is_none() && options.dialer.is_none();
-    let cases = chosen(only, |case| all || is_about(options, case))?;
+    let cases = chosen(options, |case| all || is_about(options, case))?;
     tell(|out| {
         for clause in clause::all() {
             let of_it = cases.iter().filter(|case| case.clause_id() == clause.id);
@@ -434,16 +480,6 @@ fn list(options: &Options) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// As Windows saves it.
-    #[test]
-    fn a_key_with_a_byte_order_mark() {
-        let file = std::env::temp_dir().join(format!("mles-conformance-{}", std::process::id()));
-        std::fs::write(&file, "\u{feff}hush\r\n").expect("a folder for temporary files");
-        let read = key("--key-file", &file);
-        std::fs::remove_file(&file).expect("the file");
-        assert_eq!(read.as_deref(), Ok("hush"));
-    }
 
     #[test]
     fn a_report_of_everything_has_everything() {

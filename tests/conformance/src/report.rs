@@ -4,16 +4,21 @@ mod causes;
 pub mod html;
 pub mod json;
 pub mod library;
+mod outcome;
 pub mod terminal;
 
+use std::collections::HashSet;
+
 use crate::case::{Case, Stop, Verdict};
+use crate::cases::basics::{BASICS, Basic};
+use crate::cases::order::Goal;
 use crate::clause::{self, Clause, Level};
-use crate::{Judged, Subject, cases};
+use crate::{Judged, Known, Subject, cases};
 
 pub use causes::Cause;
 
 /// All verdicts of a run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Report {
     /// What was judged, for a person.
     pub subject: String,
@@ -23,7 +28,15 @@ pub struct Report {
     pub verdicts: Vec<Verdict>,
     /// How long it took.
     pub took: std::time::Duration,
+    /// The failures that do not decide the exit status.
+    pub known: Known,
+    /// The lowest goal of which the run has left out a case.
+    left_out: Option<Goal>,
 }
+
+/// Why `--first` has not tried a case.
+pub const NOT_REACHED: &str =
+    "it stands behind the first that fails, or before where --first began";
 
 /// What a verdict says in a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -39,6 +52,9 @@ pub enum Status {
 }
 
 impl Status {
+    /// All of them, in the order of tables.
+    pub const ALL: [Self; 4] = [Self::Pass, Self::Fail, Self::Inconclusive, Self::Skip];
+
     /// The status of a result.
     #[must_use]
     pub fn of(result: &Judged) -> Self {
@@ -96,15 +112,39 @@ impl Section<'_> {
     #[must_use]
     pub fn count(&self, status: Status) -> usize {
         let verdicts = self.clauses.iter().flat_map(|found| &found.verdicts);
-        verdicts
-            .filter(|verdict| Status::of(&verdict.result) == status)
-            .count()
+        count(verdicts.copied(), status)
     }
 }
 
-impl Status {
-    /// All of them, in the order of tables.
-    pub const ALL: [Self; 4] = [Self::Pass, Self::Fail, Self::Inconclusive, Self::Skip];
+impl Verdict {
+    /// What it says in a word.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        Status::of(&self.result)
+    }
+}
+
+/// How many of these verdicts have this status.
+fn count<'a>(verdicts: impl IntoIterator<Item = &'a Verdict>, status: Status) -> usize {
+    let statuses = verdicts.into_iter().map(Verdict::status);
+    statuses.filter(|found| *found == status).count()
+}
+
+/// "1 case", "2 cases".
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Each item once, in their order, with how often it occurs.
+fn tally<'a>(items: impl Iterator<Item = &'a str>) -> Vec<(&'a str, usize)> {
+    let mut counts = Vec::new();
+    for item in items {
+        match counts.iter_mut().find(|(known, _)| *known == item) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((item, 1)),
+        }
+    }
+    counts
 }
 
 impl Report {
@@ -115,7 +155,14 @@ impl Report {
             let case = &verdict.case;
             (clause::rank(case.clause_id()), case.name.clone())
         });
+        let not_reached = Err(Stop::Skip(NOT_REACHED.into()));
+        let reached = verdicts.iter().filter(|it| it.result != not_reached);
+        let reached: HashSet<_> = reached.map(|verdict| &verdict.case.name).collect();
+        let mut left_out = cases::all();
+        left_out.retain(|case| subject.is_judged_by(case) && !reached.contains(&case.name));
         Self {
+            left_out: left_out.iter().map(Goal::of).min(),
+            known: Known::default(),
             subject: subject.name().to_owned(),
             command: format!("mles-conformance {}", subject.options()),
             verdicts,
@@ -132,66 +179,43 @@ impl Report {
     /// The clauses that were judged, with what was found.
     #[must_use]
     pub fn clauses(&self) -> Vec<Found<'_>> {
-        let mut found: Vec<Found<'_>> = Vec::new();
-        for verdict in &self.verdicts {
-            let clause = verdict.case.clause();
-            let status = Status::of(&verdict.result);
-            match found.last_mut() {
-                Some(last) if last.clause.id == clause.id => {
-                    last.status = last.status.max(Some(status));
-                    last.verdicts.push(verdict);
-                }
-                _ => found.push(Found {
-                    clause,
-                    status: Some(status),
-                    verdicts: vec![verdict],
-                }),
-            }
-        }
-        found
+        let clauses = self
+            .verdicts
+            .chunk_by(|one, next| one.case.clause_id() == next.case.clause_id());
+        let found = clauses.map(|verdicts| Found {
+            clause: verdicts[0].case.clause(),
+            status: verdicts.iter().map(Verdict::status).max(),
+            verdicts: verdicts.iter().collect(),
+        });
+        found.collect()
     }
 
     /// The same by section of the specification.
     #[must_use]
     pub fn sections(&self) -> Vec<Section<'_>> {
-        let mut sections: Vec<Section<'_>> = Vec::new();
-        for found in self.clauses() {
-            let (document, title) = (found.clause.document, found.clause.section);
-            match sections.last_mut() {
-                Some(last) if (last.document, last.title) == (document, title) => {
-                    last.clauses.push(found);
-                }
-                _ => sections.push(Section {
-                    document,
-                    title,
-                    clauses: vec![found],
-                }),
-            }
-        }
-        sections
+        let section = |found: &Found<'_>| (found.clause.document, found.clause.section);
+        let clauses = self.clauses();
+        let sections = clauses.chunk_by(|one, next| section(one) == section(next));
+        let sections = sections.map(|clauses| Section {
+            document: clauses[0].clause.document,
+            title: clauses[0].clause.section,
+            clauses: clauses.to_vec(),
+        });
+        sections.collect()
     }
 
     /// How many cases of this level have come to this.
     #[must_use]
     pub fn count(&self, level: Level, status: Status) -> usize {
-        let counted = |verdict: &&Verdict| {
-            verdict.case.clause().level == level && Status::of(&verdict.result) == status
-        };
-        self.verdicts.iter().filter(counted).count()
+        let is_of_level = |verdict: &&Verdict| verdict.case.clause().level == level;
+        count(self.verdicts.iter().filter(is_of_level), status)
     }
 
-    /// 0 if every MUST that was tried is kept; 1 if one is not; 3 if of one it cannot be said.
-    #[must_use]
-    pub fn exit_code(&self) -> u8 {
-        if self.count(Level::Must, Status::Fail) > 0 {
-            1
-        } else if self.count(Level::Must, Status::Inconclusive) > 0
-            || self.count(Level::Must, Status::Pass) == 0
-        {
-            3
-        } else {
-            0
-        }
+    /// The basics that the run has, each with its verdict.
+    fn basics(&self) -> Vec<(&'static Basic, &Verdict)> {
+        let verdict = |name| self.verdicts.iter().find(|it| it.case.name == name);
+        let found = |basic: &'static Basic| Some((basic, verdict(basic.case)?));
+        BASICS.iter().filter_map(found).collect()
     }
 }
 

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 
 use crate::case::{Case, Isolation, Judged, Procedure, Stop, Verdict};
 use crate::cases::needs::{is_needed, needed_by};
+use crate::report::Status;
 use crate::server_test::NO_PEERS;
-use crate::transcript::Transcript;
-use crate::{ClientTest, DialerTest, ServerTest, Subject};
+use crate::{ClientTest, DialerTest, Known, ServerTest, Subject};
 
 /// How cases are to be run.
 #[derive(Clone, Copy, Debug)]
@@ -104,9 +104,9 @@ pub struct Walk {
 }
 
 /// Runs the cases of a step, the quick ones first, and stops soon after the first that fails. If none fails, what cannot be
-/// said of a server stops it too.
+/// said of a server stops it too. Known failures do not stop it.
 #[must_use]
-pub fn run_step(subject: &Subject, cases: &[Case], how: Run) -> Walk {
+pub fn run_step(subject: &Subject, cases: &[Case], how: Run, known: &Known) -> Walk {
     const QUICK: Duration = Duration::from_secs(1);
     let connections = subject.limits().connections(how.connections);
     let mut verdicts = Vec::new();
@@ -119,6 +119,8 @@ pub fn run_step(subject: &Subject, cases: &[Case], how: Run) -> Walk {
             None => groups[if is_quick { 0 } else { 2 }].push(case),
         }
     }
+    let is = |status, verdict: &Verdict| verdict.status() == status && !known.excuses(verdict);
+    let fails = |verdict: &Verdict| is(Status::Fail, verdict);
     for (group, connections) in groups.iter().zip([connections, 1, connections]) {
         side_by_side(
             group,
@@ -137,17 +139,9 @@ pub fn run_step(subject: &Subject, cases: &[Case], how: Run) -> Walk {
             break;
         }
     }
-    let first = |is_it: fn(&Verdict) -> bool| verdicts.iter().position(is_it);
-    let stopped = first(fails).or_else(|| first(is_unclear));
+    let first = |status| verdicts.iter().position(|verdict| is(status, verdict));
+    let stopped = first(Status::Fail).or_else(|| first(Status::Inconclusive));
     Walk { verdicts, stopped }
-}
-
-fn fails(verdict: &Verdict) -> bool {
-    matches!(verdict.result, Err(Stop::Fail { .. }))
-}
-
-fn is_unclear(verdict: &Verdict) -> bool {
-    matches!(verdict.result, Err(Stop::Inconclusive(_)))
 }
 
 /// Runs cases, with so many connections at a time, for as long as who is told of them wants more.
@@ -195,7 +189,11 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
         let seconds = lasts.as_secs_f32();
         return Some(format!("it takes {seconds:.0} s{TOO_LONG}"));
     }
-    if case.needs_peers() && !takes_peers(subject) {
+    let (takes_peers, can_shut_down) = match subject {
+        Subject::Server(target) => (target.peer_key.is_some(), target.shutdown.is_some()),
+        Subject::Client(_) | Subject::Dialer(_) => (true, true),
+    };
+    if case.needs_peers() && !takes_peers {
         return Some(NO_PEERS.to_owned());
     }
     let most = subject.limits().max_sessions;
@@ -218,7 +216,7 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
         Isolation::Disruptive => {
             Some("it disturbs the server's other users, and --disruptive was not given".into())
         }
-        Isolation::Last if can_shut_down(subject) => None,
+        Isolation::Last if can_shut_down => None,
         Isolation::Last => {
             Some("how to shut the server down was not given (--shutdown-command)".into())
         }
@@ -233,20 +231,6 @@ pub fn untried(case: &Case, why: Stop) -> Verdict {
         result: Err(why),
         transcript: Vec::new(),
         took: Duration::ZERO,
-    }
-}
-
-fn takes_peers(subject: &Subject) -> bool {
-    match subject {
-        Subject::Server(target) => target.peer_key.is_some(),
-        Subject::Client(_) | Subject::Dialer(_) => true,
-    }
-}
-
-fn can_shut_down(subject: &Subject) -> bool {
-    match subject {
-        Subject::Server(target) => target.shutdown.is_some(),
-        Subject::Client(_) | Subject::Dialer(_) => true,
     }
 }
 
@@ -269,20 +253,12 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
             let result = caught(|| procedure(&mut dialer));
             (result, dialer.transcript().clone())
         }
-        (Subject::Server(_) | Subject::Dialer(_), Procedure::Client(_)) => (
-            Err(Stop::Skip("it is about clients (--client)".into())),
-            Transcript::new(),
-        ),
-        (Subject::Client(_) | Subject::Dialer(_), Procedure::Server(_)) => (
-            Err(Stop::Skip("it is about servers that run already".into())),
-            Transcript::new(),
-        ),
-        (Subject::Server(_) | Subject::Client(_), Procedure::Dialer(_)) => (
-            Err(Stop::Skip(
-                "it is about servers that dial (--dialer)".into(),
-            )),
-            Transcript::new(),
-        ),
+        _ => {
+            return untried(
+                case,
+                Stop::Skip("it is about another kind of subject".into()),
+            );
+        }
     };
     Verdict {
         case: case.clone(),

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{Limits, Target};
+use crate::{Case, Limits, Target};
 
 /// What is judged.
 #[derive(Clone, Debug)]
@@ -26,6 +26,13 @@ impl Subject {
             Self::Server(target) => &target.limits,
             Self::Client(program) | Self::Dialer(program) => &program.limits,
         }
+    }
+
+    /// Whether a case is about subjects of this kind.
+    #[must_use]
+    pub fn is_judged_by(&self, case: &Case) -> bool {
+        case.is_about_clients() == matches!(self, Self::Client(_))
+            && case.is_about_dialers() == matches!(self, Self::Dialer(_))
     }
 
     /// What it is, for a person.
@@ -61,6 +68,8 @@ pub struct Program {
     pub limits: Limits,
     /// The options that say all this, to be repeated.
     pub options: Vec<String>,
+    /// The port on which the tester waits for a client; 0 for any.
+    pub port: u16,
     /// Gives the address that the client is sent to instead of the tester's: something in between.
     pub via: Option<Via>,
 }
@@ -83,6 +92,7 @@ impl Program {
             patience: Duration::from_secs(4),
             limits: Limits::default(),
             options: Vec::new(),
+            port: 0,
             via: None,
         }
     }

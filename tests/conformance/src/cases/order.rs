@@ -1,10 +1,50 @@
 //! In which order one builds a server, and so the order of `--first`.
 
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use self::Goal::{Complete, Interoperable};
 use super::Case;
+
+/// The verdicts that an implementation can reach. The higher one includes the lower one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub enum Goal {
+    /// Nothing fails that correct clients notice in ordinary use; an ordinary WebSocket library is enough
+    Interoperable,
+    /// Every MUST is kept
+    Complete,
+}
+
+impl Goal {
+    /// Both, the lower one first.
+    pub const ALL: [Self; 2] = [Interoperable, Complete];
+
+    /// The lowest goal that needs a case: that of its step. A client needs all of its cases for both.
+    #[must_use]
+    pub fn of(case: &Case) -> Self {
+        match place(case) {
+            Some((step, _)) if !case.is_about_clients() => STEPS[step].goal,
+            Some(_) | None => Interoperable,
+        }
+    }
+
+    /// Its name in options and reports.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Interoperable => "interoperable",
+            Complete => "complete",
+        }
+    }
+}
 
 /// Something to build next.
 #[derive(Clone, Copy, Debug)]
 pub struct Step {
+    /// Its stable name, for `--first=NAME` and for files of cases.
+    pub name: &'static str,
+    /// The lowest goal that needs it.
+    pub goal: Goal,
     /// What to build.
     pub title: &'static str,
     /// The cases about it, in their order: whole names, or letters, groups and clauses for all of their cases that no
@@ -12,97 +52,157 @@ pub struct Step {
     pub cases: &'static str,
 }
 
-const fn step(title: &'static str, cases: &'static str) -> Step {
-    Step { title, cases }
-}
-
-/// The steps. What a WebSocket library does by itself, and perhaps otherwise, comes late.
+/// The steps. What a WebSocket library does by itself, and perhaps otherwise, comes late. Command lines have their numbers.
 pub const STEPS: &[Step] = &[
-    step(
-        "Open a WebSocket over TLS",
-        "T1.1/client-tls T1.5/upgrade T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1",
-    ),
-    step(
-        "Take the first frame for the header",
-        "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order H1.3/escaped-name \
-         H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth \
-         H1.6 H4.1 H1.1/control-frames-first H1.1/fragmented H1.1/fragmented-within-a-character \
-         H2.1/size-4096 H2.1/uid-longest H2.1/client-length H1.8/client-repeated H2.4 T1.6",
-    ),
-    step(
-        "Pass on what members say",
-        "M1.1 M1.2 M1.8 M1.3 M1.7/live M1.7/in-fragments M1.7/client-empty M1.5/reassembled \
-         M1.5/only-when-complete M1.6/live H2.3/in-one-write M2.1/not-distributed M2.2 M2.3/unasked",
-    ),
-    step(
-        "Keep a history, and give it to who joins",
-        "M1.4 J2.1 J2.2 J2.3/join-while-others-send M3.2 M1.7/stored M1.6/replayed M2.1/not-stored L1.3 \
-         M3.3/newest-messages M3.4",
-    ),
-    step(
-        "Announce who joins",
-        "J3.3 J3.4 J3.1 J3.2 J3.5 J2.5 A3.1/not-sent J3.6 J3.7 J3.8 J3.9 M3.3/newest-announcements M3.10/older-announcement-first J2.9",
-    ),
-    step("Let members leave", "L1.1 L1.2 X1.15 M1.5/discarded X2.1"),
-    step("Have one member of each name", "J1.1 J1.8"),
-    step(
-        "Refuse what is not a header",
-        "H1.2 H1.3 H1.4 H1.5 H1.1 H2.1 H4.2 H4.3 H1.12 H1.9 H1.10 H1.7 H1.8 H1.11",
-    ),
-    step(
-        "Check auth",
-        "A2.3 A1.1 A1.2 A1.3 A2.1 A2.2 A2.4 A2.5 A1.4 A3.2",
-    ),
-    step(
-        "Ping the member whose name somebody else wants",
-        "J1.2 J1.3 J1.6 J1.7 J1.5 J1.4 J1.10 J1.9 H2.3/behind-the-wait H2.3/not-before-the-join H2.2 H3.2/wait-of-a-newcomer M2.3",
-    ),
-    step("Mark the end of the history", "J2.7 J2.8 J2.6"),
-    step("Bound the size of a message", "M4.1 M4.2 M4.5 M4.6"),
-    step(
-        "Bound the history in bytes",
-        "M3.5 M3.6 M3.12 M3.8 M3.10 M3.7 M3.9",
-    ),
-    step(
-        "Close with the code and a reason that fit",
-        "X1.3 X1.1 X1.2 X1.6 X1.5/nothing-follows X2.2 X2.3 X2.4",
-    ),
-    step(
-        "Notice who is gone",
-        "H3.1 H3.2 K1.1 K1.5 K1.2 K1.3 K1.4 K2.1 X1.7",
-    ),
-    step(
-        "Let nobody wait for who does not read",
-        "L2 J2.3 J2.4 L3 X1.5",
-    ),
-    step(
-        "Answer HTTP that does not become a session",
-        "T2.4 T2.2/case-counts T2.2/whole-token T1.5/other-versions X1.9 X1.17 X1.11 X1.10 X1.12",
-    ),
-    step(
-        "Do what a WebSocket library does otherwise",
-        "X1.4 M2.4 H2.3 M1.5 M4.4 X1.16 T1.3 T1.1 X1.14 X1.13",
-    ),
-    step(
-        "Shut down",
-        "X1.8 X1.5/what-waits-goes-out-before-1012 X1.1/1012-restart",
-    ),
-    step(
-        "Link servers",
-        "O F C S B J1.11 J3.10 M3.1 M3.11 A3.1 W R G U M3.9/forgotten-with-the-last-link",
-    ),
+    Step {
+        name: "connect",
+        goal: Interoperable,
+        title: "Open a WebSocket over TLS",
+        cases: "T1.1/client-tls T1.5/upgrade T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1",
+    },
+    Step {
+        name: "header",
+        goal: Interoperable,
+        title: "Take the first frame for the header",
+        cases: "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order H1.3/escaped-name \
+                H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth H1.6 H4.1 \
+                H1.1/control-frames-first H1.1/fragmented H1.1/fragmented-within-a-character H2.1/size-4096 \
+                H2.1/uid-longest H2.1/client-length H1.8/client-repeated H2.4 T1.6 H1.9/surrogate-pair \
+                H1.9/control-in-name",
+    },
+    Step {
+        name: "talk",
+        goal: Interoperable,
+        title: "Pass on what members say",
+        cases: "M1.1 M1.2 M1.8 M1.3 M1.7/live M1.7/in-fragments M1.7/client-empty M1.5/reassembled \
+                M1.5/only-when-complete H2.3/in-one-write M2.1/not-distributed M2.2 M2.3/unasked",
+    },
+    Step {
+        name: "history",
+        goal: Interoperable,
+        title: "Keep a history, and give it to who joins",
+        cases: "M1.4 J2.1 J2.2 J2.3/join-while-others-send M3.2 M1.7/stored M2.1/not-stored L1.3 M3.3/newest-messages \
+                M3.4",
+    },
+    Step {
+        name: "announce",
+        goal: Interoperable,
+        title: "Announce who joins",
+        cases: "J3.3 J3.4 J3.1 J3.2 J3.5 J2.5 A3.1/not-sent J3.6 J3.7 J3.8 J3.9 M3.3/newest-announcements",
+    },
+    Step {
+        name: "leave",
+        goal: Interoperable,
+        title: "Let members leave",
+        cases: "L1.1 L1.2 X1.15 M1.5/discarded X2.1 K1.2/who-answers-stays",
+    },
+    Step {
+        name: "names",
+        goal: Interoperable,
+        title: "Have one member of each name",
+        cases: "J1.1 J1.8",
+    },
+    Step {
+        name: "refuse",
+        goal: Complete,
+        title: "Refuse what is not a header",
+        cases: "H1.2 H1.3 H1.4 H1.5 H1.1 H2.1 H4.2 H4.3 H1.12 H1.9 H1.10 H1.7 H1.8 H1.11 O1.5",
+    },
+    Step {
+        name: "auth",
+        goal: Interoperable,
+        title: "Check auth",
+        cases: "A2.3 A1.1 A1.2 A1.3 A2.1 A2.2 A2.4 A2.5 A1.4 A3.2",
+    },
+    Step {
+        name: "probe",
+        goal: Interoperable,
+        title: "Ping the member whose name somebody else wants",
+        cases: "J1.2 J1.3 J1.6 J1.7 J1.5 J1.10 H2.3/behind-the-wait J1.4/message",
+    },
+    Step {
+        name: "mark",
+        goal: Interoperable,
+        title: "Mark the end of the history",
+        cases: "J2.7 J2.8 J2.6",
+    },
+    Step {
+        name: "size",
+        goal: Interoperable,
+        title: "Take large messages",
+        cases: "M4.1 M4.6/two-at-a-time",
+    },
+    Step {
+        name: "bytes",
+        goal: Complete,
+        title: "Bound the history in bytes",
+        cases: "M3.5 M3.6 M3.12 M3.8 M3.10 M3.7 M3.9 J2.9",
+    },
+    Step {
+        name: "close",
+        goal: Complete,
+        title: "Close with the code and a reason that fit",
+        cases: "X1.3 X1.1 X1.5/nothing-follows X2.2 X2.3 X2.4 L1.1/closed-by-the-server J1.8/closed-by-the-server \
+                J1.6/violation X1.6/behind-a-refused-header",
+    },
+    Step {
+        name: "timers",
+        goal: Complete,
+        title: "Notice who is gone",
+        cases: "H3.1 H3.2 K1.1 K1.5 K1.2 K1.4 K2.1 X1.1/4003-no-header X1.3/4003-no-header X1.1/4005-silence \
+                X1.3/4005-silence",
+    },
+    Step {
+        name: "slow",
+        goal: Interoperable,
+        title: "Let nobody wait for who does not read",
+        cases: "L2 J2.3 J2.4 L3.1/has-a-bound L3.6/larger-than-the-outbox",
+    },
+    Step {
+        name: "http",
+        goal: Complete,
+        title: "Answer HTTP that does not become a session",
+        cases: "T2.4 T2.2/case-counts T2.2/whole-token T1.5/other-versions X1.9 X1.17 X1.11 X1.10 X1.12",
+    },
+    Step {
+        name: "library",
+        goal: Complete,
+        title: "Do what a WebSocket library does otherwise",
+        cases: "X1.4 M2.4 H2.3 M1.5 M4.4 X1.16 T1.3 T1.1 X1.14 X1.13 H2.1/declared H2.1/declared-fragments \
+                H1.11/size-before-type H1.11/size-before-json H2.2 J1.2/nothing-processed J1.4 J1.9 M2.3 M1.6 M4.2 M4.5 \
+                M4.6 L1.1/nothing-behind-a-close-frame L2.6 L3 K1.3 K1.4/lagging K1.5/signs-of-life X1.5 X1.6 X1.7 \
+                T1.2/nothing-older X1.2 X1.1/1000-answer X1.3/1000-answer X1.1/1002-violation X1.3/1002-violation \
+                X1.1/1007-not-utf-8 X1.3/1007-not-utf-8 X1.1/1009-too-big X1.3/1009-too-big X1.1/4008-lagging \
+                X1.3/4008-lagging",
+    },
+    Step {
+        name: "shutdown",
+        goal: Complete,
+        title: "Shut down",
+        cases: "X1.8 X1.5/what-waits-goes-out-before-1012 X1.1/1012-restart",
+    },
+    Step {
+        name: "links",
+        goal: Interoperable,
+        title: "Link servers",
+        cases: "O F C S B J1.11 J3.10 M3.1 M3.11 A3.1 W R G U M3.9/forgotten-with-the-last-link",
+    },
 ];
 
 /// Where a case stands: the number of its step, and of its name in there. None if the table has no place for it.
 #[must_use]
 pub fn place(case: &Case) -> Option<(usize, usize)> {
-    let places = STEPS.iter().enumerate().flat_map(|(step, of_it)| {
-        let cases = of_it.cases.split_whitespace().enumerate();
-        cases.map(move |(nth, which)| (which, (step, nth)))
+    static PLACES: LazyLock<HashMap<&str, (usize, usize)>> = LazyLock::new(|| {
+        let places = STEPS.iter().enumerate().flat_map(|(step, of_it)| {
+            let cases = of_it.cases.split_whitespace().enumerate();
+            cases.map(move |(nth, which)| (which, (step, nth)))
+        });
+        places.collect()
     });
-    let named = places.filter(|(which, _)| case.is_named_by(which));
-    let best = named.max_by_key(|(which, _)| which.len());
-    best.map(|(_, place)| place)
+    let clause = case.clause_id();
+    let group = clause.split('.').next()?;
+    let names = [&case.name, clause, group, group.get(..1)?];
+    names.iter().find_map(|which| PLACES.get(which)).copied()
 }
 
 /// The cases in this order; those of one place stay in theirs.

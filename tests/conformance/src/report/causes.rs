@@ -2,7 +2,7 @@
 
 use super::{Report, Status};
 use crate::case::{Stop, Verdict};
-use crate::cases::order;
+use crate::cases::order::{self, Goal};
 
 /// Cases that have come to the same, but for names and numbers. There is at least one.
 #[derive(Clone, Debug)]
@@ -17,27 +17,20 @@ impl Cause<'_> {
     /// The clauses of the others, each with the number of its cases.
     #[must_use]
     pub fn clauses_of_others(&self) -> Vec<(&str, usize)> {
-        let mut clauses: Vec<(&str, usize)> = Vec::new();
-        for verdict in &self.others {
-            let id = verdict.case.clause_id();
-            match clauses.iter_mut().find(|(clause, _)| *clause == id) {
-                Some((_, count)) => *count += 1,
-                None => clauses.push((id, 1)),
-            }
-        }
-        clauses
+        super::tally(self.others.iter().map(|verdict| verdict.case.clause_id()))
     }
 }
 
 impl Report {
-    /// What has come to this, each cause once, in the order in which one builds a server.
+    /// What has come to this, known failures aside: each cause once, in the order in which one builds a server.
     #[must_use]
     pub fn causes(&self, status: Status) -> Vec<Cause<'_>> {
         let verdicts = self.verdicts.iter();
         let mut verdicts: Vec<_> = verdicts
-            .filter(|verdict| Status::of(&verdict.result) == status)
+            .filter(|verdict| verdict.status() == status && !self.known.excuses(verdict))
             .collect();
-        verdicts.sort_by_cached_key(|verdict| order::place(&verdict.case));
+        verdicts
+            .sort_by_cached_key(|verdict| (Goal::of(&verdict.case), order::place(&verdict.case)));
         let mut causes: Vec<(String, Cause<'_>)> = Vec::new();
         for verdict in verdicts {
             let symptom = symptom(verdict);
@@ -111,91 +104,41 @@ fn general(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
-    use crate::cases;
 
-    /// A report of these cases, each with what it has come to.
-    fn report(failed: &[(&str, &str, &str)]) -> Report {
-        let all = cases::all();
-        let verdicts = failed.iter().map(|(name, expected, came)| {
-            let case = all.iter().find(|case| case.name == *name);
-            Verdict {
-                case: case.unwrap_or_else(|| panic!("no case {name}")).clone(),
-                result: Err(Stop::fail(*expected, *came)),
-                transcript: Vec::new(),
-                took: Duration::ZERO,
-            }
-        });
-        Report {
-            subject: String::new(),
-            command: String::new(),
-            verdicts: verdicts.collect(),
-            took: Duration::ZERO,
+    /// The first case of each cause and the number of others, of failures given as `case | expected | came`.
+    fn causes(failed: &[&str]) -> Vec<(String, usize)> {
+        let mut report = Report::default();
+        for failure in failed {
+            let parts: Vec<_> = failure.split(" | ").collect();
+            let case = &crate::cases::meant_by(&crate::cases::all(), parts[0])[0];
+            let stop = Stop::fail(parts[1], parts[2]);
+            report.verdicts.push(crate::untried(case, stop));
         }
-    }
-
-    fn names(report: &Report) -> Vec<(String, usize)> {
-        let causes = report.causes(Status::Fail);
-        let named = causes
-            .iter()
-            .map(|cause| (cause.first.case.name.clone(), cause.others.len()));
-        named.collect()
+        let named = |cause: &Cause<'_>| (cause.first.case.name.clone(), cause.others.len());
+        report.causes(Status::Fail).iter().map(named).collect()
     }
 
     #[test]
     fn the_same_silence_is_one_cause() {
-        let report = report(&[
-            (
-                "A1.4/plus",
-                "auth \"+6b\" (a plus sign) is refused: closed",
-                "nothing within 4.0 s",
-            ),
-            (
-                "A1.4/minus",
-                "auth \"-b\\\"7\" (a minus sign) is refused: closed",
-                "nothing within 4.1 s",
-            ),
-            (
-                "A2.5/4001",
-                "a wrong auth is refused: closed with 4001",
-                "nothing within 4.0 s",
-            ),
-            (
-                "H1.2/array",
-                "a header (JSON; HeaderNotJson) is refused: closed",
-                "nothing within 4.0 s",
-            ),
-            (
-                "H1.3/channel-null",
-                "a header (channel is null; HeaderWrongType) is refused: closed",
-                "text \"here\"",
-            ),
+        let causes = causes(&[
+            "H1.2/array | a header (JSON; HeaderNotJson) is refused: closed | nothing within 4.0 s",
+            r#"H1.3/channel-null | a header (channel is null) is refused: closed | text "here""#,
+            r#"A1.4/plus | auth "+6b" (a plus sign) is refused: closed | nothing within 4.0 s"#,
+            r#"A1.4/minus | auth "-b\"7" (a minus sign) is refused: closed | nothing within 4.1 s"#,
+            "A2.5/4001 | a wrong auth is refused: closed with 4001 | nothing within 4.0 s",
         ]);
-        let expected = [("H1.2/array".to_owned(), 1), ("A2.5/4001".to_owned(), 2)];
-        assert_eq!(names(&report), expected, "the header is built before auth");
+        let expected = [("A2.5/4001".to_owned(), 2), ("H1.2/array".to_owned(), 1)];
+        assert_eq!(causes, expected, "the lower goal comes first");
     }
 
     #[test]
     fn another_code_is_another_cause() {
-        let report = report(&[
-            (
-                "X1.3/4000-not-json",
-                "alice is closed with 4000",
-                "close 1011 \"\"",
-            ),
-            (
-                "X1.3/4000-binary",
-                "alice is closed with 4000",
-                "close 1002 \"\"",
-            ),
-            (
-                "X1.3/4001-auth",
-                "alice is closed with 4001",
-                "close 1011 \"\"",
-            ),
+        let causes = causes(&[
+            "X1.3/4000-not-json | alice is closed with 4000 | close 1011",
+            "X1.3/4000-binary | alice is closed with 4000 | close 1002",
+            "X1.3/4001-auth | alice is closed with 4001 | close 1011",
         ]);
-        assert_eq!(names(&report).len(), 3);
+        assert_eq!(causes.len(), 3);
     }
 }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::{Cause, Found, Report, Section, Status, library};
 use crate::case::{Stop, Verdict};
-use crate::cases::basics::BASICS;
+use crate::cases::order::Goal;
 use crate::clause::Level;
 
 const STYLE: &str = include_str!("page.css");
@@ -16,14 +16,8 @@ const SCRIPT: &str = include_str!("page.js");
 pub fn page(report: &Report) -> String {
     let mut page = String::new();
     let subject = escape(&report.subject);
-    let has = |status| {
-        Level::ALL
-            .iter()
-            .any(|level| report.count(*level, status) > 0)
-    };
-    let opens = [Status::Fail, Status::Inconclusive]
-        .into_iter()
-        .find(|status| has(*status));
+    let worst = report.verdicts.iter().map(Verdict::status).max();
+    let opens = worst.filter(|worst| *worst > Status::Pass);
     let _ = write!(
         page,
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
@@ -31,7 +25,10 @@ pub fn page(report: &Report) -> String {
          <title>Mles conformance: {subject}</title>\n<style>\n{STYLE}</style>\n\
          <h1>Mles conformance</h1>\n<p class=\"subject\">{subject}</p>\n"
     );
-    summary(&mut page, report);
+    for (status, line) in report.outcome() {
+        let (class, line) = (status.word(), escape(&line));
+        let _ = writeln!(page, "<p class=\"verdict {class}\">{line}</p>");
+    }
     causes(&mut page, report);
     page.push_str("<div class=\"columns\">\n<div>");
     basics(&mut page, report);
@@ -86,7 +83,7 @@ fn clause(page: &mut String, report: &Report, found: &Found<'_>, alike: &BTreeMa
     let statuses: Vec<_> = found
         .verdicts
         .iter()
-        .map(|verdict| Status::of(&verdict.result).word())
+        .map(|verdict| verdict.status().word())
         .collect();
     let open = if status == "fail" { " open" } else { "" };
     let id = found.clause.id;
@@ -120,15 +117,6 @@ fn section_id(section: &Section<'_>) -> String {
     let number = section.title.split(' ').next().unwrap_or_default();
     let document = section.document.trim_end_matches(".md");
     format!("{document}-{}", number.trim_end_matches('.'))
-}
-
-fn summary(page: &mut String, report: &Report) {
-    let verdict = match report.exit_code() {
-        0 => ("pass", "Every MUST that was tried is kept."),
-        1 => ("fail", "Not conforming: a MUST is not kept."),
-        _ => ("inconclusive", "Of some MUSTs it cannot be said."),
-    };
-    let _ = writeln!(page, "<p class=\"verdict {}\">{}</p>", verdict.0, verdict.1);
 }
 
 /// What to look at first: each way to fail once, in the order in which one builds a server.
@@ -168,12 +156,8 @@ fn causes(page: &mut String, report: &Report) {
 /// What works at all, in plain words.
 fn basics(page: &mut String, report: &Report) {
     let mut items = String::new();
-    for basic in BASICS {
-        let mut verdicts = report.verdicts.iter();
-        let Some(verdict) = verdicts.find(|verdict| verdict.case.name == basic.case) else {
-            continue;
-        };
-        let status = Status::of(&verdict.result);
+    for (basic, verdict) in report.basics() {
+        let status = verdict.status();
         let text = match status {
             Status::Fail => basic.broken,
             Status::Pass | Status::Inconclusive | Status::Skip => basic.works,
@@ -232,20 +216,20 @@ fn sections(page: &mut String, report: &Report) {
 }
 
 fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>) {
-    let status = Status::of(&verdict.result);
+    let status = verdict.status();
     let (class, told) = (status.word(), told(status));
     let case = &verdict.case;
     let name = escape(&case.name);
     // What has failed in the same way as another case says nothing new.
-    let open = if status == Status::Fail && like.is_none() {
-        " open"
-    } else {
-        ""
-    };
+    let is_known = report.known.excuses(verdict);
+    let is_new = status == Status::Fail && like.is_none() && !is_known;
+    let open = if is_new { " open" } else { "" };
+    let known = if is_known { ", known failure" } else { "" };
+    let goal = Goal::of(case).word();
     let _ = writeln!(
         page,
         "<details class=\"case {class}\" id=\"{name}\" data-status=\"{class}\"{open}><summary><b>{told}</b> \
-         <span class=\"id\">{name}</span> {}</summary>",
+         <span class=\"id\">{name}</span> {} <i>(goal: {goal}{known})</i></summary>",
         escape(&case.title)
     );
     match &verdict.result {
@@ -318,17 +302,8 @@ fn marked(text: &str) -> String {
 }
 
 fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            other => escaped.push(other),
-        }
-    }
-    escaped
+    let text = text.replace('&', "&amp;").replace('"', "&quot;");
+    text.replace('<', "&lt;").replace('>', "&gt;")
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{Report, Status};
 use crate::case::{Stop, Verdict};
+use crate::cases::order::Goal;
 use crate::clause::Level;
 
 /// The report as JSON. Its form is told in the README beside this crate.
@@ -37,6 +38,9 @@ pub fn value(report: &Report) -> Value {
         "command": report.command,
         "seconds": seconds(report.took),
         "exit_code": report.exit_code(),
+        "interoperable": report.reached(Goal::Interoperable).word(),
+        "complete": report.reached(Goal::Complete).word(),
+        "known_but_passed": report.known.passing(&report.verdicts),
         "summary": {
             "MUST": counts(Level::Must), "SHOULD": counts(Level::Should), "MAY": counts(Level::May),
         },
@@ -48,8 +52,10 @@ fn one(report: &Report, verdict: &Verdict) -> Value {
     let mut value = json!({
         "case": verdict.case.name,
         "title": verdict.case.title,
-        "status": Status::of(&verdict.result).word(),
+        "status": verdict.status().word(),
         "seconds": seconds(verdict.took),
+        "goal": Goal::of(&verdict.case).word(),
+        "known": report.known.excuses(verdict),
         "again": report.command_for(&verdict.case),
         "transcript": verdict.transcript.iter().map(|line| json!({
             "at": seconds(line.at), "who": line.who, "way": line.way.to_string(), "what": line.what,

@@ -6,7 +6,7 @@ mod walk;
 
 use std::io::{self, Write};
 
-use super::{Found, Report, Status};
+use super::{Found, Report, Status, count, counted, tally};
 use crate::case::{Stop, Verdict};
 use crate::clause::Level;
 use crate::runner::TOO_LONG;
@@ -113,19 +113,13 @@ fn write_found(
     let Some(status) = found.status else {
         return Ok(());
     };
-    let of = |wanted: Status| {
-        let verdicts = found.verdicts.iter();
-        verdicts
-            .filter(|verdict| Status::of(&verdict.result) == wanted)
-            .count()
-    };
+    let of = |status| count(found.verdicts.iter().copied(), status);
     let count = found.verdicts.len();
     let tried = count - of(Status::Skip);
     let mut told = match (status, tried) {
         (Status::Skip, _) => "not tried".to_owned(),
         (Status::Pass, 1) if count == 1 => found.verdicts[0].case.title.clone(),
-        (Status::Pass, 1) => "1 case".to_owned(),
-        (Status::Pass, _) => format!("{tried} cases"),
+        (Status::Pass, _) => counted(tried, "case"),
         (Status::Fail | Status::Inconclusive, _) => {
             format!("{} of {tried} passed", of(Status::Pass))
         }
@@ -150,7 +144,7 @@ fn write_verdict(
     style: Style,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    let status = Status::of(&verdict.result);
+    let status = verdict.status();
     let case = &verdict.case;
     writeln!(
         out,
@@ -180,15 +174,8 @@ fn write_verdict(
 /// It cannot be written.
 pub fn write_end(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
     writeln!(out)?;
-    for level in [Level::Must, Level::Should, Level::May] {
-        let count = |status| report.count(level, status);
-        let parts = [
-            Status::Pass,
-            Status::Fail,
-            Status::Inconclusive,
-            Status::Skip,
-        ]
-        .map(|status| (status, count(status)));
+    for level in Level::ALL {
+        let parts = Status::ALL.map(|status| (status, report.count(level, status)));
         if parts.iter().all(|(_, count)| *count == 0) {
             continue;
         }
@@ -205,55 +192,53 @@ pub fn write_end(report: &Report, style: Style, out: &mut impl Write) -> io::Res
         writeln!(out)?;
     }
     let seconds = report.took.as_secs_f32();
-    let clauses = report.clauses().len();
-    let count = report.verdicts.len();
-    writeln!(
-        out,
-        "{} cases about {clauses} clauses in {seconds:.1} s: {}",
-        count, report.subject
-    )?;
-    write_left_out(report, style, out)?;
+    let clauses = counted(report.clauses().len(), "clause");
+    let cases = counted(report.verdicts.len(), "case");
+    let subject = &report.subject;
+    writeln!(out, "{cases} about {clauses} in {seconds:.1} s: {subject}")?;
+    write_left_out(&report.verdicts, "", style, out)?;
     if style.is_verbose() {
         write_wrong(report, style, out)?;
     }
-    let verdict = match report.exit_code() {
-        0 => style.paint(Status::Pass, "every MUST that was tried is kept"),
-        1 => style.paint(Status::Fail, "not conforming: a MUST is not kept"),
-        _ => style.paint(Status::Inconclusive, "of some MUSTs it cannot be said"),
-    };
-    writeln!(out, "{verdict}")
+    write_outcome(report, style, out)
+}
+
+fn write_outcome(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
+    writeln!(out)?;
+    for (status, line) in report.outcome() {
+        writeln!(out, "{} {}", style.sign(status), style.paint(status, &line))?;
+    }
+    Ok(())
 }
 
 /// What was not tried, and why.
-fn write_left_out(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    let mut reasons: Vec<(&str, usize)> = Vec::new();
-    for verdict in &report.verdicts {
-        let Err(Stop::Skip(why)) = &verdict.result else {
-            continue;
-        };
+fn write_left_out(
+    verdicts: &[Verdict],
+    indent: &str,
+    style: Style,
+    out: &mut impl Write,
+) -> io::Result<()> {
+    let mut reasons = tally(verdicts.iter().filter_map(|verdict| match &verdict.result {
         // How long each of them takes, only the page says.
-        let why = match why.ends_with(TOO_LONG) {
-            true => "it takes longer than 30 s, and --slow was not given",
-            false => why,
-        };
-        match reasons.iter_mut().find(|(reason, _)| *reason == why) {
-            Some((_, count)) => *count += 1,
-            None => reasons.push((why, 1)),
+        Err(Stop::Skip(why)) if why.ends_with(TOO_LONG) => {
+            Some("it takes longer than 30 s, and --slow was not given")
         }
-    }
+        Err(Stop::Skip(why)) => Some(why),
+        _ => None,
+    }));
     reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     for (why, count) in reasons {
-        let told = format!("not tried: {count:>3}: {why}");
+        let told = format!("{indent}not tried: {count:>3}: {why}");
         writeln!(out, "{}", style.paint(Status::Skip, &told))?;
     }
     Ok(())
 }
 
-/// The names of what has not passed, once more: they client far above.
+/// The names of what has not passed, once more: they stand far above.
 fn write_wrong(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
     for status in [Status::Inconclusive, Status::Fail] {
         let verdicts = report.verdicts.iter();
-        for verdict in verdicts.filter(|verdict| Status::of(&verdict.result) == status) {
+        for verdict in verdicts.filter(|verdict| verdict.status() == status) {
             let level = verdict.case.clause().level;
             let told = format!("{} {} ({level})", sign(status), verdict.case.name);
             writeln!(out, "{}", style.paint(status, &told))?;

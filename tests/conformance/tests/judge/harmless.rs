@@ -320,11 +320,11 @@ fn servers_with_unusual_limits_are_right() {
         run(&subject, &cases, how, |verdict| judged.push(verdict));
         let is_right = |status| matches!(status, Status::Pass | Status::Skip);
         // With such times a busy machine may leave it open: alone it has to be said.
-        judged.retain(|verdict| !is_right(Status::of(&verdict.result)));
+        judged.retain(|verdict| !is_right(verdict.status()));
         let judged = judged
             .iter()
             .map(|verdict| until_right(|| run_one(&subject, &verdict.case)));
-        let wrongly = judged.filter(|verdict| !is_right(Status::of(&verdict.result)));
+        let wrongly = judged.filter(|verdict| !is_right(verdict.status()));
         let whom = format!("a server with {limits}");
         let wrong: Vec<_> = wrongly.map(|verdict| wrong(&verdict, &whom)).collect();
         (!wrong.is_empty()).then_some(wrong)

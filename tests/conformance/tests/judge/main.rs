@@ -14,6 +14,7 @@ mod auth;
 mod choice;
 mod clients;
 mod closing;
+mod command;
 mod coverage;
 mod dialers;
 mod general;
@@ -74,7 +75,7 @@ fn until_said(judge: impl Fn() -> Verdict) -> Verdict {
     const TRIES: usize = 3;
     let mut verdict = judge();
     for _ in 1..TRIES {
-        match Status::of(&verdict.result) {
+        match verdict.status() {
             Status::Pass | Status::Fail => break,
             Status::Skip | Status::Inconclusive => verdict = judge(),
         }
@@ -87,11 +88,11 @@ fn until_said(judge: impl Fn() -> Verdict) -> Verdict {
 fn until_right(judge: impl Fn() -> Verdict) -> Verdict {
     const IN_A_ROW: usize = 2;
     let mut verdict = until_said(&judge);
-    if Status::of(&verdict.result) == Status::Fail {
+    if verdict.status() == Status::Fail {
         eprintln!("tried again: {:?}: {:?}", verdict.case, verdict.result);
         for _ in 0..IN_A_ROW {
             verdict = until_said(&judge);
-            if Status::of(&verdict.result) != Status::Pass {
+            if verdict.status() != Status::Pass {
                 break;
             }
         }
@@ -111,7 +112,7 @@ fn not_failed(verdict: &Verdict, whom: &str) -> Option<Wrong> {
 
 /// What is wrong if a case comes to something else than this, on a machine that has what it needs.
 fn unless(expected: Status, verdict: &Verdict, whom: &str) -> Option<Wrong> {
-    let status = Status::of(&verdict.result);
+    let status = verdict.status();
     let is_left_out = status == Status::Skip && !can_be_tried(&verdict.case);
     (status != expected && !is_left_out).then(|| wrong(verdict, whom))
 }

@@ -150,7 +150,7 @@ impl Right {
     ) -> Verdict {
         let has_keys = self.pace.has_keys || case.needs_peers();
         let verdict = self.judge_with(case, started, &proxy, has_keys);
-        if Status::of(&verdict.result) != Status::Skip || case.needs_peers() {
+        if verdict.status() != Status::Skip || case.needs_peers() {
             return verdict;
         }
         self.judge_with(case, started, &proxy, !has_keys)
@@ -188,7 +188,7 @@ impl Right {
         target.shutdown = ends.then(|| format!("kill -TERM {}", server.id()));
         let verdict = run_one(&Subject::Server(Arc::new(target)), case);
         // If the case did not get as far, it is still there.
-        if ends && Status::of(&verdict.result) == Status::Pass {
+        if ends && verdict.status() == Status::Pass {
             alone.as_mut().map(Server::wait);
         }
         verdict

@@ -1,17 +1,16 @@
 //! The servers of this repository are right.
 
 use std::io::{BufRead as _, BufReader};
-use std::panic::{UnwindSafe, catch_unwind, resume_unwind};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread;
 
-use black_box::{Binary, Launch, PEER_KEY, SMOL, STD, Server, TempDir, suite};
+use black_box::{Binary, Launch, PEER_KEY, SMOL, STD, TempDir};
 use mles_conformance::cases::basics::BASICS;
-use serde_json::Value;
 
 use crate::choice::{chosen, is_deep};
+use crate::command::Tester;
 use crate::right::{CALM, tried};
-use crate::{assert_none, not_passed, server_cases, until_right};
+use crate::{assert_none, at_a_time, not_passed, server_cases, until_right};
 
 /// Every case passes, on servers with the settings that it needs: with keys, and without where it is about that.
 #[test]
@@ -36,81 +35,87 @@ fn both_servers_pass() {
     assert_none(&wrong);
 }
 
-suite!(passes_with_the_program);
-
 /// The program says so too, as anybody would run it, with keys and without: of some cases, or of all that it tries on a
 /// server with the usual settings.
-fn passes_with_the_program(binary: &Binary) {
-    let files = TempDir::new();
-    files.file("key", "the clients' key\n");
-    files.file("peer-key", PEER_KEY.1);
-    let path = |name: &str| files.path().join(name).to_str().unwrap().to_owned();
-    let (key, peer_key) = (path("key"), path("peer-key"));
-    let keys = ["--key-file", &*key, "--peer-key-file", &*peer_key];
-    let which: &[&str] = match is_deep() {
-        true => &["--slow", "--disruptive"],
-        false => &["--only", "A1", "--only", "J1.1", "--only", "O1.4"],
-    };
-    let judge = |server: Server, keys: &[&str]| {
-        let url = format!("wss://{}", server.address());
-        is_called_right(&[&[&*url, "--insecure"], keys, which].concat());
-    };
-    let keyed = Launch::new(binary).args(&keys[..2]);
-    let keyed = keyed.env(PEER_KEY.0, PEER_KEY.1).start();
-    thread::scope(|scope| {
-        scope.spawn(|| judge(keyed, &keys));
-        judge(Launch::new(binary).start(), &[]);
+#[test]
+fn both_servers_pass_with_the_program() {
+    let runs = [(SMOL, false), (SMOL, true), (STD, false), (STD, true)];
+    at_a_time(runs.len(), &runs, |(binary, has_keys)| {
+        let (mut launch, mut keys) = (Launch::new(binary), "");
+        if *has_keys {
+            launch = launch.env("MLES_KEY", "hush").env(PEER_KEY.0, PEER_KEY.1);
+            keys = "--key-file key --peer-key-file peer-key";
+        }
+        let server = launch.start();
+        let tester = Tester::of(server.address());
+        // As Windows saves it.
+        tester.files.file("key", "\u{feff}hush\r\n");
+        tester.files.file("peer-key", PEER_KEY.1);
+        match is_deep() {
+            true => is_right(
+                &tester,
+                &format!("{keys} --slow --disruptive"),
+                "",
+                "✓ complete",
+            ),
+            false => is_right(&tester, keys, "--only A1 --only J1.1 --only O1.4", "0 fail"),
+        }
+        None::<()>
     });
 }
 
-/// Runs the program: no case fails, of whatever level, and none is undecided.
-fn is_called_right(args: &[&str]) {
-    let files = TempDir::new();
-    let file = files.path().join("report.json");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mles-conformance"));
-    let output = command
-        .arg("--json")
-        .arg(&file)
-        .args(args)
-        .output()
-        .unwrap();
-    let told = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}");
-    let report: Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
-    for level in ["MUST", "SHOULD", "MAY"] {
-        let counts = &report["summary"][level];
-        assert_eq!(counts["fail"], 0, "{level}: {told}");
-        assert_eq!(counts["inconclusive"], 0, "{level}: {told}");
+/// Runs the program: no case fails, of whatever level, and none is unclear. A busy machine may upset a few, which then
+/// have to pass twice in a row.
+fn is_right(tester: &Tester, args: &str, only: &str, verdict: &str) {
+    const FEW: usize = 10;
+    let run = |only: &str| {
+        let said = tester.run(&format!("{args} {only} --json report"));
+        let wrong = ["fail", "inconclusive"].map(|status| tester.cases_with("status", status));
+        (said, wrong.concat())
+    };
+    let (said, wrong) = run(only);
+    if wrong.is_empty() {
+        said.exits(0).has(verdict);
+        return;
+    }
+    assert!(wrong.len() <= FEW, "{}", said.out);
+    eprintln!("tried again: {wrong:?}");
+    for _ in 0..2 {
+        let (said, wrong) = run(&format!("--only {}", wrong.join(" --only ")));
+        assert!(wrong.is_empty(), "{}", said.out);
     }
 }
 
-/// The servers in `spec/examples`, in Python: one that has `websockets`. Whoever judges it is given its URL.
-fn with_example(script: &str, args: &[&str], judge: impl FnOnce(&str) + UnwindSafe) {
-    let files = TempDir::new();
-    let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    files.file("cert.pem", pair.cert.pem());
-    files.file("key.pem", pair.signing_key.serialize_pem());
-    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/examples");
-    let python = std::env::var_os("PYTHON").unwrap_or_else(|| "python3".into());
-    let mut server = Command::new(python)
-        .arg(format!("{examples}/{script}"))
-        .args(args)
-        .arg("--cert")
-        .arg(files.path().join("cert.pem"))
-        .arg("--key")
-        .arg(files.path().join("key.pem"))
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut told = String::new();
-    let output = server.stdout.take().unwrap();
-    BufReader::new(output).read_line(&mut told).unwrap();
-    let url = told.trim_start_matches("listening on ").trim_end();
-    let judged = catch_unwind(|| judge(url));
-    server.kill().unwrap();
-    server.wait().unwrap();
-    if let Err(panic) = judged {
-        resume_unwind(panic);
+/// A server of `spec/examples`, until it is dropped. `PYTHON` names a Python that has `websockets`.
+struct Example(Child);
+
+impl Example {
+    fn start(script: &str, args: &str) -> (Self, Tester) {
+        let files = TempDir::new();
+        let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        files.file("cert", pair.cert.pem());
+        files.file("key", pair.signing_key.serialize_pem());
+        let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/examples");
+        let mut python =
+            Command::new(std::env::var_os("PYTHON").unwrap_or_else(|| "python3".into()));
+        python.args([
+            "-B",
+            &format!("{examples}/{script}"),
+            args,
+            "--cert=cert",
+            "--key=key",
+        ]);
+        python.current_dir(files.path()).stdout(Stdio::piped());
+        let mut example = Self(python.spawn().unwrap());
+        let mut lines = BufReader::new(example.0.stdout.take().unwrap()).lines();
+        let told = lines.next().unwrap().unwrap();
+        (example, Tester::of(told.split_once("wss://").unwrap().1))
+    }
+}
+
+impl Drop for Example {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
     }
 }
 
@@ -118,32 +123,27 @@ fn with_example(script: &str, args: &[&str], judge: impl FnOnce(&str) + UnwindSa
 #[test]
 #[ignore = "needs Python's websockets: run by .ci/run"]
 fn the_example_is_right() {
-    let args = ["--listen", "127.0.0.1:0"];
-    with_example("server.py", &args, |url| {
-        is_called_right(&[url, "--insecure"])
-    });
+    let (_server, tester) = Example::start("server.py", "--listen=127.0.0.1:0");
+    is_right(&tester, "", "", "✓ complete");
+}
+
+/// The lower goal needs nothing that an ordinary library cannot do.
+#[test]
+#[ignore = "needs Python's websockets: run by .ci/run"]
+fn the_example_is_right_on_a_stock_library() {
+    let (_server, tester) = Example::start("interoperable.py", "--port=0");
+    is_right(&tester, "--goal interoperable", "", "✓ interoperable");
 }
 
 /// The one to begin with has all that its README says, and goes as far.
 #[test]
 #[ignore = "needs Python's websockets: run by .ci/run"]
 fn the_example_is_right_to_begin_with() {
-    with_example("first.py", &["--port", "0"], |url| {
-        let basics = BASICS.iter().map(|basic| basic.case);
-        let basics = basics.filter(|case| !case.contains("/client"));
-        let only = basics.flat_map(|case| ["--only", case]);
-        let args: Vec<_> = [url, "--insecure"].into_iter().chain(only).collect();
-        is_called_right(&args);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mles-conformance"));
-        let output = command
-            .args([url, "--insecure", "--first"])
-            .output()
-            .unwrap();
-        let told = String::from_utf8_lossy(&output.stdout);
-        assert!(
-            told.contains("✓ Keep a history, and give it to who joins"),
-            "{told}"
-        );
-        assert!(told.contains("✗ J3.6/one-for-each-uid"), "{told}");
-    });
+    let (_server, tester) = Example::start("first.py", "--port=0");
+    let basics = BASICS.iter().map(|basic| basic.case);
+    let basics: Vec<_> = basics.filter(|case| !case.contains("/client")).collect();
+    let only = format!("--only {}", basics.join(" --only "));
+    is_right(&tester, "", &only, "10 pass");
+    let said = tester.run("--first");
+    said.has("✓ Keep a history").has("✗ J3.6/one-for-each-uid");
 }

@@ -114,7 +114,7 @@ fn nothing_passes_with_a_silent_server() {
     let trials: Vec<_> = cases.iter().flat_map(each).collect();
     let wrong = at_a_time(TOGETHER, &trials, |(case, (silent, subjects))| {
         let verdicts = subjects.iter().map(|subject| run_one(subject, case));
-        let mut said = verdicts.filter(|verdict| Status::of(&verdict.result) != Status::Skip);
+        let mut said = verdicts.filter(|verdict| verdict.status() != Status::Skip);
         passed(
             &said.next()?,
             &format!("a server that is silent {silent:?}"),

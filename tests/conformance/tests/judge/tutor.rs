@@ -3,63 +3,37 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener};
-use std::process::Command;
 use std::thread;
 
-use black_box::{Launch, STD, TempDir};
+use black_box::{Launch, STD, Server};
 use mles_conformance::cases::needs::needed_by;
 use mles_conformance::report::Status;
-use mles_conformance::wire::Opcode;
+use mles_conformance::wire::{Frame, Opcode};
 use mles_conformance::{Case, Run, Subject, run};
-use serde_json::Value;
 
 use crate::choice::slice;
-use crate::mutant::{self, is_data};
+use crate::command::Tester;
+use crate::mutant::{self, is_close, is_data};
 use crate::proxy::{Entry, Hooks, Proxy};
 use crate::right::{BRISK, target, tried};
 use crate::{assert_none, passed, server_cases};
 
-/// What the program says about a server: exit status, output, errors.
-fn judged(address: impl std::fmt::Display, args: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mles-conformance"));
-    let output = command
-        .arg(format!("wss://{address}"))
-        .args(args)
-        .output()
-        .unwrap();
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    (
-        output.status.code(),
-        text(&output.stdout),
-        text(&output.stderr),
-    )
-}
-
-/// The program judges nothing, and says why in a line that has all of this in it.
-fn assert_nothing_judged(address: impl std::fmt::Display, args: &[&str], has: &[&str]) {
-    let (code, out, error) = judged(address, args);
-    assert_eq!(
-        (code, &*out, error.lines().count()),
-        (Some(2), "", 1),
-        "{error}"
-    );
-    for part in has {
-        assert!(error.contains(part), "no {part:?} in: {error}");
-    }
+/// A tester of a server that is wrong in this way, and what has to live while it runs.
+fn behind(hooks: fn() -> Hooks) -> (Tester, (Proxy, Server)) {
+    let server = Launch::new(&STD).start();
+    let proxy = Proxy::start(server.address(), Entry::default(), hooks);
+    (Tester::of(proxy.address), (proxy, server))
 }
 
 #[test]
 fn a_certificate_that_is_not_trusted_ends_it_before_any_case() {
     let server = Launch::new(&STD).start();
-    let options = ["--insecure", "--ca FILE"];
-    assert_nothing_judged(server.address(), &[], &options);
-    // One that is not the server's.
-    let files = TempDir::new();
-    let other = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    files.file("other.pem", other.cert.pem());
-    let other = files.path().join("other.pem");
-    let args = ["--ca", other.to_str().unwrap()];
-    assert_nothing_judged(server.address(), &args, &options);
+    let tester = Tester::of(server.address());
+    tester.files.file("other.pem", &crate::program::IDENTITY.1);
+    for args in ["", "--ca other.pem"] {
+        tester.refuses(args, "--insecure");
+        tester.refuses(args, "--ca FILE");
+    }
 }
 
 /// The address of somebody who answers whatever comes first with this, and then ends the connection.
@@ -80,18 +54,14 @@ fn who_cannot_be_reached_or_speaks_no_tls_ends_it_before_any_case() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let nobody = listener.local_addr().unwrap();
     drop(listener);
-    assert_nothing_judged(
-        nobody,
-        &["--insecure"],
-        &["cannot be reached", "Check that the server runs"],
-    );
     let plain = who_says("HTTP/1.1 400 Bad Request\r\n\r\n");
-    assert_nothing_judged(plain, &["--insecure"], &["does not speak TLS"]);
-    assert_nothing_judged(
-        who_says(""),
-        &["--insecure"],
-        &["ends the connection during the TLS handshake"],
-    );
+    for (address, why) in [
+        (nobody, "Check that the server runs"),
+        (plain, "does not speak TLS"),
+        (who_says(""), "ends the connection during the TLS handshake"),
+    ] {
+        Tester::of(address).refuses("--insecure", why);
+    }
 }
 
 /// A server that sends messages to their sender, too.
@@ -108,100 +78,103 @@ fn echo() -> Hooks {
 
 #[test]
 fn it_stops_when_the_basics_fail() {
-    let server = Launch::new(&STD).start();
-    let proxy = Proxy::start(server.address(), Entry::default(), echo);
-    let (code, out, error) = judged(proxy.address, &["--insecure"]);
-    assert_eq!((code, &*error), (Some(1), ""), "{out}");
-    let first = out.lines().next().unwrap();
-    assert!(
-        first.starts_with("Basics: connect, join, talk, history, names: "),
-        "{first}"
-    );
-    assert!(!first.ends_with(" 10 of 10"), "{first}");
-    for part in [
-        "✗ talk     members receive their own messages (M1.2)",
-        "✓ connect  a WebSocket opens",
-        "Stopped here",
-        "--keep-going",
-    ] {
-        assert!(out.contains(part), "no {part:?} in: {out}");
-    }
-    // Neither the table of sections nor the verdict on all.
-    assert!(!out.contains("cases about"), "{out}");
+    let (tester, _server) = behind(echo);
+    let said = tester.run("");
+    said.exits(1)
+        .has("Basics: connect, join, talk, history, names: ")
+        .lacks(" 10 of 10")
+        .has("✗ talk     members receive their own messages (M1.2)")
+        .has("✓ connect  a WebSocket opens")
+        .has("Stopped here")
+        .has("--keep-going")
+        .has("✗ not interoperable")
+        .lacks("cases about");
     // Who chooses cases gets these, whatever the basics are.
-    let (code, out, _) = judged(
-        proxy.address,
-        &["--insecure", "--only", "T2.3", "--only", "M1.2"],
-    );
-    assert_eq!(code, Some(1), "{out}");
-    assert!(
-        out.contains("2 cases about 2 clauses") && !out.contains("Basics"),
-        "{out}"
-    );
+    let said = tester.run("--only M1.2");
+    said.exits(1).has("1 case about 1 clause ").lacks("Basics");
 }
 
 #[test]
 fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
-    let files = TempDir::new();
-    let report = files.path().join("report.json");
-    let server = Launch::new(&STD).start();
-    let proxy = Proxy::start(server.address(), Entry::default(), echo);
-    let which = [
-        "--insecure",
-        "--only",
-        "T2.3",
-        "--only",
-        "M1.2",
-        "--only",
-        "X1.17",
-    ];
-    let json = ["--json", report.to_str().unwrap()];
-    let (code, out, error) = judged(proxy.address, &[&["--first"], &which[..], &json].concat());
-    assert_eq!((code, &*error), (Some(1), ""), "{out}");
-    for part in [
-        "✓ Open a WebSocket over TLS",
-        "✗ Pass on what members say",
-        "✗ M1.2/not-to-the-sender",
-        "A server MUST NOT send a message back to the session it came from.",
-        "  expected  ",
-        "  came      ",
-        " < text ",
-        "--only M1.2/not-to-the-sender",
-        "--first=X1.17/head-before-method",
-    ] {
-        assert!(out.contains(part), "no {part:?} in: {out}");
-    }
-    assert!(!out.contains("Answer HTTP"), "{out}");
+    let (tester, _server) = behind(echo);
+    let first = |args| tester.run(&format!("--only T2.3 --only M1.2 --only X1.17 {args}"));
+    first("--first --json report")
+        .exits(1)
+        .has("✓ Open a WebSocket over TLS")
+        .has("✗ Pass on what members say")
+        .has("✗ M1.2/not-to-the-sender")
+        .has("A server MUST NOT send a message back to the session it came from.")
+        .has("  expected  ")
+        .has("  came      ")
+        .has(" < text ")
+        .has("--only M1.2/not-to-the-sender")
+        .has("--first=X1.17/")
+        .has("--first --except M1.2/not-to-the-sender")
+        .lacks("Answer HTTP");
     // What it did not come to is in the report, as not tried.
-    let report: Value = serde_json::from_str(&std::fs::read_to_string(report).unwrap()).unwrap();
-    let clauses = report["clauses"].as_array().unwrap();
-    let status = |id: &str| {
-        let clause = clauses.iter().find(|clause| clause["clause"] == id);
-        clause.unwrap()["status"].clone()
-    };
-    assert_eq!(
-        [status("T2.3"), status("M1.2"), status("X1.17")],
-        ["pass", "fail", "skip"]
-    );
-    // It begins where it is told to, and says so if everything passes.
-    let (code, out, _) = judged(proxy.address, &[&["--first=X1.17"], &which[..]].concat());
-    assert_eq!(code, Some(0), "{out}");
-    assert!(
-        !out.contains("Open a WebSocket")
-            && out.contains("✓ Answer HTTP that does not become a session: 7 cases"),
-        "{out}"
-    );
-    let (code, same, _) = judged(proxy.address, &[&["--first=17"], &which[..]].concat());
-    assert_eq!((code, same.lines().next()), (Some(0), out.lines().next()));
-    for (wrong, why) in [
-        ("Z9", "there is no such case"),
-        ("99", "there are 20 steps"),
-    ] {
-        let first = format!("--first={wrong}");
-        let (code, _, error) = judged(proxy.address, &[&first, "--insecure"]);
-        assert_eq!(code, Some(2));
-        assert!(error.contains(&format!("{first}: {why}")), "{error}");
+    let count = |status| tester.cases_with("status", status).len();
+    assert_eq!(["pass", "fail", "skip"].map(count), [1, 1, 8]);
+    let http = "17. ✓ Answer HTTP that does not become a session: 7 cases\n      not tried:   1: ";
+    for from in ["--first=X1.17", "--first=17", "--first=http"] {
+        first(from).exits(0).has(http).lacks("Open a WebSocket");
     }
+    let said = first("--first --except M1.2");
+    said.exits(0).has("0 cases, 1 known failure").has(http);
+    tester.refuses("--insecure --first=Z9", "--first=Z9: there is no such case");
+    tester.refuses("--insecure --first=99", "--first=99: there are 20 steps");
+}
+
+/// A server that answers close frames with another code, as libraries do.
+fn other_code() -> Hooks {
+    Hooks::default().down(|frame, wires| match is_close(&frame) {
+        true => wires.send_client(Frame::close(1001, "")),
+        false => wires.send_client(frame),
+    })
+}
+
+#[test]
+fn the_exit_status_follows_the_goal_and_ignores_known_failures() {
+    let (tester, _server) = behind(other_code);
+    let run = |args| tester.run(&format!("--only T2.3 --only X1.4/no-code {args}"));
+    run("").exits(1).has("not judged whether interoperable");
+    run("--goal interoperable").exits(0).lacks("✗");
+    tester.refuses("--insecure --only X1.4 --goal interoperable", "none of");
+    run("--except X1.4/any-code").exits(1);
+    let text = "\u{feff}# The library\r\n\r\n x1.4/no-code\t# its code\r\nT2.3, M4";
+    let utf16 = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for saved in [text.as_bytes().to_vec(), utf16] {
+        tester.files.file("known", saved);
+        let said = run("--except-file known --json report --html page");
+        said.exits(0).lacks("expected");
+        for part in ["1 known failure", "but passed: T2.3", "not complete"] {
+            said.has(part);
+            assert!(tester.read("page").contains(part), "{part}");
+        }
+        assert_eq!(tester.cases_with("known", true), ["X1.4/no-code"]);
+        let report = tester.report();
+        assert_eq!(report["known_but_passed"].to_string(), r#"["T2.3"]"#);
+        assert_eq!(report["interoperable"], "skip");
+        assert_eq!(report["complete"], "fail");
+    }
+    tester.files.file("typo", "X1.4\r\nX1.4/no\r\n");
+    tester.refuses("--except-file typo", "typo:2: there is no case \"X1.4/no\"");
+    tester.refuses("--except-file missing", "can't read 'missing'");
+    tester.refuses("--except Z9", "--except: there is no case \"Z9\"");
+}
+
+#[test]
+fn a_server_that_loses_messages_is_not_interoperable() {
+    let (tester, _server) = behind(|| {
+        Hooks::default().down(|frame, wires| {
+            if !is_data(&frame) {
+                wires.send_client(frame);
+            }
+        })
+    });
+    let said = tester.run("--goal interoperable --only M1.1 --only J1.3");
+    said.exits(1).has("✗ not interoperable");
+    // Beside the failures, one of the cases that did not get as far is shown in full.
+    said.has("  expected  ").has("  unclear   ");
 }
 
 /// A server that never pings anybody.
@@ -215,8 +188,7 @@ fn no_pings() -> Hooks {
 
 #[test]
 fn what_needs_a_case_that_fails_is_unclear_without_a_try() {
-    let server = Launch::new(&STD).start();
-    let proxy = Proxy::start(server.address(), Entry::default(), no_pings);
+    let (_, (proxy, _server)) = behind(no_pings);
     let mut subject = target(proxy.address, "");
     subject.patience = BRISK.patience;
     let subject = Subject::Server(subject.into());
@@ -230,10 +202,7 @@ fn what_needs_a_case_that_fails_is_unclear_without_a_try() {
     };
     let mut verdicts = Vec::new();
     run(&subject, &cases, how, |verdict| verdicts.push(verdict));
-    let statuses: Vec<_> = verdicts
-        .iter()
-        .map(|verdict| Status::of(&verdict.result))
-        .collect();
+    let statuses: Vec<_> = verdicts.iter().map(|verdict| verdict.status()).collect();
     assert_eq!(
         statuses,
         [Status::Fail, Status::Inconclusive],

@@ -2,37 +2,24 @@
 
 use std::io::{self, Write};
 
-use super::{LINES_ALONE, Style, write_failure};
-use crate::case::Verdict;
-use crate::cases::basics::{BASICS, Basic};
-use crate::report::{Report, Status};
+use super::{LINES_ALONE, Style, write_failure, write_outcome};
+use crate::report::{Report, Status, count};
 
 /// Writes a line for each of the basics, and what those have come to that do not work. Gives whether all work that were
-/// tried.
+/// tried, known failures aside.
 ///
 /// # Errors
 /// It cannot be written.
 pub fn write_basics(report: &Report, style: Style, out: &mut impl Write) -> io::Result<bool> {
-    let found = |basic: &'static Basic| {
-        let mut verdicts = report.verdicts.iter();
-        let verdict = verdicts.find(|verdict| verdict.case.name == basic.case)?;
-        Some((basic, verdict))
-    };
-    let found: Vec<_> = BASICS.iter().filter_map(found).collect();
-    let status = |verdict: &Verdict| Status::of(&verdict.result);
+    let found = report.basics();
+    let verdicts = || found.iter().map(|(_, verdict)| *verdict);
     let mut topics: Vec<_> = found.iter().map(|(basic, _)| basic.topic).collect();
     topics.dedup();
-    let tried = found
-        .iter()
-        .filter(|(_, verdict)| status(verdict) != Status::Skip)
-        .count();
-    let right = found
-        .iter()
-        .filter(|(_, verdict)| status(verdict) == Status::Pass)
-        .count();
+    let tried = found.len() - count(verdicts(), Status::Skip);
+    let right = count(verdicts(), Status::Pass);
     writeln!(out, "Basics: {}: {right} of {tried}", topics.join(", "))?;
     for (basic, verdict) in &found {
-        let status = status(verdict);
+        let status = verdict.status();
         let told = match status {
             Status::Pass => basic.works.to_owned(),
             Status::Fail => format!("{} ({})", basic.broken, verdict.case.clause_id()),
@@ -41,7 +28,7 @@ pub fn write_basics(report: &Report, style: Style, out: &mut impl Write) -> io::
         };
         writeln!(out, "  {} {:<8} {told}", style.sign(status), basic.topic)?;
     }
-    Ok(right == tried)
+    Ok(verdicts().all(|it| it.status() <= Status::Pass || report.known.excuses(it)))
 }
 
 /// Writes why the run ends with the basics, and what to do next.
@@ -67,5 +54,6 @@ pub fn write_why_only_basics(
          all cases nevertheless:             {0} --keep-going\n  \
          one thing to do after the other:    {0} --first",
         report.command
-    )
+    )?;
+    write_outcome(report, style, out)
 }

@@ -52,7 +52,7 @@ pub(super) fn write_sections(
 /// The first causes of failures with all that there is to tell, the others by name.
 pub(super) fn write_causes(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
     let failed = report.causes(Status::Fail);
-    let unclear = report.causes(Status::Inconclusive);
+    let mut unclear = report.causes(Status::Inconclusive);
     let count =
         |causes: &[Cause<'_>]| -> usize { causes.iter().map(|cause| 1 + cause.others.len()).sum() };
     let (cases, ways) = (count(&failed), failed.len());
@@ -66,9 +66,13 @@ pub(super) fn write_causes(report: &Report, style: Style, out: &mut impl Write) 
             "\n{cases} cases fail, in {ways} different ways. The first {first}, in the order in which one builds a server:"
         )?;
     }
-    // What is unclear is told if nothing else is.
+    // What is unclear is told if nothing else is. Among chosen cases, its cause may be none of those that fail.
     let (told_unclear, rest_unclear) = match told.is_empty() {
         true => first_of_clauses(unclear, tells_all),
+        false if tells_all => {
+            unclear.sort_by_key(|cause| cause.others.len());
+            (Vec::from_iter(unclear.pop()), unclear)
+        }
         false => (Vec::new(), unclear),
     };
     let lines = match told.len() + told_unclear.len() {
@@ -149,7 +153,7 @@ pub fn write_failure(
 ) -> io::Result<()> {
     let verdict = cause.first;
     let (case, clause) = (&verdict.case, verdict.case.clause());
-    let status = Status::of(&verdict.result);
+    let status = verdict.status();
     let title = format!("{}: {}", case.name, case.title);
     writeln!(
         out,

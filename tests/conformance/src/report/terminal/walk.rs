@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use super::{LINES_ALONE, Style, write_failure};
-use crate::report::{Cause, Report, Status};
+use super::{LINES_ALONE, Style, write_failure, write_left_out, write_outcome};
+use crate::report::{Cause, Report, Status, count, counted};
 use crate::{Case, Verdict, Walk};
 
 /// Writes a line for a step that was walked.
@@ -17,28 +17,21 @@ pub fn write_step(
     style: Style,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    let count = |wanted: Status| {
-        let verdicts = walk.verdicts.iter();
-        verdicts
-            .filter(|verdict| Status::of(&verdict.result) == wanted)
-            .count()
-    };
-    let stopped = walk
-        .stopped
-        .map(|nth| Status::of(&walk.verdicts[nth].result));
-    let (passed, skipped) = (count(Status::Pass), count(Status::Skip));
-    let status = stopped.unwrap_or(if passed == 0 {
-        Status::Skip
-    } else {
+    let passed = count(&walk.verdicts, Status::Pass);
+    let known = walk.verdicts.len() - passed - count(&walk.verdicts, Status::Skip);
+    let (cases, failures) = (counted(passed, "case"), counted(known, "known failure"));
+    let status = if passed > 0 {
         Status::Pass
-    });
-    let told = match (status, skipped) {
-        (Status::Pass, 0) => format!("{passed} cases"),
-        (Status::Pass, _) => format!("{passed} cases, {skipped} not tried"),
-        (Status::Skip, _) => format!("{skipped} not tried"),
-        (Status::Fail | Status::Inconclusive, _) => "here it stops".to_owned(),
+    } else {
+        Status::Skip
     };
-    writeln!(out, "{number:>2}. {} {title}: {told}", style.sign(status))
+    let (status, told) = match (walk.stopped, known) {
+        (Some(nth), _) => (walk.verdicts[nth].status(), "here it stops".to_owned()),
+        (None, 0) => (status, cases),
+        (None, _) => (status, format!("{cases}, {failures}")),
+    };
+    writeln!(out, "{number:>2}. {} {title}: {told}", style.sign(status))?;
+    write_left_out(&walk.verdicts, "      ", style, out)
 }
 
 /// Writes the first case that has not passed, and how to go on.
@@ -58,13 +51,11 @@ pub fn write_stop(
     };
     writeln!(out)?;
     write_failure(report, &cause, LINES_ALONE, style, out)?;
-    writeln!(out, "\nOnce it passes:  {} --first", report.command)?;
+    let (first, name) = (format!("{} --first", report.command), &verdict.case.name);
+    writeln!(out, "\nOnce it passes:      {first}")?;
     if let Some(next) = next {
-        writeln!(
-            out,
-            "Leave it for later:  {} --first={}",
-            report.command, next.name
-        )?;
+        writeln!(out, "Leave it for later:  {first}={}", next.name)?;
     }
-    Ok(())
+    writeln!(out, "Leave it out:        {first} --except {name}")?;
+    write_outcome(report, style, out)
 }

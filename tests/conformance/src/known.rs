@@ -1,0 +1,72 @@
+//! Known failures: cases that are tried, but neither decide the exit status nor stop a run.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use mles_common::io::file::NamedFile;
+
+use crate::cases::needs::needed_by;
+use crate::report::Status;
+use crate::{Case, Verdict};
+
+/// The letters, groups, clauses and whole names of cases that may fail.
+#[derive(Clone, Debug, Default)]
+pub struct Known(BTreeSet<String>);
+
+impl Known {
+    /// Adds the names in a list, which are separated by white space or commas.
+    ///
+    /// # Errors
+    /// One of them names none of these cases.
+    pub fn add(&mut self, list: &str, cases: &[Case]) -> Result<(), String> {
+        for given in list.replace(',', " ").split_whitespace() {
+            let mut which = given.to_owned();
+            if let Some(letter) = which.get_mut(..1) {
+                letter.make_ascii_uppercase();
+            }
+            if !cases.iter().any(|case| case.is_named_by(&which)) {
+                return Err(format!("there is no case {given:?}; --list shows them all"));
+            }
+            self.0.insert(which);
+        }
+        Ok(())
+    }
+
+    /// Adds the names in a file, in which `#` begins a comment.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has a name of none of these cases.
+    pub fn add_file(&mut self, file: &Path, cases: &[Case]) -> Result<(), String> {
+        let text = NamedFile::new("--except-file", file).read_text(1 << 20, "a list of cases")?;
+        let text = String::from_utf8_lossy(&text).replace("\r\n", "\n");
+        for (line, number) in text.split(['\n', '\r']).zip(1..) {
+            let added = self.add(line.split('#').next().unwrap_or_default(), cases);
+            added.map_err(|error| format!("{}:{number}: {error}", file.display()))?;
+        }
+        Ok(())
+    }
+
+    /// Whether the verdict is a known failure, or is unclear and needs a case that is one.
+    #[must_use]
+    pub fn excuses(&self, verdict: &Verdict) -> bool {
+        let has = |name: &str| self.0.iter().any(|which| crate::case::names(which, name));
+        match verdict.status() {
+            Status::Pass | Status::Skip => false,
+            Status::Fail => has(&verdict.case.name),
+            Status::Inconclusive => {
+                let was_tried = !verdict.transcript.is_empty();
+                has(&verdict.case.name) || !was_tried && needed_by(&verdict.case).any(has)
+            }
+        }
+    }
+
+    /// The entries whose cases pass, as far as they were tried.
+    #[must_use]
+    pub fn passing(&self, verdicts: &[Verdict]) -> Vec<&str> {
+        let passes = |which: &&str| {
+            let named = verdicts.iter().filter(|it| it.case.is_named_by(which));
+            named.map(Verdict::status).max() == Some(Status::Pass)
+        };
+        self.0.iter().map(String::as_str).filter(passes).collect()
+    }
+}

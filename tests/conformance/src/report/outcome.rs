@@ -1,0 +1,116 @@
+//! The outcome of a whole run: which goals are reached, and the exit status.
+
+use super::{Report, Status, counted};
+use crate::Verdict;
+use crate::cases::order::Goal;
+use crate::clause::Level;
+
+impl Report {
+    /// The verdicts that decide on a goal.
+    fn musts(&self, goal: Goal) -> impl Iterator<Item = &Verdict> {
+        let verdicts = self.verdicts.iter();
+        verdicts
+            .filter(move |it| it.case.clause().level == Level::Must && Goal::of(&it.case) <= goal)
+    }
+
+    /// Whether a goal is reached. Known failures count, and a part of its cases cannot reach it.
+    #[must_use]
+    pub fn reached(&self, goal: Goal) -> Status {
+        match self.musts(goal).map(Verdict::status).max() {
+            Some(Status::Pass) if self.left_out.is_some_and(|lowest| lowest <= goal) => {
+                Status::Skip
+            }
+            worst => worst.unwrap_or(Status::Skip),
+        }
+    }
+
+    /// 0 if every MUST that was tried is kept, known failures aside; 1 if one is not; 3 if of one it cannot be said.
+    #[must_use]
+    pub fn exit_code(&self) -> u8 {
+        let counting = self
+            .musts(Goal::Complete)
+            .filter(|it| !self.known.excuses(it));
+        match counting.map(Verdict::status).max() {
+            Some(Status::Pass) => 0,
+            Some(Status::Fail) => 1,
+            Some(Status::Inconclusive | Status::Skip) | None => 3,
+        }
+    }
+
+    /// The outcome for a person: lines about known failures, then one for each goal.
+    pub(super) fn outcome(&self) -> Vec<(Status, String)> {
+        let mut lines = Vec::new();
+        let known = self.verdicts.iter().filter(|it| self.known.excuses(it));
+        if let count @ 1.. = known.count() {
+            let known = counted(count, "known failure");
+            lines.push((Status::Skip, format!("the exit status ignores {known}")));
+        }
+        let passing = self.known.passing(&self.verdicts).join(" ");
+        if !passing.is_empty() {
+            lines.push((
+                Status::Pass,
+                format!("listed as known to fail, but passed: {passing}"),
+            ));
+        }
+        for goal in Goal::ALL {
+            let (status, word) = (self.reached(goal), goal.word());
+            let cases = self.musts(goal).filter(|it| it.status() == status);
+            let cases = counted(cases.count(), "case");
+            let line = match (status, goal) {
+                (Status::Pass, Goal::Interoperable) => {
+                    format!("{word}: nothing fails that shows in ordinary use")
+                }
+                (Status::Pass, Goal::Complete) => {
+                    format!("{word}: every MUST that was tried is kept")
+                }
+                (Status::Fail, _) => format!("not {word}: a MUST is not kept in {cases}"),
+                (Status::Inconclusive, _) => {
+                    format!("unclear whether {word}: {cases} could not be judged")
+                }
+                (Status::Skip, _) => format!("not judged whether {word}: cases were left out"),
+            };
+            lines.push((status, line));
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::report::NOT_REACHED;
+    use crate::report::Status::{Fail, Inconclusive, Pass, Skip};
+    use crate::wire::Trust;
+    use crate::{Stop, Subject, Target, cases, untried};
+
+    #[test]
+    fn a_clause_decides_its_goal_and_the_higher_one() {
+        let target = Target::new("wss://127.0.0.1:1", Trust::Anyone).expect("a URL");
+        let subject = Subject::Server(target.into());
+        let (fails, unclear) = (Stop::fail("", ""), Stop::Inconclusive(String::new()));
+        for (clause, stop, known, reached, code) in [
+            ("M1.1", &fails, "", [Fail, Fail], 1),
+            ("M1.1", &fails, "M1", [Fail, Fail], 0),
+            ("X1.17", &fails, "X1.1", [Pass, Fail], 1),
+            ("J2.9", &fails, "", [Pass, Pass], 0), // a SHOULD
+            ("X1.9", &unclear, "", [Pass, Inconclusive], 3),
+            ("J1.3", &unclear, "J1.2", [Inconclusive; 2], 0), // which it needs
+            ("X1.9", &Stop::Skip(NOT_REACHED.into()), "", [Pass, Skip], 0),
+        ] {
+            let all = cases::all();
+            let mut verdicts: Vec<_> = all.iter().map(|it| untried(it, stop.clone())).collect();
+            for other in verdicts
+                .iter_mut()
+                .filter(|it| it.case.clause_id() != clause)
+            {
+                other.result = Ok(());
+            }
+            let mut report = Report::new(&subject, verdicts, Duration::ZERO);
+            report.known.add(known, &all).expect("cases");
+            let found = Goal::ALL.map(|goal| report.reached(goal));
+            assert_eq!((found, report.exit_code()), (reached, code), "{clause}");
+        }
+    }
+}

@@ -4,15 +4,15 @@ use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::sync::{Arc, LazyLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
-use rustls::{ServerConfig, ServerConnection};
+use rustls::ServerConnection;
 use serde_json::Value;
 
 use crate::case::{Case, Judged, Stop};
@@ -21,32 +21,8 @@ use crate::server_test::random_digits;
 use crate::session::{Message, Session};
 use crate::subject::Program;
 use crate::transcript::{Transcript, Way, shown};
+pub(crate) use crate::wire::certificate;
 use crate::wire::{self, Request, Response, Stream, complete, server_config};
-
-/// The certificate of the tester's own server.
-struct Identity {
-    pem: String,
-    config: Result<Arc<ServerConfig>, String>,
-}
-
-static IDENTITY: LazyLock<Identity> = LazyLock::new(|| {
-    let names = ["localhost".to_owned(), "127.0.0.1".to_owned()];
-    match rcgen::generate_simple_self_signed(names) {
-        Ok(pair) => {
-            let key = pair.signing_key.serialize_der();
-            let certificate = pair.cert.der().clone();
-            let config = server_config(certificate, key, rustls::ALL_VERSIONS, &["http/1.1"]);
-            Identity {
-                pem: pair.cert.pem(),
-                config: config.map(Arc::new).map_err(|error| error.to_string()),
-            }
-        }
-        Err(error) => Identity {
-            pem: String::new(),
-            config: Err(error.to_string()),
-        },
-    }
-});
 
 /// What a case about a client works with.
 #[derive(Debug)]
@@ -68,7 +44,6 @@ pub struct ClientTest {
 #[derive(Debug)]
 struct Process {
     child: Child,
-    stdin: Option<ChildStdin>,
     lines: Receiver<String>,
 }
 
@@ -115,7 +90,7 @@ impl ClientTest {
             .local_addr()
             .map_err(|error| broken("no address", &error))?;
         self.listener = Some(listener);
-        std::fs::write(&self.file, &IDENTITY.pem)
+        std::fs::write(&self.file, certificate())
             .map_err(|error| broken(&self.file.display().to_string(), &error))?;
         if let Some(via) = &self.program.via {
             address = via(address);
@@ -150,26 +125,13 @@ impl ClientTest {
             .map_err(|error| broken("the client cannot be started", &error))?;
         let (sender, lines) = channel();
         if let Some(out) = child.stdout.take() {
-            let transcript = self.transcript.clone();
-            thread::spawn(move || {
-                // Split at line feeds alone: a message may hold anything else.
-                for line in BufReader::new(out).split(b'\n').map_while(Result::ok) {
-                    transcript.add("stdout", Way::Came, shown(&line));
-                    let line = String::from_utf8_lossy(&line).into_owned();
-                    if sender.send(line).is_err() {
-                        return;
-                    }
-                }
-            });
+            let send = move |line: &[u8]| _ = sender.send(String::from_utf8_lossy(line).into());
+            each_line(out, "stdout", &self.transcript, send);
         }
         if let Some(err) = child.stderr.take() {
             tell(err, "stderr", &self.transcript);
         }
-        self.process = Some(Process {
-            stdin: child.stdin.take(),
-            child,
-            lines,
-        });
+        self.process = Some(Process { child, lines });
         Ok(())
     }
 
@@ -249,19 +211,10 @@ impl ClientTest {
     pub fn give(&mut self, line: &str) -> Judged {
         self.transcript
             .add("stdin", Way::Sent, shown(line.as_bytes()));
-        let stdin = self
-            .process
-            .as_mut()
-            .and_then(|process| process.stdin.as_mut());
-        let written = stdin.map(|stdin| {
-            stdin.write_all(format!("{line}\n").as_bytes())?;
-            stdin.flush()
-        });
-        match written {
-            Some(Ok(())) => Ok(()),
-            Some(Err(error)) => Err(Stop::fail("the client reads its input", error.to_string())),
-            None => Err(Stop::Inconclusive("the client is not running".into())),
-        }
+        let stdin = self.process.as_mut().and_then(|it| it.child.stdin.as_mut());
+        let stdin = stdin.ok_or_else(|| Stop::Inconclusive("the client is not running".into()))?;
+        let written = stdin.write_all(format!("{line}\n").as_bytes());
+        written.map_err(|error| Stop::fail("the client reads its input", error.to_string()))
     }
 
     /// The client's next line is this one.
@@ -299,36 +252,38 @@ impl Drop for ClientTest {
     fn drop(&mut self) {
         if let Some(process) = &mut self.process {
             // The shell, and what it has started.
-            if let Ok(pid) = i32::try_from(process.child.id())
-                && let Some(group) = Pid::from_raw(pid)
-            {
-                let _ = kill_process_group(group, Signal::KILL);
-            }
+            let _ = kill_process_group(Pid::from_child(&process.child), Signal::KILL);
             let _ = process.child.wait();
         }
         let _ = std::fs::remove_file(&self.file);
     }
 }
 
-/// What the tester's own servers show, in PEM.
-pub(crate) fn certificate() -> &'static str {
-    &IDENTITY.pem
-}
-
 /// Notes each line that a process writes.
 pub(crate) fn tell(out: impl Read + Send + 'static, who: &'static str, transcript: &Transcript) {
+    each_line(out, who, transcript, |_| {});
+}
+
+fn each_line(
+    out: impl Read + Send + 'static,
+    who: &'static str,
+    transcript: &Transcript,
+    then: impl Fn(&[u8]) + Send + 'static,
+) {
     let transcript = transcript.clone();
     thread::spawn(move || {
+        // Split at line feeds alone: a message may hold anything else.
         for line in BufReader::new(out).split(b'\n').map_while(Result::ok) {
             transcript.add(who, Way::Came, shown(&line));
+            then(&line);
         }
     });
 }
 
 /// TLS on a connection that the tester has accepted.
 pub(crate) fn shake(connection: Connection, patience: Duration) -> Judged<Connection> {
-    let config = IDENTITY.config.clone().map_err(Stop::Inconclusive)?;
-    let tls = ServerConnection::new(config);
+    let config = server_config(rustls::ALL_VERSIONS, &["http/1.1"]);
+    let tls = config.and_then(|config| ServerConnection::new(config.into()));
     let tls = tls.map_err(|error| Stop::Inconclusive(error.to_string()))?;
     let mut stream = Stream::tls(connection.stream.into_tcp(), tls);
     let shaken = stream.shake(patience);
@@ -368,12 +323,8 @@ fn url(address: SocketAddr) -> String {
 
 /// The header that a message is.
 pub fn header_of(message: &Message) -> Judged<Value> {
-    let value = match message.text {
-        true => serde_json::from_slice::<Value>(&message.payload).ok(),
-        false => None,
-    };
-    match value {
-        Some(value) if value.is_object() => Ok(value),
+    match serde_json::from_slice::<Value>(&message.payload) {
+        Ok(value) if message.text && value.is_object() => Ok(value),
         _ => Err(Stop::fail(
             "the first frame is a text with a JSON object",
             message.to_string(),

@@ -94,17 +94,7 @@ impl Target {
     /// # Errors
     /// None of its addresses takes one.
     pub fn connect(&self) -> Result<TcpStream, String> {
-        let mut errors = Vec::new();
-        for address in &self.addresses {
-            match TcpStream::connect_timeout(address, self.patience) {
-                Ok(stream) => {
-                    let _ = stream.set_nodelay(true);
-                    return Ok(stream);
-                }
-                Err(error) => errors.push(format!("{address}: {error}")),
-            }
-        }
-        Err(format!("no connection: {}", errors.join("; ")))
+        self.dial(None)
     }
 
     /// A TCP connection whose end here takes little that nobody reads, so that the server notices soon.
@@ -112,18 +102,23 @@ impl Target {
     /// # Errors
     /// None of its addresses takes one.
     pub fn connect_narrow(&self) -> Result<TcpStream, String> {
-        const NARROW: usize = 8 << 10;
-        let narrow = |address: &SocketAddr| {
+        self.dial(Some(8 << 10))
+    }
+
+    fn dial(&self, receive_buffer: Option<usize>) -> Result<TcpStream, String> {
+        let connect = |address: &SocketAddr| {
             let domain = Domain::for_address(*address);
             let socket = Socket::new(domain, Type::STREAM, None)?;
-            socket.set_recv_buffer_size(NARROW)?;
+            if let Some(size) = receive_buffer {
+                socket.set_recv_buffer_size(size)?;
+            }
             socket.connect_timeout(&(*address).into(), self.patience)?;
             socket.set_tcp_nodelay(true)?;
             Ok::<_, std::io::Error>(TcpStream::from(socket))
         };
         let mut errors = Vec::new();
         for address in &self.addresses {
-            match narrow(address) {
+            match connect(address) {
                 Ok(stream) => return Ok(stream),
                 Err(error) => errors.push(format!("{address}: {error}")),
             }

@@ -9,4 +9,4 @@ mod tls;
 pub use frame::{Close, Decoder, Fault, Frame, Length, Opcode, Piece, head};
 pub use http::{Request, Response, accept_of, complete};
 pub use stream::{End, Read, Stream};
-pub use tls::{Trust, client_config, hello, server_config};
+pub use tls::{Trust, certificate, client_config, hello, server_config};

@@ -20,7 +20,7 @@ impl Opcode {
     /// A sign of life.
     pub const PONG: Self = Self(10);
 
-    /// Whether frames of this kind may client between the fragments of a message.
+    /// Whether frames of this kind may stand between the fragments of a message.
     #[must_use]
     pub fn is_control(self) -> bool {
         self.0 & 8 != 0
@@ -90,25 +90,13 @@ const MASK: [u8; 4] = [0x37, 0xfa, 0x21, 0x3d];
 /// The head of a frame: its first byte, and a length that need not be that of what follows.
 #[must_use]
 pub fn head(first: u8, length: u64, form: Length, masked: bool) -> Vec<u8> {
-    let bit = if masked { 0x80 } else { 0 };
-    let mut head = vec![first];
-    let form = match (form, length) {
-        (Length::Shortest, 0..=125) => None,
-        (Length::Shortest, 126..=0xffff) => Some(Length::Two),
-        (Length::Shortest, _) => Some(Length::Eight),
-        (form, _) => Some(form),
+    let (code, width) = match (form, length) {
+        (Length::Shortest, 0..=125) => (length.to_be_bytes()[7], 0),
+        (Length::Shortest, 126..=0xffff) | (Length::Two, _) => (126, 2),
+        (Length::Shortest | Length::Eight, _) => (127, 8),
     };
-    match form {
-        None => head.push(bit | length.to_be_bytes()[7]),
-        Some(Length::Two) => {
-            head.push(bit | 126);
-            head.extend(&length.to_be_bytes()[6..]);
-        }
-        Some(_) => {
-            head.push(bit | 127);
-            head.extend(length.to_be_bytes());
-        }
-    }
+    let mut head = vec![first, u8::from(masked) << 7 | code];
+    head.extend(&length.to_be_bytes()[8 - width..]);
     if masked {
         head.extend(MASK);
     }
@@ -313,6 +301,15 @@ impl Decoder {
         self.rest > 0 || self.start < self.bytes.len()
     }
 
+    /// What has come of a frame that is given in parts.
+    fn part(&mut self, head: Option<(u8, u64)>) -> Piece {
+        let (bytes, rest) = (&self.bytes[self.start..], usize::try_from(self.rest));
+        let bytes = bytes[..bytes.len().min(rest.unwrap_or(usize::MAX))].to_vec();
+        self.rest -= bytes.len() as u64;
+        self.start += bytes.len();
+        Piece::Part { head, bytes }
+    }
+
     /// The next frame, if it has come in.
     ///
     /// # Errors
@@ -320,56 +317,32 @@ impl Decoder {
     pub fn next_piece(&mut self) -> Result<Option<Piece>, Fault> {
         let bytes = &self.bytes[self.start..];
         if self.rest > 0 {
-            if bytes.is_empty() {
-                return Ok(None);
-            }
-            let count = bytes
-                .len()
-                .min(usize::try_from(self.rest).unwrap_or(usize::MAX));
-            self.rest -= count as u64;
-            let bytes = bytes[..count].to_vec();
-            self.start += count;
-            return Ok(Some(Piece::Part { head: None, bytes }));
+            return Ok((!bytes.is_empty()).then(|| self.part(None)));
         }
         let [first, second, more @ ..] = bytes else {
             return Ok(None);
         };
         let (width, length) = match second & 0x7f {
-            126 => match more {
-                [a, b, ..] => (2, u64::from(u16::from_be_bytes([*a, *b]))),
-                _ => return Ok(None),
-            },
-            127 => match more {
-                [a, b, c, d, e, f, g, h, ..] => {
-                    (8, u64::from_be_bytes([*a, *b, *c, *d, *e, *f, *g, *h]))
-                }
-                _ => return Ok(None),
-            },
-            short => (0, u64::from(short)),
+            126 => (
+                2,
+                more.first_chunk().map(|it| u16::from_be_bytes(*it).into()),
+            ),
+            127 => (8, more.first_chunk().map(|it| u64::from_be_bytes(*it))),
+            short => (0, Some(short.into())),
         };
         let masked = second & 0x80 != 0;
         let head = 2 + width + if masked { 4 } else { 0 };
-        if bytes.len() < head {
+        let Some(length) = length.filter(|_| bytes.len() >= head) else {
             return Ok(None);
-        }
+        };
         let shortest = match length {
             0..=125 => 0,
             126..=0xffff => 2,
             _ => 8,
         };
         if length > self.longest || (width != shortest && !self.strict) {
-            let count = length.saturating_add(head as u64);
-            self.rest = count;
-            let given = bytes
-                .len()
-                .min(usize::try_from(count).unwrap_or(usize::MAX));
-            self.rest -= given as u64;
-            let piece = Piece::Part {
-                head: Some((*first, length)),
-                bytes: bytes[..given].to_vec(),
-            };
-            self.start += given;
-            return Ok(Some(piece));
+            self.rest = length.saturating_add(head as u64);
+            return Ok(Some(self.part(Some((*first, length)))));
         }
         if width != shortest {
             return Err(Fault("a length that is not in its shortest form"));
@@ -379,14 +352,8 @@ impl Decoder {
             return Ok(None);
         };
         let mut payload = payload.to_vec();
-        if masked {
-            let key = [
-                bytes[head - 4],
-                bytes[head - 3],
-                bytes[head - 2],
-                bytes[head - 1],
-            ];
-            mask(&mut payload, key);
+        if masked && let Some(key) = bytes[..head].last_chunk() {
+            mask(&mut payload, *key);
         }
         let frame = Frame {
             fin: first & 0x80 != 0,

@@ -36,20 +36,12 @@ impl Request {
     /// A right request for a WebSocket that offers `mles-websocket`.
     #[must_use]
     pub fn upgrade(host: &str) -> Self {
-        let fields = [
-            ("Host", host),
-            ("Upgrade", "websocket"),
-            ("Connection", "Upgrade"),
-            ("Sec-WebSocket-Version", "13"),
-            ("Sec-WebSocket-Key", KEY),
-            ("Sec-WebSocket-Protocol", "mles-websocket"),
-        ];
-        Self {
-            fields: fields
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .into(),
-            ..Self::plain(host)
-        }
+        Self::plain(host)
+            .with("Upgrade", "websocket")
+            .with("Connection", "Upgrade")
+            .with("Sec-WebSocket-Version", "13")
+            .with("Sec-WebSocket-Key", KEY)
+            .with("Sec-WebSocket-Protocol", "mles-websocket")
     }
 
     /// A request that asks for no upgrade.
@@ -101,12 +93,8 @@ impl Request {
     /// The head's bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut head = format!("{} {} {}\r\n", self.method, self.target, self.version);
-        for (name, value) in &self.fields {
-            let _ = write!(head, "{name}: {value}\r\n");
-        }
-        head.push_str("\r\n");
-        head.into_bytes()
+        let line = format!("{} {} {}", self.method, self.target, self.version);
+        encoded(line, &self.fields, &[])
     }
 
     /// Reads the head of a request, and says how long it is. None while it is not complete.
@@ -149,19 +137,11 @@ impl Response {
     #[must_use]
     pub fn upgraded(request: &Request) -> Self {
         let key = request.all("Sec-WebSocket-Key").next().unwrap_or_default();
-        let accept = accept_of(key);
-        let fields = [
-            ("Upgrade", "websocket"),
-            ("Connection", "Upgrade"),
-            ("Sec-WebSocket-Accept", &*accept),
-            ("Sec-WebSocket-Protocol", "mles-websocket"),
-        ];
-        Self {
-            fields: fields
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .into(),
-            ..Self::new(101)
-        }
+        Self::new(101)
+            .with("Upgrade", "websocket")
+            .with("Connection", "Upgrade")
+            .with("Sec-WebSocket-Accept", &accept_of(key))
+            .with("Sec-WebSocket-Protocol", "mles-websocket")
     }
 
     /// A refusal with a sentence.
@@ -205,14 +185,8 @@ impl Response {
     /// The bytes of head and body.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut head = format!("HTTP/1.1 {} -\r\n", self.status);
-        for (name, value) in &self.fields {
-            let _ = write!(head, "{name}: {value}\r\n");
-        }
-        head.push_str("\r\n");
-        let mut bytes = head.into_bytes();
-        bytes.extend(&self.body);
-        bytes
+        let line = format!("HTTP/1.1 {} -", self.status);
+        encoded(line, &self.fields, &self.body)
     }
 
     /// Reads the head of a response, and says how long it is. None while it is not complete.
@@ -280,6 +254,13 @@ pub fn complete(bytes: &[u8]) -> Option<usize> {
 pub fn accept_of(key: &str) -> String {
     let text = format!("{key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11");
     BASE64.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()).as_ref())
+}
+
+fn encoded(mut head: String, fields: &[(String, String)], body: &[u8]) -> Vec<u8> {
+    for (name, value) in fields {
+        let _ = write!(head, "\r\n{name}: {value}");
+    }
+    [head.as_bytes(), b"\r\n\r\n", body].concat()
 }
 
 fn all<'a>(fields: &'a [(String, String)], name: &str) -> impl Iterator<Item = &'a str> {

@@ -1,10 +1,11 @@
 //! TLS: whom the tester trusts, and what it shows.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use mles_common::io::file::NamedFile;
 use mles_common::tls::trusted_certificates;
+use rcgen::{CertifiedKey, KeyPair};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring::default_provider};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -60,20 +61,31 @@ pub fn client_config(
     Ok(config)
 }
 
-/// What a server's end of a connection uses: this certificate, and its key in PKCS #8.
+/// The certificate and key of the tester's own servers.
+static IDENTITY: LazyLock<Result<CertifiedKey<KeyPair>, rcgen::Error>> =
+    LazyLock::new(|| rcgen::generate_simple_self_signed(["localhost".into(), "127.0.0.1".into()]));
+
+/// That certificate in PEM; empty if it could not be made.
+#[must_use]
+pub fn certificate() -> String {
+    IDENTITY.iter().map(|pair| pair.cert.pem()).collect()
+}
+
+/// What a server's end of a connection uses.
 ///
 /// # Errors
-/// The key does not belong to the certificate.
+/// The certificate could not be made.
 pub fn server_config(
-    certificate: CertificateDer<'static>,
-    key: Vec<u8>,
     versions: &[&'static SupportedProtocolVersion],
     alpn: &[&str],
 ) -> Result<ServerConfig, Error> {
+    let pair = IDENTITY.as_ref();
+    let pair = pair.map_err(|error| Error::General(error.to_string()))?;
+    let key = PrivateKeyDer::Pkcs8(pair.signing_key.serialize_der().into());
     let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
         .with_protocol_versions(versions)?
         .with_no_client_auth()
-        .with_single_cert(vec![certificate], PrivateKeyDer::Pkcs8(key.into()))?;
+        .with_single_cert(vec![pair.cert.der().clone()], key)?;
     config.alpn_protocols = alpn.iter().map(|name| name.as_bytes().to_vec()).collect();
     Ok(config)
 }

@@ -9,7 +9,7 @@ use black_box::{Binary, TempDir};
 use mles_conformance::{Case, Subject};
 
 use crate::mutant::Mutant;
-use crate::program::{IDENTITY, Kind};
+use crate::program::Kind;
 
 pub(crate) const DIALERS: Kind = Kind {
     is_about: Case::is_about_dialers,
@@ -34,8 +34,7 @@ static FILES: LazyLock<TempDir> = LazyLock::new(TempDir::new);
 fn right(binary: &Binary) -> String {
     let files = FILES.path().display();
     format!(
-        r#"XDG_DATA_HOME="{files}/$$"; export XDG_DATA_HOME; echo '{}' >> "$MLES_PEER_CA"; exec {}"#,
-        IDENTITY.1,
+        r#"XDG_DATA_HOME="{files}/$$"; export XDG_DATA_HOME; exec {}"#,
         binary.path().display()
     )
 }

@@ -24,6 +24,7 @@ mod history;
 mod join;
 mod keep_alive;
 mod leaving;
+mod listener;
 mod messages;
 mod mutant;
 mod peering;

@@ -10,7 +10,7 @@ use mles_conformance::{Case, Verdict};
 use crate::choice::slice;
 use crate::proxy::{Entry, Hooks, Proxy};
 use crate::right::{BRISK, Right, tried};
-use crate::{assert_none, not_failed, server_cases, until_said};
+use crate::{Wrong, assert_none, not_failed, server_cases, until_said};
 
 /// Somebody who is wrong in one thing.
 pub(crate) struct Mutant {
@@ -73,10 +73,7 @@ impl Mutant {
 
     /// How precisely it names a case, if it does.
     fn names(&self, case: &Case) -> Option<usize> {
-        let names = |which: &&str| match which.contains('/') {
-            true => case.name == *which,
-            false => case.is_meant_by(which),
-        };
+        let names = |which: &&str| case.is_named_by(which);
         let named = self.cases.split_whitespace().filter(names);
         named.map(str::len).max()
     }
@@ -146,29 +143,22 @@ pub(crate) fn pairs() -> Vec<(Case, usize)> {
     paired(server_cases(), &mutants())
 }
 
-/// What a case says of the mutant with this number, and what that one does.
-pub(crate) fn judge(right: &Right, case: &Case, nth: usize) -> (&'static str, Verdict) {
-    let verdict = until_said(|| {
-        // Many remember what they have done already: each try has one of its own.
-        let mutant = mutants().swap_remove(nth);
-        right.judge(case, mutant.started, |server| Some(mutant.proxy(server)))
-    });
-    (mutants()[nth].what, verdict)
+/// Tries the chosen part of these cases, each on the mutant with its number, and checks the verdicts.
+pub(crate) fn judge(pairs: Vec<(Case, usize)>, check: fn(&Verdict, &str) -> Option<Wrong>) {
+    let pairs = slice(pairs, |(case, _)| (case, BRISK.lasts(case)));
+    let judge = |right: &Right, (case, nth): &(Case, usize)| {
+        let verdict = until_said(|| {
+            // Many remember what they have done already: each try has one of its own.
+            let mutant = mutants().swap_remove(*nth);
+            right.judge(case, mutant.started, |server| Some(mutant.proxy(server)))
+        });
+        check(&verdict, &format!("a server that {}", mutants()[*nth].what))
+    };
+    assert_none(&tried(&STD, BRISK, pairs, |(case, _)| case, judge));
 }
 
 /// Each case fails, and is not merely inconclusive, with each of its mutants.
 #[test]
 fn every_wrong_server_is_noticed() {
-    let pairs = slice(pairs(), |(case, _)| (case, BRISK.lasts(case)));
-    let wrong = tried(
-        &STD,
-        BRISK,
-        pairs,
-        |(case, _)| case,
-        |right, (case, nth)| {
-            let (what, verdict) = judge(right, case, *nth);
-            not_failed(&verdict, &format!("a server that {what}"))
-        },
-    );
-    assert_none(&wrong);
+    judge(pairs(), not_failed);
 }

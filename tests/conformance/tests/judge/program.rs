@@ -1,12 +1,11 @@
 //! Subjects that a command runs: clients, and servers that dial.
 
 use std::cmp::Reverse;
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use black_box::{Binary, SMOL, STD};
-use mles_conformance::wire::server_config;
-use mles_conformance::{Case, Limits, Program, Subject, Verdict, Via, run_one};
+use mles_conformance::{Case, Limits, Program, Subject, Via, run_one};
 
 use crate::choice::{chosen, slice};
 use crate::mutant::{Mutant, mutant, paired, run_wrong};
@@ -16,16 +15,6 @@ use crate::{
     Wrong, assert_none, at_a_time, cases_that, not_failed, not_passed, passed, until_right,
     until_said,
 };
-
-/// What the proxies show, and its certificate in PEM.
-pub(crate) static IDENTITY: LazyLock<(Arc<rustls::ServerConfig>, String)> = LazyLock::new(|| {
-    let names = ["localhost".to_owned(), "127.0.0.1".to_owned()];
-    let pair = rcgen::generate_simple_self_signed(names).unwrap();
-    let key = pair.signing_key.serialize_der();
-    let certificate = pair.cert.der().clone();
-    let config = server_config(certificate, key, rustls::ALL_VERSIONS, &["http/1.1"]);
-    (Arc::new(config.unwrap()), pair.cert.pem())
-});
 
 /// A kind of subject, and the cases about it.
 pub(crate) struct Kind {
@@ -38,12 +27,12 @@ pub(crate) struct Kind {
     pub(crate) subject: fn(Program) -> Subject,
 }
 
-/// A case, the subject that it is tried on, and the check of its verdict.
-struct Trial<'a> {
-    case: Case,
-    whom: String,
-    judge: Box<dyn Fn(&Case) -> Verdict + Send + Sync + 'a>,
-    wrong: fn(&Verdict, &str) -> Option<Wrong>,
+/// Whom a case is tried on.
+#[derive(Clone, Copy)]
+enum Whom {
+    Right(Binary),
+    Mutant(usize),
+    Silent(&'static str),
 }
 
 impl Kind {
@@ -55,57 +44,47 @@ impl Kind {
     /// Our programs pass every case through a proxy that changes nothing; the mutants fail; silent subjects do not pass.
     pub(crate) fn judge(&self) {
         const TOGETHER: usize = 40;
-        let cases = || chosen(cases_that(self.is_about), |case| (case, lasts(case)));
-        let right = (self.right)(&STD);
-        let right = &*right;
         let mut trials = Vec::new();
-        for binary in [SMOL, STD] {
-            let command = (self.right)(&binary);
-            for case in cases() {
-                let command = command.clone();
-                trials.push(Trial {
-                    case,
-                    whom: format!("{}, which is right", binary.name),
-                    judge: Box::new(move |case| {
-                        let nothing = || mutant("does nothing wrong", Hooks::default);
-                        until_right(|| run_one(&self.subject(&command, &nothing(), CALM), case))
-                    }),
-                    wrong: not_passed,
-                });
-            }
+        for case in chosen(cases_that(self.is_about), |case| (case, lasts(case))) {
+            trials.extend([SMOL, STD].map(|binary| (case.clone(), Whom::Right(binary))));
+            trials.extend(
+                self.silent
+                    .iter()
+                    .map(|it| (case.clone(), Whom::Silent(it))),
+            );
         }
         for (case, nth) in slice(self.pairs(), |(case, _)| (case, lasts(case))) {
-            trials.push(Trial {
-                case,
-                whom: format!("who {}", (self.mutants)()[nth].what),
-                judge: Box::new(move |case| {
-                    let mutant = || (self.mutants)().swap_remove(nth);
-                    until_said(|| run_one(&self.subject(right, &mutant(), BRISK), case))
-                }),
-                wrong: not_failed,
-            });
-        }
-        for command in self.silent {
-            trials.extend(cases().into_iter().map(|case| Trial {
-                case,
-                whom: format!("`{command}`"),
-                judge: Box::new(move |case| {
-                    let nothing = run_wrong("does nothing", command);
-                    run_one(
-                        &self.subject(right, &nothing, Duration::from_millis(500)),
-                        case,
-                    )
-                }),
-                wrong: passed,
-            }));
+            trials.push((case, Whom::Mutant(nth)));
         }
         // What lasts longest begins first.
-        trials.sort_by_key(|trial| Reverse(lasts(&trial.case)));
+        trials.sort_by_cached_key(|(case, _)| Reverse(lasts(case)));
         let _turn = turn();
-        let wrong = at_a_time(TOGETHER, &trials, |trial| {
-            (trial.wrong)(&(trial.judge)(&trial.case), &trial.whom)
-        });
+        let wrong = at_a_time(TOGETHER, &trials, |(case, whom)| self.wrong(case, *whom));
         assert_none(&wrong);
+    }
+
+    fn wrong(&self, case: &Case, whom: Whom) -> Option<Wrong> {
+        let run = |binary, mutant, patience| {
+            run_one(
+                &self.subject(&(self.right)(&binary), &mutant, patience),
+                case,
+            )
+        };
+        match whom {
+            Whom::Right(binary) => {
+                let verdict = until_right(|| run(binary, mutant("is right", Hooks::default), CALM));
+                not_passed(&verdict, binary.name)
+            }
+            Whom::Mutant(nth) => {
+                let mutant = || (self.mutants)().swap_remove(nth);
+                let verdict = until_said(|| run(STD, mutant(), BRISK));
+                not_failed(&verdict, &format!("who {}", mutant().what))
+            }
+            Whom::Silent(command) => {
+                let silent = run_wrong("does nothing", command);
+                passed(&run(STD, silent, Duration::from_millis(500)), command)
+            }
+        }
     }
 
     /// What this command runs, with the mutant's proxy between it and the tester.
@@ -114,11 +93,7 @@ impl Kind {
         let hooks = mutant.hooks.clone();
         let via: Via = Box::new(move |judge| {
             let hooks = hooks.clone();
-            let entry = Entry {
-                tls: IDENTITY.0.clone(),
-                ..Entry::default()
-            };
-            let proxy = Proxy::start(judge, entry, move || hooks());
+            let proxy = Proxy::start(judge, Entry::default(), move || hooks());
             let address = proxy.address;
             proxies.lock().unwrap().push(proxy);
             address

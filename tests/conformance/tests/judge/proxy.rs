@@ -4,10 +4,9 @@
 mod side;
 
 use std::io::{self, ErrorKind, Read as _};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use mles_conformance::wire::{
@@ -18,7 +17,8 @@ use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection};
 use socket2::{Domain, SockRef, Socket, Type};
 
-use crate::way::{Manner, Way};
+use crate::listener::Listener;
+use crate::way::{Manner, way_to};
 use side::Side;
 
 type Heads<T> = Box<dyn FnMut(&mut T, &mut Wires) + Send>;
@@ -31,10 +31,8 @@ type Time = Box<dyn FnMut(&mut Wires) + Send>;
 pub(crate) struct Hooks {
     request: Option<Heads<Request>>,
     response: Option<Heads<Response>>,
-    up: Option<Frames>,
-    down: Option<Frames>,
-    up_bytes: Option<Bytes>,
-    down_bytes: Option<Bytes>,
+    up: Direction,
+    down: Direction,
     client_ended: Option<Time>,
     server_ended: Option<Time>,
     tick: Option<Time>,
@@ -75,19 +73,19 @@ impl Hooks {
 
     /// Each WebSocket frame of the client, instead of the server getting it. Frames above 1 MiB pass as they are.
     pub(crate) fn up(mut self, hook: impl FnMut(Frame, &mut Wires) + Send + 'static) -> Self {
-        self.up = Some(Box::new(hook));
+        self.up.frames = Some(Box::new(hook));
         self
     }
 
     /// Each WebSocket frame of the server, instead of the client getting it. Frames above 1 MiB pass as they are.
     pub(crate) fn down(mut self, hook: impl FnMut(Frame, &mut Wires) + Send + 'static) -> Self {
-        self.down = Some(Box::new(hook));
+        self.down.frames = Some(Box::new(hook));
         self
     }
 
     /// What the client sends once it is upgraded, as it comes, instead of the server getting it.
     pub(crate) fn up_bytes(mut self, hook: impl FnMut(&[u8], &mut Wires) + Send + 'static) -> Self {
-        self.up_bytes = Some(Box::new(hook));
+        self.up.bytes = Some(Box::new(hook));
         self
     }
 
@@ -96,7 +94,7 @@ impl Hooks {
         mut self,
         hook: impl FnMut(&[u8], &mut Wires) + Send + 'static,
     ) -> Self {
-        self.down_bytes = Some(Box::new(hook));
+        self.down.bytes = Some(Box::new(hook));
         self
     }
 
@@ -207,11 +205,8 @@ impl Entry {
         versions: &[&'static rustls::SupportedProtocolVersion],
         alpn: &[&str],
     ) -> Self {
-        let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let key = pair.signing_key.serialize_der();
-        let config = server_config(pair.cert.der().clone(), key, versions, alpn).unwrap();
         Self {
-            tls: Arc::new(config),
+            tls: Arc::new(server_config(versions, alpn).unwrap()),
             serves_plain: false,
             first: None,
         }
@@ -229,11 +224,8 @@ pub(crate) struct Proxy {
     pub(crate) address: SocketAddr,
     /// The same port over IPv4, and over IPv6 if there is any.
     pub(crate) addresses: Vec<SocketAddr>,
-    /// Where it listens itself.
-    own: Vec<SocketAddr>,
-    /// What leads there, if it is not reached directly.
-    way: Option<Way>,
-    stop: Arc<AtomicBool>,
+    /// Its own, and that of the way to it.
+    listeners: Vec<Listener>,
 }
 
 impl Proxy {
@@ -243,73 +235,23 @@ impl Proxy {
         entry: Entry,
         hooks: impl Fn() -> Hooks + Send + Sync + 'static,
     ) -> Self {
-        let listeners = listeners();
-        let addresses = listeners.iter().map(|one| one.local_addr().unwrap());
-        let addresses: Vec<_> = addresses.collect();
-        let stop = Arc::new(AtomicBool::new(false));
-        let entry = Arc::new(entry);
-        let hooks = Arc::new(hooks);
-        let count = Arc::new(AtomicUsize::new(0));
-        for listener in listeners {
-            let (stopped, entry, hooks) = (stop.clone(), entry.clone(), hooks.clone());
-            let count = count.clone();
-            thread::spawn(move || {
-                for client in listener.incoming() {
-                    if stopped.load(Ordering::Relaxed) {
-                        return;
-                    }
-                    let (Ok(client), entry, hooks) = (client, entry.clone(), hooks.clone()) else {
-                        return;
-                    };
-                    let stopped = stopped.clone();
-                    let number = count.fetch_add(1, Ordering::Relaxed);
-                    thread::spawn(move || {
-                        let _ = serve(client, server, &entry, hooks(), number, &stopped);
-                    });
-                }
-            });
-        }
+        let own = Listener::start(move |client, number, stopped| {
+            serve(client, server, &entry, hooks(), number, stopped)
+        });
         Self {
-            address: addresses[0],
-            own: addresses.clone(),
-            addresses,
-            way: None,
-            stop,
+            address: own.addresses[0],
+            addresses: own.addresses.clone(),
+            listeners: vec![own],
         }
     }
 
     /// The same at the end of a way.
     pub(crate) fn over(mut self, manner: &Manner) -> Self {
-        let way = Way::to(&self.own, manner);
+        let way = way_to(self.address, manner.clone());
         self.address = way.addresses[0];
         self.addresses.clone_from(&way.addresses);
-        self.way = Some(way);
+        self.listeners.push(way);
         self
-    }
-}
-
-impl Drop for Proxy {
-    fn drop(&mut self) {
-        self.stop.store(true, Ordering::Relaxed);
-        // So that its threads see it.
-        for address in &self.own {
-            let _ = TcpStream::connect(address);
-        }
-    }
-}
-
-/// One port over IPv4, and over IPv6 if there is any.
-pub(crate) fn listeners() -> Vec<TcpListener> {
-    let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
-    loop {
-        let four = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = four.local_addr().unwrap().port();
-        match TcpListener::bind(("::1", port)) {
-            Ok(six) => return vec![four, six],
-            Err(_) if !has_ipv6 => return vec![four],
-            // It is taken there.
-            Err(_) => {}
-        }
     }
 }
 
@@ -359,8 +301,6 @@ fn serve(
     wires.client.records.clone_from(&hooks.records);
     let mut stage = if as_it_is { Stage::Raw } else { Stage::Head };
     let (mut request, mut response) = (Vec::new(), Vec::new());
-    let mut up = Decoder::lenient(1 << 20);
-    let mut down = Decoder::lenient(1 << 20);
     let (mut client_end_told, mut server_end_told) = (false, false);
     loop {
         let from_client = match wires.server.out.len() < 1 << 18 {
@@ -430,8 +370,8 @@ fn serve(
                         wires.upgraded = Some(Instant::now());
                         let early = std::mem::take(&mut parsed.body);
                         wires.client.send(&parsed.encode());
-                        pass_up(&behind, &mut up, &mut hooks, &mut wires);
-                        pass_down(&early, &mut down, &mut hooks, &mut wires);
+                        hooks.up.pass(&behind, &mut wires, Wires::bytes_server);
+                        hooks.down.pass(&early, &mut wires, Wires::bytes_client);
                     } else {
                         stage = Stage::Raw;
                         wires.client.send(&parsed.encode());
@@ -440,8 +380,10 @@ fn serve(
                 }
             }
             Stage::Frames => {
-                pass_up(&from_client, &mut up, &mut hooks, &mut wires);
-                pass_down(&from_server, &mut down, &mut hooks, &mut wires);
+                hooks.up.pass(&from_client, &mut wires, Wires::bytes_server);
+                hooks
+                    .down
+                    .pass(&from_server, &mut wires, Wires::bytes_client);
             }
         }
         if let Some(hook) = &mut hooks.tick {
@@ -539,41 +481,40 @@ fn wait(wires: &Wires, has_tick: bool, is_greedy: bool) -> io::Result<()> {
     }
 }
 
-fn pass_up(bytes: &[u8], decoder: &mut Decoder, hooks: &mut Hooks, wires: &mut Wires) {
-    if wires.closing {
-    } else if let Some(hook) = &mut hooks.up_bytes {
-        if !bytes.is_empty() {
-            hook(bytes, wires);
+/// One direction of an upgraded connection.
+struct Direction {
+    bytes: Option<Bytes>,
+    frames: Option<Frames>,
+    decoder: Decoder,
+}
+
+impl Default for Direction {
+    fn default() -> Self {
+        Self {
+            bytes: None,
+            frames: None,
+            decoder: Decoder::lenient(1 << 20),
         }
-    } else if let Some(hook) = &mut hooks.up {
-        decoder.push(bytes);
-        while let Ok(Some(piece)) = decoder.next_piece() {
-            match piece {
-                Piece::Frame(frame) => hook(frame, wires),
-                Piece::Part { bytes, .. } => wires.server.send(&bytes),
-            }
-        }
-    } else {
-        wires.server.send(bytes);
     }
 }
 
-fn pass_down(bytes: &[u8], decoder: &mut Decoder, hooks: &mut Hooks, wires: &mut Wires) {
-    if wires.closing {
-    } else if let Some(hook) = &mut hooks.down_bytes {
-        if !bytes.is_empty() {
+impl Direction {
+    /// Gives what has come to its hook, or else to `on`.
+    fn pass(&mut self, bytes: &[u8], wires: &mut Wires, on: fn(&mut Wires, &[u8])) {
+        if wires.closing || bytes.is_empty() {
+        } else if let Some(hook) = &mut self.bytes {
             hook(bytes, wires);
-        }
-    } else if let Some(hook) = &mut hooks.down {
-        decoder.push(bytes);
-        while let Ok(Some(piece)) = decoder.next_piece() {
-            match piece {
-                Piece::Frame(frame) => hook(frame, wires),
-                Piece::Part { bytes, .. } => wires.bytes_client(&bytes),
+        } else if let Some(hook) = &mut self.frames {
+            self.decoder.push(bytes);
+            while let Ok(Some(piece)) = self.decoder.next_piece() {
+                match piece {
+                    Piece::Frame(frame) => hook(frame, wires),
+                    Piece::Part { bytes, .. } => on(wires, &bytes),
+                }
             }
+        } else {
+            on(wires, bytes);
         }
-    } else {
-        wires.client.send(bytes);
     }
 }
 

@@ -2,37 +2,28 @@
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
-use std::thread;
 
-use black_box::{Binary, Launch, PEER_KEY, SMOL, STD, TempDir};
+use black_box::{Launch, PEER_KEY, SMOL, STD, TempDir};
+use mles_conformance::Case;
 use mles_conformance::cases::basics::BASICS;
 
 use crate::choice::{chosen, is_deep};
 use crate::command::Tester;
-use crate::right::{CALM, tried};
+use crate::right::{CALM, Right, tried};
 use crate::{assert_none, at_a_time, not_passed, server_cases, until_right};
 
 /// Every case passes, on servers with the settings that it needs: with keys, and without where it is about that.
 #[test]
 fn both_servers_pass() {
-    let judge = |binary: Binary| {
+    let wrong = at_a_time(2, &[SMOL, STD], |binary| {
         let cases = chosen(server_cases(), |case| (case, CALM.lasts(case)));
-        tried(
-            &binary,
-            CALM,
-            cases,
-            |case| case,
-            |right, case| {
-                let verdict = until_right(|| right.judge(case, "", |_| None));
-                not_passed(&verdict, binary.name)
-            },
-        )
-    };
-    let wrong = thread::scope(|scope| {
-        let both = [SMOL, STD].map(|binary| scope.spawn(move || judge(binary)));
-        both.map(|one| one.join().unwrap()).concat()
+        let judge = |right: &Right, case: &Case| {
+            let verdict = until_right(|| right.judge(case, "", |_| None));
+            not_passed(&verdict, binary.name)
+        };
+        Some(tried(binary, CALM, cases, |case| case, judge))
     });
-    assert_none(&wrong);
+    assert_none(&wrong.concat());
 }
 
 /// The program says so too, as anybody would run it, with keys and without: of some cases, or of all that it tries on a

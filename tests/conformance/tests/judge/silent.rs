@@ -1,18 +1,19 @@
 //! No case passes against a server that says nothing, however far it lets the tester get.
 
 use std::cmp::Reverse;
-use std::io::{Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::io::{self, Read as _, Write as _};
+use std::net::TcpStream;
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
 
 use mles_conformance::report::Status;
-use mles_conformance::wire::{Request, Response, complete, server_config};
+use mles_conformance::wire::{Request, Response, complete};
 use mles_conformance::{Case, Subject, run_one};
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use rustls::{ServerConnection, StreamOwned};
 
 use crate::choice::chosen;
+use crate::listener::Listener;
+use crate::proxy::Entry;
 use crate::right::{limits, target};
 use crate::{assert_none, at_a_time, passed, server_cases};
 
@@ -27,59 +28,23 @@ enum Silent {
     AfterTheUpgrade,
 }
 
-fn serve(tcp: TcpStream, silent: Silent, tls: Arc<ServerConfig>) -> std::io::Result<()> {
-    let mut bytes = Vec::new();
-    let mut buffer = vec![0; 1 << 16];
-    match silent {
-        Silent::FromTheStart => {
-            let mut tcp = tcp;
-            while tcp.read(&mut buffer)? > 0 {}
-        }
-        Silent::AfterTls | Silent::AfterTheUpgrade => {
-            let mut stream = StreamOwned::new(ServerConnection::new(tls).unwrap(), tcp);
-            let mut upgraded = matches!(silent, Silent::AfterTls);
-            loop {
-                let count = stream.read(&mut buffer)?;
-                if count == 0 {
-                    return Ok(());
-                }
-                bytes.extend(&buffer[..count]);
-                if !upgraded && complete(&bytes).is_some() {
-                    upgraded = true;
-                    let Ok(Some((request, _))) = Request::parse(&bytes) else {
-                        continue;
-                    };
-                    stream.write_all(&Response::upgraded(&request).encode())?;
-                    stream.flush()?;
-                }
-                if upgraded {
-                    bytes.clear();
-                }
-            }
+fn serve(mut tcp: TcpStream, silent: Silent) -> io::Result<()> {
+    if matches!(silent, Silent::FromTheStart) {
+        return io::copy(&mut tcp, &mut io::sink()).map(drop);
+    }
+    let mut stream = StreamOwned::new(ServerConnection::new(Entry::default().tls).unwrap(), tcp);
+    let (mut head, mut buffer) = (Vec::new(), [0; 1 << 14]);
+    while complete(&head).is_none() {
+        match stream.read(&mut buffer)? {
+            0 => return Ok(()),
+            count => head.extend(&buffer[..count]),
         }
     }
-    Ok(())
-}
-
-fn listen(silent: Silent) -> SocketAddr {
-    let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    let key = pair.signing_key.serialize_der();
-    let config = server_config(
-        pair.cert.der().clone(),
-        key,
-        rustls::ALL_VERSIONS,
-        &["http/1.1"],
-    );
-    let config = Arc::new(config.unwrap());
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    thread::spawn(move || {
-        for tcp in listener.incoming().map_while(Result::ok) {
-            let config = config.clone();
-            thread::spawn(move || serve(tcp, silent, config));
-        }
-    });
-    address
+    if let (Silent::AfterTheUpgrade, Ok(Some((request, _)))) = (silent, Request::parse(&head)) {
+        stream.write_all(&Response::upgraded(&request).encode())?;
+        stream.flush()?;
+    }
+    io::copy(&mut stream, &mut io::sink()).map(drop)
 }
 
 /// The times are short: most cases wait for something until they are over.
@@ -95,16 +60,16 @@ fn nothing_passes_with_a_silent_server() {
         Silent::AfterTheUpgrade,
     ];
     let servers = ALL.map(|silent| {
-        let address = listen(silent);
+        let listener = Listener::start(move |tcp, _, _| serve(tcp, silent));
         let subject = |key: Option<&str>| {
-            let mut target = target(address, SET);
+            let mut target = target(listener.addresses[0], SET);
             target.patience = Duration::from_millis(300);
             target.key = key.map(str::to_owned);
             target.peer_key = key.map(str::to_owned);
             target.shutdown = Some("true".to_owned());
             Subject::Server(Arc::new(target))
         };
-        (silent, [subject(Some("key")), subject(None)])
+        (silent, [subject(Some("key")), subject(None)], listener)
     });
     let limits = limits(SET);
     let lasts = |case: &Case| (case.lasts)(&limits);
@@ -112,7 +77,7 @@ fn nothing_passes_with_a_silent_server() {
     cases.sort_by_key(|case| Reverse(lasts(case)));
     let each = |case| servers.iter().map(move |server| (case, server));
     let trials: Vec<_> = cases.iter().flat_map(each).collect();
-    let wrong = at_a_time(TOGETHER, &trials, |(case, (silent, subjects))| {
+    let wrong = at_a_time(TOGETHER, &trials, |(case, (silent, subjects, _))| {
         let verdicts = subjects.iter().map(|subject| run_one(subject, case));
         let mut said = verdicts.filter(|verdict| verdict.status() != Status::Skip);
         passed(

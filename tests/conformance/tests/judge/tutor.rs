@@ -6,17 +6,14 @@ use std::net::{SocketAddr, TcpListener};
 use std::thread;
 
 use black_box::{Launch, STD, Server};
+use mles_conformance::Case;
 use mles_conformance::cases::needs::needed_by;
-use mles_conformance::report::Status;
-use mles_conformance::wire::{Frame, Opcode};
-use mles_conformance::{Case, Run, Subject, run};
+use mles_conformance::wire::{Frame, Opcode, certificate};
 
-use crate::choice::slice;
 use crate::command::Tester;
 use crate::mutant::{self, is_close, is_data};
 use crate::proxy::{Entry, Hooks, Proxy};
-use crate::right::{BRISK, target, tried};
-use crate::{assert_none, passed, server_cases};
+use crate::{passed, server_cases};
 
 /// A tester of a server that is wrong in this way, and what has to live while it runs.
 fn behind(hooks: fn() -> Hooks) -> (Tester, (Proxy, Server)) {
@@ -29,7 +26,7 @@ fn behind(hooks: fn() -> Hooks) -> (Tester, (Proxy, Server)) {
 fn a_certificate_that_is_not_trusted_ends_it_before_any_case() {
     let server = Launch::new(&STD).start();
     let tester = Tester::of(server.address());
-    tester.files.file("other.pem", &crate::program::IDENTITY.1);
+    tester.files.file("other.pem", certificate());
     for args in ["", "--ca other.pem"] {
         tester.refuses(args, "--insecure");
         tester.refuses(args, "--ca FILE");
@@ -188,28 +185,12 @@ fn no_pings() -> Hooks {
 
 #[test]
 fn what_needs_a_case_that_fails_is_unclear_without_a_try() {
-    let (_, (proxy, _server)) = behind(no_pings);
-    let mut subject = target(proxy.address, "");
-    subject.patience = BRISK.patience;
-    let subject = Subject::Server(subject.into());
-    let mut cases = server_cases();
-    cases.retain(|case| ["J1.2/ping-at-once", "J1.3/newcomer-closed"].contains(&&*case.name));
-    // So few that one begins when the other is over.
-    let how = Run {
-        connections: 3,
-        longest: None,
-        disruptive: false,
-    };
-    let mut verdicts = Vec::new();
-    run(&subject, &cases, how, |verdict| verdicts.push(verdict));
-    let statuses: Vec<_> = verdicts.iter().map(|verdict| verdict.status()).collect();
-    assert_eq!(
-        statuses,
-        [Status::Fail, Status::Inconclusive],
-        "{verdicts:?}"
-    );
-    assert!(format!("{:?}", verdicts[1].result).contains("J1.2/ping-at-once fails"));
-    assert!(verdicts[1].transcript.is_empty(), "{verdicts:?}");
+    let (tester, _server) = behind(no_pings);
+    // So few connections that one begins when the other is over.
+    let said = tester.run("--only J1.2/ping-at-once --only J1.3/newcomer-closed --connections 1");
+    said.exits(1)
+        .has("1 fail  1 inconclusive")
+        .has("did not get as far: J1.2/ping-at-once fails");
 }
 
 /// It would not pass if it were tried: nothing is lost.
@@ -229,16 +210,5 @@ fn what_needs_a_case_does_not_pass_if_that_fails() {
         wrong.into_iter().map(move |nth| (case.clone(), nth))
     };
     let pairs = server_cases().into_iter().flat_map(with_mutants).collect();
-    let pairs = slice(pairs, |(case, _)| (case, BRISK.lasts(case)));
-    let wrong = tried(
-        &STD,
-        BRISK,
-        pairs,
-        |(case, _)| case,
-        |right, (case, nth)| {
-            let (what, verdict) = mutant::judge(right, case, *nth);
-            passed(&verdict, &format!("a server that {what}"))
-        },
-    );
-    assert_none(&wrong);
+    mutant::judge(pairs, passed);
 }

@@ -3,14 +3,14 @@
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use socket2::SockRef;
 
-use crate::proxy::listeners;
+use crate::listener::Listener;
 
 /// What a way is like.
 #[derive(Clone, Debug, Default)]
@@ -32,54 +32,18 @@ const UNDER_WAY: usize = 32;
 /// How much the sockets at its ends hold.
 const NARROW: usize = 128 << 10;
 
-/// A way, until it is dropped.
-pub(crate) struct Way {
-    pub(crate) addresses: Vec<SocketAddr>,
-    stop: Arc<AtomicBool>,
-}
-
-impl Way {
-    /// Leads to these addresses, from one for each.
-    pub(crate) fn to(addresses: &[SocketAddr], manner: &Manner) -> Self {
-        let listeners = listeners();
-        let own = listeners.iter().map(|one| one.local_addr().unwrap());
-        let own: Vec<_> = own.collect();
-        let stop = Arc::new(AtomicBool::new(false));
-        for (listener, to) in listeners.into_iter().zip(addresses.to_vec()) {
-            let (stopped, manner) = (stop.clone(), manner.clone());
-            thread::spawn(move || {
-                for client in listener.incoming() {
-                    let (Ok(client), Ok(server)) = (client, TcpStream::connect(to)) else {
-                        return;
-                    };
-                    for end in [&client, &server] {
-                        let end = SockRef::from(end);
-                        end.set_recv_buffer_size(NARROW).unwrap();
-                        end.set_send_buffer_size(NARROW).unwrap();
-                    }
-                    if stopped.load(Ordering::Relaxed) {
-                        return;
-                    }
-                    lead(&client, &server, &manner);
-                    lead(&server, &client, &manner);
-                }
-            });
+/// A way to this address, until it is dropped.
+pub(crate) fn way_to(address: SocketAddr, manner: Manner) -> Listener {
+    Listener::start(move |client, _, _| {
+        let server = TcpStream::connect(address)?;
+        for end in [&client, &server].map(SockRef::from) {
+            end.set_recv_buffer_size(NARROW)?;
+            end.set_send_buffer_size(NARROW)?;
         }
-        Self {
-            addresses: own,
-            stop,
-        }
-    }
-}
-
-impl Drop for Way {
-    fn drop(&mut self) {
-        self.stop.store(true, Ordering::Relaxed);
-        // So that its threads see it.
-        for address in &self.addresses {
-            let _ = TcpStream::connect(address);
-        }
-    }
+        lead(&client, &server, &manner);
+        lead(&server, &client, &manner);
+        Ok(())
+    })
 }
 
 /// When it arrives, and what: nothing is the end.

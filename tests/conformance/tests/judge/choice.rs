@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_conformance::Case;
+use mles_conformance::{Case, Isolation};
 
 /// The chosen part, from 0, and how many parts there are: a tenth of the mutants, unless it is said otherwise.
 fn part() -> (usize, usize) {
@@ -22,40 +22,32 @@ pub(crate) fn is_deep() -> bool {
     part() == (0, 1)
 }
 
-/// Of these, what a test that tries all of them is to try: what does not last too long, or what is asked for.
-pub(crate) fn chosen<T>(mut all: Vec<T>, case: impl Fn(&T) -> (&Case, Duration)) -> Vec<T> {
-    const LONGEST: Duration = Duration::from_secs(25);
-    let only = std::env::var("ONLY").unwrap_or_default();
-    all.retain(|one| {
+/// Those that neither wait nor need a server of their own, and the chosen part of the others.
+pub(crate) fn chosen<T>(all: Vec<T>, case: impl Fn(&T) -> (&Case, Duration)) -> Vec<T> {
+    let is_cheap = |one: &T| {
         let (case, lasts) = case(one);
-        match &*only {
-            "" => is_deep() || lasts <= LONGEST,
-            only => only.split(' ').any(|which| case.is_meant_by(which)),
-        }
-    });
-    all
+        lasts.is_zero() && case.isolation == Isolation::Any && std::env::var_os("ONLY").is_none()
+    };
+    let (cheap, others): (Vec<_>, _) = all.into_iter().partition(is_cheap);
+    slice(others, case).into_iter().chain(cheap).collect()
 }
 
-/// The part of them that is chosen, unless it is said what to try.
-pub(crate) fn slice<T>(all: Vec<T>, case: impl Fn(&T) -> (&Case, Duration)) -> Vec<T> {
-    let (part, of) = match std::env::var_os("ONLY") {
-        Some(_) => (0, 1),
-        None => part(),
-    };
-    chosen(all, case)
-        .into_iter()
-        .skip(part)
-        .step_by(of)
-        .collect()
+/// The chosen part of those that do not last too long, unless it is said what to try.
+pub(crate) fn slice<T>(mut all: Vec<T>, case: impl Fn(&T) -> (&Case, Duration)) -> Vec<T> {
+    if let Ok(only) = std::env::var("ONLY") {
+        all.retain(|one| only.split(' ').any(|which| case(one).0.is_meant_by(which)));
+        return all;
+    }
+    let seconds = std::env::var_os("TEST_PART").map_or(6, |_| 25);
+    all.retain(|one| is_deep() || case(one).1 <= Duration::from_secs(seconds));
+    let (part, of) = part();
+    all.into_iter().skip(part).step_by(of).collect()
 }
 
 /// How to try the same again, and how to try these cases alone.
 pub(crate) fn again(test: &str, cases: &[&str]) -> String {
-    let (part, of) = part();
+    let part = std::env::var("TEST_PART").map(|part| format!("TEST_PART={part} "));
+    let (part, cases) = (part.unwrap_or_default(), cases.join(" "));
     let test = format!("cargo test -p mles-conformance --test judge -- --exact {test}");
-    format!(
-        "the same again: TEST_PART={}/{of} {test}\nthese cases alone: ONLY=\"{}\" {test}",
-        part + 1,
-        cases.join(" "),
-    )
+    format!("the same again: {part}{test}\nthese cases alone: ONLY=\"{cases}\" {test}")
 }

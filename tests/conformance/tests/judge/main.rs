@@ -1,9 +1,7 @@
 //! Tests of the conformance tester. Each of its cases fails with a *mutant*, which is wrong in what the case is about:
 //! a server, or a client, that is right behind a proxy that is not. And each case passes with whoever is right.
 //!
-//! A run tries one in ten of the mutants: the third tenth with `TEST_PART=3/10`. Everything, also cases that last longer than
-//! 25 s, is tried with `TEST_PART=1/1`. `ONLY`, such as `ONLY="J2 X1.9/404-nothing-there"`, has it try these cases and no
-//! others.
+//! `TEST_PART` and `ONLY` choose what a run tries: see the README of this crate.
 
 #![expect(
     clippy::unwrap_used,

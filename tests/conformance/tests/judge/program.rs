@@ -47,6 +47,8 @@ impl Kind {
         let mut trials = Vec::new();
         for case in chosen(cases_that(self.is_about), |case| (case, lasts(case))) {
             trials.extend([SMOL, STD].map(|binary| (case.clone(), Whom::Right(binary))));
+        }
+        for case in slice(cases_that(self.is_about), |case| (case, lasts(case))) {
             trials.extend(
                 self.silent
                     .iter()

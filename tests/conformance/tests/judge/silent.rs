@@ -11,7 +11,7 @@ use mles_conformance::wire::{Request, Response, complete};
 use mles_conformance::{Case, Subject, run_one};
 use rustls::{ServerConnection, StreamOwned};
 
-use crate::choice::chosen;
+use crate::choice::slice;
 use crate::listener::Listener;
 use crate::proxy::Entry;
 use crate::right::{limits, target};
@@ -73,7 +73,7 @@ fn nothing_passes_with_a_silent_server() {
     });
     let limits = limits(SET);
     let lasts = |case: &Case| (case.lasts)(&limits);
-    let mut cases = chosen(server_cases(), |case| (case, lasts(case)));
+    let mut cases = slice(server_cases(), |case| (case, lasts(case)));
     cases.sort_by_key(|case| Reverse(lasts(case)));
     let each = |case| servers.iter().map(move |server| (case, server));
     let trials: Vec<_> = cases.iter().flat_map(each).collect();

@@ -168,7 +168,7 @@ fn a_server_that_loses_messages_is_not_interoperable() {
             }
         })
     });
-    let said = tester.run("--goal interoperable --only M1.1 --only J1.3");
+    let said = tester.run("--goal interoperable --only M1.4 --only J1.3");
     said.exits(1).has("✗ not interoperable");
     // Beside the failures, one of the cases that did not get as far is shown in full.
     said.has("  expected  ").has("  unclear   ");

@@ -1,5 +1,6 @@
 //! Servers that are wrong in one thing: a proxy in front of one that is right.
 
+use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -71,13 +72,6 @@ impl Mutant {
         self
     }
 
-    /// How precisely it names a case, if it does.
-    fn names(&self, case: &Case) -> Option<usize> {
-        let names = |which: &&str| case.is_named_by(which);
-        let named = self.cases.split_whitespace().filter(names);
-        named.map(str::len).max()
-    }
-
     fn proxy(&self, server: SocketAddr) -> Proxy {
         let hooks = self.hooks.clone();
         Proxy::start(server, (self.entry)(), move || hooks())
@@ -96,16 +90,18 @@ pub(crate) fn is_close(frame: &Frame) -> bool {
 
 /// Each case with the numbers of those mutants that name it most precisely.
 pub(crate) fn paired(cases: Vec<Case>, mutants: &[Mutant]) -> Vec<(Case, usize)> {
+    let mut naming = HashMap::<_, BTreeSet<_>>::new();
+    for (nth, mutant) in mutants.iter().enumerate() {
+        for which in mutant.cases.split_whitespace() {
+            naming.entry(which).or_default().insert(nth);
+        }
+    }
     let mut pairs = Vec::new();
     for case in cases {
-        let named: Vec<_> = mutants.iter().map(|mutant| mutant.names(&case)).collect();
-        let best = named.iter().max().copied().flatten();
-        let is_best = |nth: &usize| best.is_some() && named[*nth] == best;
-        pairs.extend(
-            (0..named.len())
-                .filter(is_best)
-                .map(|nth| (case.clone(), nth)),
-        );
+        let beginnings = (1..=case.name.len()).rev().map(|end| &case.name[..end]);
+        let mut names = beginnings.filter(|which| case.is_named_by(which));
+        let best = names.find_map(|which| naming.get(which));
+        pairs.extend(best.into_iter().flatten().map(|nth| (case.clone(), *nth)));
     }
     for (nth, mutant) in mutants.iter().enumerate() {
         let is_tried = pairs.iter().any(|(_, other)| *other == nth);

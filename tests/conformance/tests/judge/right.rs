@@ -219,7 +219,7 @@ pub(crate) fn tried<T: Sync>(
         shared: Default::default(),
     };
     // What lasts longest begins first.
-    all.sort_by_key(|one| Reverse(pace.lasts(case(one))));
+    all.sort_by_cached_key(|one| Reverse(pace.lasts(case(one))));
     let shares = |one: &T| settings_of(case(one)).is_none();
     let (crowd, others): (Vec<_>, Vec<_>) = all.into_iter().partition(shares);
     let work = |one: &T| work(&right, one);

@@ -74,7 +74,7 @@ fn nothing_passes_with_a_silent_server() {
     let limits = limits(SET);
     let lasts = |case: &Case| (case.lasts)(&limits);
     let mut cases = slice(server_cases(), |case| (case, lasts(case)));
-    cases.sort_by_key(|case| Reverse(lasts(case)));
+    cases.sort_by_cached_key(|case| Reverse(lasts(case)));
     let each = |case| servers.iter().map(move |server| (case, server));
     let trials: Vec<_> = cases.iter().flat_map(each).collect();
     let wrong = at_a_time(TOGETHER, &trials, |(case, (silent, subjects, _))| {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Write};
 use std::net::{Shutdown, TcpStream};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 use tungstenite::{Error, Message, WebSocket};
@@ -266,8 +266,7 @@ impl Client {
 
     /// Ends the connection with a reset.
     pub fn reset(self) {
-        let socket = socket2::SockRef::from(&self.socket.get_ref().sock);
-        socket.set_linger(Some(Duration::ZERO)).unwrap();
+        crate::tcp::reset(self.socket());
     }
 }
 

@@ -31,7 +31,6 @@ struct Member {
     account: Account,
     ended: Option<String>,
     unflushed: bool,
-    last: Instant,
 }
 
 /// What was received as it should not have been.
@@ -65,7 +64,6 @@ impl Crowd {
             account: Account::default(),
             ended: None,
             unflushed: false,
-            last: Instant::now(),
         };
         member.receive();
         self.members.push(member);
@@ -265,13 +263,6 @@ impl Crowd {
         received
     }
 
-    /// When the last message came that somebody on this server received.
-    #[must_use]
-    pub fn last(&self, node: usize) -> Option<Instant> {
-        let there = self.members.iter().filter(|member| member.node == node);
-        there.map(|member| member.last).max()
-    }
-
     /// Messages that those on this server have received.
     #[must_use]
     pub fn received(&self, node: usize) -> u64 {
@@ -379,7 +370,6 @@ impl Member {
         self.account.lost += number - *next;
         self.account.received += 1;
         *next = number + 1;
-        self.last = Instant::now();
     }
 }
 

@@ -48,20 +48,6 @@ impl Response {
     }
 }
 
-/// An answer without the line that names the second in which it was made.
-#[must_use]
-pub fn without_date(answer: &[u8]) -> Vec<u8> {
-    let find = |part: &[u8], from: usize| {
-        let mut windows = answer[from..].windows(part.len());
-        windows.position(|it| it == part).map(|at| from + at)
-    };
-    let Some(begin) = find(b"\r\nDate: ", 0) else {
-        return answer.to_vec();
-    };
-    let end = find(b"\r\n", begin + 2).expect("a line ends");
-    [&answer[..begin], &answer[end..]].concat()
-}
-
 /// Sends a request, or whatever these bytes are, and reads the answer to the end of the connection.
 pub fn request(mut stream: impl Read + Write, request: &[u8]) -> Response {
     stream.write_all(request).unwrap();

@@ -34,6 +34,7 @@ mod relay;
 mod server;
 mod site;
 mod talk;
+pub mod tcp;
 mod temp_dir;
 mod terminal;
 pub mod tls;
@@ -46,13 +47,11 @@ pub use certificate::{Certificate, fingerprint_of};
 pub use client::{Client, header};
 pub use crowd::{Account, Crowd, history};
 pub use engine::Engine;
-pub use http::{
-    Response, exchange, grant_session, request, session_request, upgrade, without_date,
-};
+pub use http::{Response, exchange, grant_session, request, session_request, upgrade};
 pub use log::Log;
 pub use network::{Network, PEER_KEY, fingerprint, peer_url, unused_port};
 pub use pebble::{Authority, Pebble};
-pub use peer::{NUMBER_MOST, Peer, Who, clock, nonce};
+pub use peer::{Peer, nonce};
 pub use random::Random;
 pub use records::Records;
 pub use relay::Relay;

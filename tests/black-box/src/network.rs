@@ -166,13 +166,6 @@ impl Network {
         moment
     }
 
-    /// Ends all.
-    pub fn kill_all(&mut self) {
-        for at in 0..self.len() {
-            self.kill(at);
-        }
-    }
-
     /// Waits until those that run are one tree, as they log it: one link less than there are nodes, and one root.
     /// Gives the moment at which that was so.
     pub fn wait_for_one_tree(&self) -> Instant {

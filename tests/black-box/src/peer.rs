@@ -1,27 +1,20 @@
 //! A server's peer, made by hand: it says on a link what a test has it say.
 
 use std::hash::Hasher;
-use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use siphasher::sip::SipHasher24;
 
-use crate::{Client, Message, PEER_KEY, Server};
-
-/// The highest number that there is on a link (F1.2).
-pub const NUMBER_MOST: u64 = (1 << 53) - 1;
+use crate::{Client, PEER_KEY, Server, Tls};
 
 /// One end of a connection to a server that takes it for a peer.
 #[derive(Debug)]
 pub struct Peer {
     /// The WebSocket.
     pub client: Client,
-    /// Who this is.
-    pub who: Who,
-    /// The server's handshake, once it has come.
-    pub reply: Value,
+    uid: String,
 }
 
 /// 32 hexadecimal digits that this process has not used yet: good for a uid or a nonce. As a uid it is less than
@@ -33,55 +26,34 @@ pub fn nonce() -> String {
 }
 
 impl Peer {
-    /// A connection that no handshake was sent on.
+    /// Makes a connection a link. The server must have [`PEER_KEY`].
     #[must_use]
-    pub fn open(server: &Server) -> Self {
-        Self::open_on(server.tls())
-    }
-
-    /// The same, on a connection that is there.
-    #[must_use]
-    pub fn open_on(stream: crate::Tls) -> Self {
-        let dialer = nonce();
-        let line = format!("Mles-Nonce: {dialer}");
-        let (client, response) = Client::open_with(stream, &[&line]);
-        let acceptor = response.field("Mles-Nonce").expect("a nonce").to_owned();
-        Self {
-            client,
-            who: Who::new(dialer, acceptor),
-            reply: Value::Null,
+    pub fn link(stream: Tls) -> Self {
+        let (uid, dialer) = (nonce(), nonce());
+        let (client, response) = Client::open_with(stream, &[&format!("Mles-Nonce: {dialer}")]);
+        let acceptor = response.field("Mles-Nonce").expect("a nonce");
+        let mut hasher = SipHasher24::new();
+        for part in [&*uid, "mles", PEER_KEY.1, &dialer, acceptor] {
+            hasher.write(part.as_bytes());
         }
-    }
-
-    /// A link to a server that has [`PEER_KEY`].
-    #[must_use]
-    pub fn link(server: &Server) -> Self {
-        let mut peer = Self::open(server);
-        peer.shake();
+        let auth = format!("{:016x}", hasher.finish());
+        let handshake = json!({
+            "uid": uid, "channel": "mles", "auth": auth, "peer": true, "path": [], "ts": clock(), "max": 16 << 20,
+        });
+        let mut peer = Self { client, uid };
+        peer.say(&handshake);
+        let reply = peer.hear();
+        assert_eq!(reply["peer"], true, "{reply}");
         peer
     }
 
     /// The same, and this has become its upper end (G1.4, G1.5).
     #[must_use]
     pub fn above(server: &Server) -> Self {
-        let mut peer = Self::link(server);
+        let mut peer = Self::link(server.tls());
         peer.say(&peer.turn_of(&[]));
         while peer.hear()["turn"] != true {}
         peer
-    }
-
-    /// Makes the connection a link.
-    pub fn shake(&mut self) {
-        let handshake = self.handshake(PEER_KEY.1);
-        self.say(&handshake);
-        self.reply = self.hear();
-        assert_eq!(self.reply["peer"], true, "{}", self.reply);
-    }
-
-    /// The uid of the server.
-    #[must_use]
-    pub fn other(&self) -> &str {
-        self.reply["uid"].as_str().expect("a reply")
     }
 
     /// Sends a frame.
@@ -110,67 +82,6 @@ impl Peer {
         }
     }
 
-    /// Sends a message that this node claims to have from the client `eve` of this origin.
-    pub fn tell(&mut self, channel: &str, origin: &str, seq: u64, ts: u64, payload: Message) {
-        let header =
-            json!({"uid": "eve", "channel": channel, "node": origin, "seq": seq, "ts": ts});
-        self.say(&header);
-        self.client.send(payload);
-    }
-
-    /// The server closes with this code, whatever else it sends before; and the connection ends.
-    pub fn expect_close(&mut self, code: u16) {
-        loop {
-            match self.client.next_frame() {
-                Message::Close(close) => {
-                    let close = close.expect("a code");
-                    assert_eq!(u16::from(close.code), code, "{}", close.reason);
-                    assert!(!close.reason.is_empty(), "{code} without a reason");
-                    assert!(close.reason.len() <= 123);
-                    return self.client.expect_end();
-                }
-                Message::Text(_) | Message::Binary(_) | Message::Ping(_) | Message::Pong(_) => {}
-                message @ Message::Frame(_) => panic!("{message:?}"),
-            }
-        }
-    }
-}
-
-/// Who one end of a connection claims to be, and the frames that it says so in.
-#[derive(Debug)]
-pub struct Who {
-    /// Its uid.
-    pub uid: String,
-    /// What the dialer and the acceptor have drawn for the connection.
-    pub nonces: [String; 2],
-}
-
-impl Who {
-    pub(crate) fn new(dialer: String, acceptor: String) -> Self {
-        Self {
-            uid: nonce(),
-            nonces: [dialer, acceptor],
-        }
-    }
-
-    /// The handshake that is right if this is the key.
-    #[must_use]
-    pub fn handshake(&self, key: &str) -> Value {
-        let auth = self.auth(key);
-        json!({
-            "uid": self.uid, "channel": "mles", "auth": auth, "peer": true, "path": [],
-            "ts": clock(), "max": 16 << 20,
-        })
-    }
-
-    fn auth(&self, key: &str) -> String {
-        let mut hasher = SipHasher24::new();
-        for part in [&*self.uid, "mles", key, &self.nonces[0], &self.nonces[1]] {
-            hasher.write(part.as_bytes());
-        }
-        format!("{:016x}", hasher.finish())
-    }
-
     /// The join of a channel.
     #[must_use]
     pub fn join_of(&self, channel: &str) -> Value {
@@ -196,23 +107,8 @@ impl Who {
     }
 }
 
-impl Deref for Peer {
-    type Target = Who;
-
-    fn deref(&self) -> &Who {
-        &self.who
-    }
-}
-
-impl DerefMut for Peer {
-    fn deref_mut(&mut self) -> &mut Who {
-        &mut self.who
-    }
-}
-
 /// Microseconds since 1970.
-#[must_use]
-pub fn clock() -> u64 {
+fn clock() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     now.as_micros().try_into().unwrap()
 }

@@ -8,16 +8,6 @@ pub const BINARY: u8 = 0x82;
 pub const CLOSE: u8 = 0x88;
 /// See [`TEXT`].
 pub const PING: u8 = 0x89;
-/// See [`TEXT`].
-pub const PONG: u8 = 0x8a;
-/// The first fragment of a text message.
-pub const TEXT_BEGINS: u8 = 0x01;
-/// The first fragment of a binary message.
-pub const BINARY_BEGINS: u8 = 0x02;
-/// A fragment that is neither the first nor the last.
-pub const GOES_ON: u8 = 0x00;
-/// The last fragment.
-pub const ENDS: u8 = 0x80;
 
 const MASK: [u8; 4] = [0x37, 0xfa, 0x21, 0x3d];
 
@@ -47,10 +37,4 @@ pub fn head(first: u8, length: u64) -> Vec<u8> {
     }
     head.extend(MASK);
     head
-}
-
-/// The payload of a close frame.
-#[must_use]
-pub fn close(code: u16, reason: &str) -> Vec<u8> {
-    [&code.to_be_bytes(), reason.as_bytes()].concat()
 }

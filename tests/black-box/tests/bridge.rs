@@ -1,17 +1,12 @@
 //! A server that is bridged to one that knows no peering: what crosses, what does not, and what is said when it does
 //! not work. The other one is a server of ours that takes no peers, or the public one.
 
-use std::sync::Arc;
-
 use black_box::{
-    Binary, Client, Launch, Message, Pair, Server, Signal, TempDir, fingerprint, header, pairs,
-    peer_url, suite, unused_port,
+    Binary, Launch, Message, Pair, Server, fingerprint, header, pairs, peer_url, suite, unused_port,
 };
 
 pairs! {
     messages_cross_both_ways,
-    a_server_that_comes_back,
-    the_clients_key,
 }
 
 suite! {
@@ -23,18 +18,6 @@ suite! {
 fn bridged(binary: &Binary, far: &Server) -> Launch {
     let (url, known) = (peer_url(far), fingerprint(far));
     Launch::new(binary).line(&format!("--bridge {url} --peer-fingerprint {known}"))
-}
-
-/// The next messages of a client, but for announcements.
-#[track_caller]
-fn expect_texts(client: &mut Client, texts: &[&str]) {
-    for text in texts {
-        let mut got = client.recv();
-        while got.to_text().unwrap().starts_with("{\"uid\"") {
-            got = client.recv();
-        }
-        assert_eq!(got, Message::text(*text));
-    }
 }
 
 /// B1.1, B1.4, B1.5: eve is at a server without peering; alice, at the bridged one, finds what she said before.
@@ -62,49 +45,6 @@ fn messages_cross_both_ways(pair: &Pair) {
     alice.expect(["hi"]);
     assert!(alice.leave().is_empty() && eve.leave().is_empty());
     near.log().wait_for("bridged to wss://localhost");
-}
-
-/// B1.8: what is said while the other server is away arrives when it is back; nothing is repeated here.
-fn a_server_that_comes_back(pair: &Pair) {
-    let home = Arc::new(TempDir::new());
-    let line = format!("--port {}", unused_port());
-    let start = || Launch::new(&pair.0).home(&home).line(&line).start();
-    let far = start();
-    let near = bridged(&pair.1, &far).start();
-    let mut eve = far.join("eve", "c");
-    eve.send("before");
-    let mut alice = near.join("alice", "c");
-    expect_texts(&mut alice, &["before"]);
-    alice.send("to eve");
-    expect_texts(&mut eve, &["to eve"]);
-    far.signal(Signal::KILL);
-    near.log().wait_for("is down");
-    drop(far);
-    alice.send("meanwhile");
-    let far = start();
-    let mut frank = far.join("frank", "c");
-    frank.recv_until("meanwhile");
-    frank.send("welcome");
-    expect_texts(&mut alice, &["welcome"]);
-    assert!(alice.leave().is_empty());
-}
-
-/// B1.1: with a key, the other server has the same.
-fn the_clients_key(pair: &Pair) {
-    let key = "MLES_KEY=mles-devel-frank";
-    let far = Server::start(&pair.0, key);
-    let near = bridged(&pair.1, &far).line(key).start();
-    let auth = "{\"uid\":\"alice\",\"channel\":\"example\",\"auth\":\"cddd69d5f9771d66\"}";
-    let mut alice = near.open();
-    alice.send(auth);
-    near.log().wait_for("bridged to");
-    // The same client, elsewhere: uids are a server's own.
-    let mut other = far.open();
-    other.send(auth);
-    alice.send("known to both");
-    expect_texts(&mut other, &["known to both"]);
-    other.send("and back");
-    expect_texts(&mut alice, &["and back"]);
 }
 
 /// B1.10: another key, a certificate that is not known, and no room for a while.

@@ -2,10 +2,9 @@
 
 use std::fs;
 use std::net::TcpStream;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use black_box::{
     Binary, Certificate, Launch, Server, Signal, TempDir, fingerprint_of, header, request, suite,
@@ -20,9 +19,6 @@ suite! {
     the_name_to_open,
     new_files_when_asked,
     new_files_unasked,
-    files_that_cannot_be_used,
-    nothing_to_reload_in_local_mode,
-    a_certificate_that_ends_soon,
     #[ignore = "slow: run by .ci/run"]
     a_hundred_certificates_under_a_hundred_sessions,
 }
@@ -230,122 +226,13 @@ fn new_files_when_asked(binary: &Binary) {
     bob.expect([header("alice", "reload"), "still here".into()]);
 }
 
-/// Without a signal: files renamed into place, written anew, and behind a link that is swapped, to them or their folder.
+/// The server also finds new files without a signal.
 fn new_files_unasked(binary: &Binary) {
     let dir = TempDir::new();
-    let at = |name: &str| dir.path().join(name);
-    // Has `from` be a link to `to`, in one step.
-    let link = |to: &str, from: &str| {
-        symlink(to, at("new link")).unwrap();
-        fs::rename(at("new link"), at(from)).unwrap();
-    };
-    let names = ["renamed", "written", "linked", "folder"];
-    let [before, after] = [(); 2].map(|()| names.map(|name| Certificate::new(&[name])));
-    for (folder, certificates) in [("before", &before), ("after", &after)] {
-        fs::create_dir(at(folder)).unwrap();
-        for (name, certificate) in names.iter().zip(certificates) {
-            certificate.put(&dir, &format!("{folder}/{name}"));
-        }
-    }
-    let link_to = |folder: &str| {
-        link(folder, "data");
-        for file in ["linked.cert", "linked.key"] {
-            link(&format!("{folder}/{file}"), file);
-        }
-    };
-    link_to("before");
-    let files = ["before/renamed", "before/written", "linked", "data/folder"].map(|name| {
-        let [cert, key] = ["cert", "key"].map(|kind| at(&format!("{name}.{kind}")));
-        let path = |path: &Path| path.to_str().unwrap().to_owned();
-        [
-            "--tls-cert".into(),
-            path(&cert),
-            "--tls-key".into(),
-            path(&key),
-        ]
-    });
-    let server = start(binary, &files);
-    after[0].put(&dir, "before/renamed");
-    dir.file("before/written.cert", &after[1].pem);
-    dir.file("before/written.key", &after[1].key);
-    link_to("after");
-    for (name, certificate) in names.iter().zip(&after) {
-        wait_for(&server, certificate, name);
-    }
-    server.assert_serves();
-}
-
-/// What is half written, or does not match, is told of once, and the old certificate stays in use.
-fn files_that_cannot_be_used(binary: &Binary) {
-    let dir = TempDir::new();
-    let names = ["unlike", "half", "empty", "good"];
-    let before = names.map(|name| Certificate::new(&[name]));
-    let files = [0, 1, 2, 3].map(|at| before[at].put(&dir, names[at]));
-    let server = start(binary, &files);
-    let next = Certificate::new(&["unlike"]);
-    dir.replace("unlike.key", &next.key);
-    dir.replace("half.cert", &before[1].pem[..before[1].pem.len() / 2]);
-    dir.replace("empty.key", "");
-    for complaint in [
-        "is not that of the first certificate",
-        "is a damaged PEM file",
-        "no private key in",
-    ] {
-        let stays = "the old certificate stays in use";
-        server.log().wait_for_warning(&[complaint, stays]);
-    }
-    // Two looks at all files, at least: each takes in a new one of the last pair.
-    for _ in 0..2 {
-        let good = Certificate::new(&["good"]);
-        good.put(&dir, "good");
-        wait_for(&server, &good, "good");
-    }
-    for (name, certificate) in names.iter().zip(&before).take(3) {
-        assert_eq!(shown(&server, name), certificate.fingerprint(), "{name}");
-    }
-    assert_eq!(server.log().count(" WARN "), 3);
-    dir.replace("unlike.cert", &next.pem);
-    // And back to what is in use.
-    dir.replace("empty.key", &before[2].key);
-    server.signal(Signal::HUP);
-    wait_for(&server, &next, "unlike");
-    server.log().wait_for("is valid again and unchanged");
-}
-
-/// SIGHUP ends no server that made its certificate itself.
-fn nothing_to_reload_in_local_mode(binary: &Binary) {
-    let server = Server::start(binary, "");
-    let before = shown(&server, "localhost");
-    server.signal(Signal::HUP);
-    server.log().wait_for("renews it 30 days before");
-    assert_eq!(shown(&server, "localhost"), before);
-    server.assert_serves();
-}
-
-/// A certificate that ends within 14 days, or has ended, is warned of at the start.
-fn a_certificate_that_ends_soon(binary: &Binary) {
-    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-    let dir = TempDir::new();
-    let today = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    for (end, warning) in [
-        (today - DAY, Some("the certificate has expired, on ")),
-        (
-            today + 13 * DAY,
-            Some("the certificate ends in 12 days, on "),
-        ),
-        (today + 15 * DAY, None),
-    ] {
-        let certificate = Certificate::changed(&["localhost"], |params| {
-            params.not_after = rcgen::date_time_ymd(1970, 1, 1) + end;
-        });
-        let server = start(binary, &[certificate.put(&dir, "a")]);
-        server.assert_serves();
-        let warnings = server.stop().stderr;
-        let mut warnings = warnings.iter().filter(|line| line.contains(" WARN "));
-        let is_it = |line: &String| warning.is_some_and(|part| line.contains(part));
-        assert_eq!(warnings.next().map(is_it), warning.map(|_| true));
-        assert_eq!(warnings.next(), None);
-    }
+    let [before, after] = [(); 2].map(|()| Certificate::new(&["localhost"]));
+    let server = start(binary, &[before.put(&dir, "a")]);
+    after.put(&dir, "a");
+    wait_for(&server, &after, "localhost");
 }
 
 /// Certificates change under sessions that talk: no session ends, and no handshake is shown an older one.

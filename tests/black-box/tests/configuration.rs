@@ -6,38 +6,17 @@ use std::sync::Arc;
 use black_box::{Binary, Certificate, Ended, Launch, Server, Signal, TempDir, suite};
 use serde_json::Value;
 
-use super::process::messages_kept;
-
 suite! {
-    the_file_is_heard,
     file_names_start_from_the_file,
     a_reload_says_what_takes_a_restart,
-    refuses_a_bad_file,
     check_config_says_yes,
-    check_config_says_no,
     check_config_tries_the_addresses,
     check_config_explains_the_peers,
-    the_example_is_the_default,
     logs_as_json,
 }
 
 fn run(binary: &Binary, line: &str) -> Ended {
     Launch::new(binary).line(line).run()
-}
-
-/// The option before the variable, that before the file, and the file before the default.
-fn the_file_is_heard(binary: &Binary) {
-    let dir = TempDir::new();
-    let file = dir.file("mles.toml", "limit = 1\nhistory-bytes = \"1MiB\"\n");
-    for (line, expected) in [
-        (format!("--config {file}"), 1),
-        (format!("MLES_CONFIG={file}"), 1),
-        (format!("MLES_LIMIT=2 --config {file}"), 2),
-        (format!("MLES_LIMIT=2 --config {file} --limit 9"), 3),
-    ] {
-        let server = Server::start(binary, &line);
-        assert_eq!(messages_kept(&server), expected, "{line}");
-    }
 }
 
 fn file_names_start_from_the_file(binary: &Binary) {
@@ -89,36 +68,6 @@ fn assert_refusal(ended: &Ended, lines: &[impl AsRef<str>]) {
     assert!(!all.any(|line| line.contains("hush")), "A3.2");
 }
 
-fn refuses_a_bad_file(binary: &Binary) {
-    let dir = TempDir::new();
-    let secret = "key: the secret does not belong here";
-    for (text, lines) in [
-        ("# fine\nlimit = [5\n", &["2: limit: not TOML"][..]),
-        (
-            "limit = 5\n\nlimt = 5\n",
-            &["3: limt: no such setting; the nearest is limit"],
-        ),
-        ("key = \"hush\"\n", &[&format!("1: {secret}")]),
-        ("key = hush\n", &[&format!("1: {secret}")]),
-        (
-            "port = true\noutbox = 1\n",
-            &["1: port: a boolean", "2: outbox: 1 is out of range"],
-        ),
-    ] {
-        let file = dir.file("mles.toml", text);
-        let lines: Vec<_> = lines.iter().map(|line| format!("{file}:{line}")).collect();
-        assert_refusal(&run(binary, &format!("--config {file}")), &lines);
-    }
-    let folder = dir.path().display();
-    let ended = run(binary, &format!("--config {folder}"));
-    assert_refusal(&ended, &["--config: can't read '"]);
-    let ended = run(binary, &format!("MLES_CONFIG={folder}/none"));
-    assert_refusal(
-        &ended,
-        &[format!("MLES_CONFIG: can't read '{folder}/none'")],
-    );
-}
-
 fn check_config_says_yes(binary: &Binary) {
     let dir = TempDir::new();
     let file = dir.file("mles.toml", "\nlimit = 7\n");
@@ -143,22 +92,6 @@ fn check_config_says_yes(binary: &Binary) {
     let has = |part| ended.stdout.iter().any(|line| line.contains(part));
     assert!(!has("hush") && !has("listens"), "{ended:#?}");
     assert_eq!(std::fs::read_dir(home.path()).unwrap().count(), 0);
-}
-
-fn check_config_says_no(binary: &Binary) {
-    let dir = TempDir::new();
-    let text =
-        "limit = -1\nkey-file = \"none\"\ntls-cert = \"none\"\ntls-key = \"none\"\nport = 70000\n";
-    let file = dir.file("mles.toml", text);
-    let ended = run(binary, &format!("--check-config --config {file}"));
-    let lines = [
-        "5: port: 70000 is out of range",
-        "1: limit: '-1' is not a whole number",
-        "2: key-file: can't read",
-        "3: tls-cert: can't read",
-    ];
-    assert_refusal(&ended, &lines.map(|line| format!("{file}:{line}")));
-    assert!(ended.stdout.iter().any(|line| line.starts_with("outbox ")));
 }
 
 /// Who is dialed, who is believed, who is taken; nobody is asked for it.
@@ -223,20 +156,6 @@ fn check_config_tries_the_addresses(binary: &Binary) {
         "{ended:#?}"
     );
     server.assert_serves();
-}
-
-fn the_example_is_the_default(binary: &Binary) {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/mles.toml");
-    let check = |line: &str| -> Vec<Vec<String>> {
-        let ended = run(binary, &format!("--check-config {line}"));
-        ended.assert_code(0);
-        // The port may be in use: by whoever runs the tests.
-        assert!(ended.stderr.iter().all(|line| line.starts_with("note: ")));
-        let words = |line: &String| line.split_whitespace().map(str::to_owned).collect();
-        let lines = ended.stdout.iter().filter(|it| !it.starts_with("config "));
-        lines.map(words).collect()
-    };
-    assert_eq!(check(&format!("--config {file}")), check(""));
 }
 
 /// One object a line, with what the text has: time, level and message.

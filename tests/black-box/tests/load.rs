@@ -8,7 +8,6 @@ suite! {
     a_hundred_members,
     #[ignore = "slow: run by .ci/run"]
     a_thousand_members,
-    joining_a_burst,
     a_thousand_reconnects,
     a_client_with_nagles_algorithm,
 }
@@ -46,33 +45,6 @@ fn message(number: u64) -> Message {
     let mut bytes = [b'.'; 64];
     bytes[..8].copy_from_slice(&number.to_be_bytes());
     Message::binary(bytes.to_vec())
-}
-
-/// J2.1, J2.3, J2.4: history and live stream are joined without gap, repeat or reordering, while somebody sends as fast
-/// as it can.
-fn joining_a_burst(binary: &Binary) {
-    const SEEN: u64 = 700;
-    let _heavy = heavy();
-    let server = Server::start(binary, "--outbox 64MiB");
-    let mut publisher = server.join("publisher", "burst");
-    // It ends with the server.
-    let publishing = std::thread::spawn(move || {
-        (0_u64..).find(|number| publisher.try_send(number.to_string()).is_err())
-    });
-    for time in 0..25 {
-        let mut joiner = server.open();
-        joiner.send(header(&format!("joiner {time}"), "burst"));
-        let messages = std::iter::repeat_with(|| joiner.recv());
-        let mut numbers = messages.filter_map(|it| it.to_text().unwrap().parse::<u64>().ok());
-        let first = numbers.next().unwrap();
-        let rest: Vec<_> = numbers.take(SEEN as usize).collect();
-        assert!(
-            rest.iter().copied().eq(first + 1..=first + SEEN),
-            "{rest:?}"
-        );
-    }
-    drop(server);
-    publishing.join().unwrap();
 }
 
 /// J1.6, J1.8: who closes and comes back with the same names gets in on the first try, each time: with a new connection

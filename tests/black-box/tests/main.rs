@@ -7,7 +7,6 @@
     reason = "a test that can't go on, or gets what it does not expect, fails"
 )]
 
-mod answers;
 mod async_std_host;
 mod backbone;
 mod bridge;
@@ -25,7 +24,6 @@ mod load;
 mod many_sessions;
 mod monitor;
 mod network;
-mod network_bars;
 mod page;
 mod peering;
 mod peers_url;

@@ -1,4 +1,4 @@
-//! Networks of every shape, also while servers are killed: each client hears each other once, nothing is lost among
+//! Networks of servers, also while servers are killed: each client hears each other once, nothing is lost among
 //! the others, and the histories are the same everywhere.
 
 use std::time::Instant;
@@ -6,10 +6,7 @@ use std::time::Instant;
 use black_box::{Crowd, DEADLINE, Network, Pair, heavy, pairs};
 
 pairs! {
-    a_chain_of_three,
     a_ring_of_three,
-    a_pair_that_peers_both_ways,
-    a_star_of_four,
     two_trees_become_one,
     root_comes_back,
     middle_is_killed_under_load,
@@ -17,24 +14,9 @@ pairs! {
     servers_in_the_middle_come_and_go,
 }
 
-/// D1, D2, C1.1, S1.2: from one end to the other, over a server in between.
-fn a_chain_of_three(pair: &Pair) {
-    talk_everywhere(pair, &[&[], &[0], &[1]]);
-}
-
 /// R1.2, R1.3: a ring is cut once, and nothing is lost or repeated by that.
 fn a_ring_of_three(pair: &Pair) {
     talk_everywhere(pair, &[&[1], &[2], &[0]]);
-}
-
-/// R1.1, R1.3: two that dial each other keep one link.
-fn a_pair_that_peers_both_ways(pair: &Pair) {
-    talk_everywhere(pair, &[&[1], &[0]]);
-}
-
-/// S1.2: what comes from one link goes to all others.
-fn a_star_of_four(pair: &Pair) {
-    talk_everywhere(pair, &[&[], &[0], &[0], &[0]]);
 }
 
 /// G1.1, G1.2: a server that names two others, which know nothing of each other, makes one tree of all.

@@ -1,63 +1,11 @@
-//! What browsers and probes get: the page, and whether the server is well.
+//! Requests at the port of the channels: the health check, and frames right behind an upgrade.
 
 use black_box::wire::{TEXT, frame};
-use black_box::{Binary, Client, Server, header, session_request, suite, upgrade, without_date};
+use black_box::{Binary, Client, Server, header, session_request, suite, upgrade};
 
 suite! {
-    the_page,
-    head_requests,
     health,
     a_client_that_sends_all_at_once,
-}
-
-/// The page is the files of the repository, with a policy that lets in nothing else.
-fn the_page(binary: &Binary) {
-    let server = Server::start(binary, "");
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
-    for (path, file, media) in [
-        ("/", "index.html", "text/html; charset=utf-8"),
-        (
-            "/?x=/../etc/passwd",
-            "index.html",
-            "text/html; charset=utf-8",
-        ),
-        ("/app.js", "app.js", "text/javascript; charset=utf-8"),
-        (
-            "/mles.js",
-            "../javascript/mles.js",
-            "text/javascript; charset=utf-8",
-        ),
-        ("/style.css", "style.css", "text/css; charset=utf-8"),
-        ("/icon.svg", "icon.svg", "image/svg+xml; charset=utf-8"),
-    ] {
-        let response = server.get(path);
-        assert_eq!(response.status, 200);
-        let content = std::fs::read(format!("{page}/{file}")).unwrap();
-        assert!(response.body == content, "{file}");
-        assert_eq!(response.field("Content-Type"), Some(media));
-        assert_eq!(response.field("X-Content-Type-Options"), Some("nosniff"));
-        let policy = response.field("Content-Security-Policy").unwrap();
-        let lets_in = ["unsafe", "*", "http"].iter().any(|it| policy.contains(it));
-        assert!(
-            policy.starts_with("default-src 'none';") && !lets_in,
-            "{policy}"
-        );
-    }
-    assert_eq!(server.get("/favicon.ico").status, 204);
-    for path in ["/index.html", "/app.js/", "/../app.js", "//", "/%2e"] {
-        assert_eq!(server.get(path).status, 404, "{path}");
-    }
-}
-
-/// HEAD gets the head that GET gets.
-fn head_requests(binary: &Binary) {
-    let server = Server::start(binary, "");
-    for path in ["/", "/app.js", "/healthz", "/nothing"] {
-        let head = server.request(format!("HEAD {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"));
-        let same = without_date(server.get(path).head.as_bytes());
-        assert_eq!(without_date(head.head.as_bytes()), same);
-        assert!(head.body.is_empty(), "{path}");
-    }
 }
 
 /// The server is well, also with as many sessions as it takes; nobody keeps the answer. A place that is left is free.

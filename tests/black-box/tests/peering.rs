@@ -26,13 +26,13 @@ suite! {
 }
 
 /// Takes peers, and has no upstream.
-fn upper(binary: &Binary) -> Server {
+pub(crate) fn upper(binary: &Binary) -> Server {
     Launch::new(binary).below(&[]).start()
 }
 
 /// Waits until a server has dialed this one, and is linked to it.
 #[track_caller]
-fn linked(lower: &Server, upper: &Server) {
+pub(crate) fn linked(lower: &Server, upper: &Server) {
     let link = format!("linked to peer {}", peer_url(upper));
     lower.log().wait_for(&link);
 }

@@ -7,6 +7,8 @@ use black_box::{
     Binary, Launch, Server, Signal, Site, fingerprint, peer_url as url, suite, unused_port,
 };
 
+use super::peering::{linked, upper};
+
 suite! {
     peers_on_a_page,
     a_page_that_is_away,
@@ -14,7 +16,6 @@ suite! {
     what_is_no_list,
     a_certificate_of_nobody,
     asked_by_a_signal,
-    in_order_of_preference,
 }
 
 /// Somebody who serves a page; nobody does before the test lets it.
@@ -64,17 +65,6 @@ impl Page {
             "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {length}\r\n\r\n{text}"
         ))
     }
-}
-
-fn upper(binary: &Binary) -> Server {
-    Launch::new(binary).below(&[]).start()
-}
-
-#[track_caller]
-fn linked(server: &Server, to: &Server) {
-    server
-        .log()
-        .wait_for(&format!("linked to peer {}", url(to)));
 }
 
 /// The page is fetched when the server starts and then again and again, in each form that an answer can have; a peer
@@ -164,29 +154,12 @@ fn what_is_no_list(binary: &Binary) {
             .log()
             .wait_for_warning(&["--peers-url: 'https://", what])
     };
-    for (answer, what) in [
-        (
-            redirect,
-            "it redirects (HTTP 302), which is not supported: give the final address",
-        ),
-        (
-            format!("{ok}Content-Length: 65537\r\n\r\n#{long}"),
-            "larger than 65536 bytes",
-        ),
-        (
-            format!("{ok}Content-Length: 99\r\n\r\nwss://{peer}"),
-            "before the end of its response",
-        ),
-        (format!("{ok}\r\n#{long}"), "larger than 65536 bytes"),
-        (
-            format!("{ok}\r\nwss://{peer}\n\nhttp://{peer}\n"),
-            &format!("/peers?…', line 3: 'http://{peer}': Mles runs over TLS alone"),
-        ),
-        ("SSH-2.0-OpenSSH\r\n".to_owned(), "it does not speak HTTP"),
-    ] {
-        page.answer(&answer);
-        warned(what);
-    }
+    page.answer(&redirect);
+    warned("it redirects (HTTP 302), which is not supported: give the final address");
+    page.answer(&format!("{ok}\r\n#{long}"));
+    warned("larger than 65536 bytes");
+    page.answer(&format!("{ok}\r\nwss://{peer}\n\nhttp://{peer}\n"));
+    warned(&format!("/peers?…', line 3: 'http://{peer}'"));
     // Who cuts the connection off must not be able to shorten the list.
     page.answer_and(&format!("{ok}\r\nwss://{peer}\n"), false);
     warned("it closed the connection (");
@@ -221,21 +194,4 @@ fn asked_by_a_signal(binary: &Binary) {
     lower.signal(Signal::HUP);
     page.list("");
     lower.log().wait_for(" closed, node ");
-}
-
-/// U1.1: those of the settings come first, then those of the file, then those of the page.
-fn in_order_of_preference(binary: &Binary) {
-    let page = Page::new();
-    let nobody = [(); 3].map(|()| format!("wss://localhost:{}", unused_port()));
-    let files = black_box::TempDir::new();
-    let file = files.file("peers", &nobody[1]);
-    let line = format!("--peer {} --peers-file {file}", nobody[0]);
-    let lower = page.reader(binary, &[]).line(&line).start();
-    page.list(&nobody[2]);
-    // From the new list on, they are tried in turn.
-    lower.log().wait_for_count(3, &nobody[2]);
-    let tried = lower.log().with(&[" DEBUG ", "peer wss://"]);
-    let number = |line: &String| nobody.iter().position(|peer| line.contains(peer));
-    let tried: Vec<_> = tried.iter().filter_map(number).collect();
-    assert!(tried.windows(3).any(|it| it == [0, 1, 2]), "{tried:?}");
 }

@@ -146,7 +146,7 @@ fn variables_and_options(binary: &Binary) {
 }
 
 /// How many of three messages a server keeps.
-pub(crate) fn messages_kept(server: &Server) -> usize {
+fn messages_kept(server: &Server) -> usize {
     let mut alice = server.join("alice", "kept");
     alice.send_all(["one", "two", "three"]);
     alice.settle();

@@ -7,7 +7,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use black_box::{
-    Binary, Client, Launch, Message, Signal, TempDir, Tls, header, suite, tls, unused_port,
+    Binary, Certificate, Client, Launch, Message, Signal, TempDir, Tls, header, suite, tls,
+    unused_port,
 };
 
 suite! {
@@ -32,13 +33,12 @@ const CACHED: &str = "cached_cert_VK-lYGvOoYu5HvTAehRJeelHMjtQw3LqzEhpKEb7WlM";
 impl Public {
     fn start() -> Self {
         let files = TempDir::new();
-        let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let (key, certificate) = (pair.signing_key.serialize_pem(), pair.cert.pem());
+        let Certificate { pem, key, .. } = Certificate::new(&["localhost"]);
         for folder in ["acme", "www/localhost"] {
             fs::create_dir_all(files.path().join(folder)).unwrap();
         }
-        files.file("peer.pem", &certificate);
-        files.file(&format!("acme/{CACHED}"), format!("{key}{certificate}"));
+        files.file("peer.pem", &pem);
+        files.file(&format!("acme/{CACHED}"), format!("{key}{pem}"));
         let port = unused_port();
         let child = Self::launch(&files, port);
         Self { child, port, files }

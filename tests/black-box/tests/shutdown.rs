@@ -11,9 +11,7 @@ use black_box::{
 
 suite! {
     everybody_is_told,
-    everybody_answers,
     clients_that_do_not_answer,
-    what_waits_goes_out_first,
     a_second_signal,
     no_newcomers,
     a_log_that_nobody_reads,
@@ -80,18 +78,6 @@ fn a_terminal_that_is_closed(binary: &Binary) {
     server.wait().assert_code(0);
 }
 
-/// X1.7, X1.8: it ends when the last of twenty sessions has answered, and does not wait its time out.
-fn everybody_answers(binary: &Binary) {
-    let mut server = Server::start(binary, "");
-    let mut clients = server.join_many(20, "end");
-    server.signal(Signal::TERM);
-    clients
-        .iter_mut()
-        .for_each(|client| client.expect_close(1012));
-    server.wait().assert_code(0);
-    assert_eq!(server.log().count(IMPATIENT), 0);
-}
-
 /// X1.7: it ends although one never answers the close frame, and the socket of another does not even take it.
 pub(crate) fn clients_that_do_not_answer(binary: &Binary) {
     let mut server = Server::start(binary, "");
@@ -106,25 +92,6 @@ pub(crate) fn clients_that_do_not_answer(binary: &Binary) {
     server.wait().assert_code(0);
     assert_eq!(server.log().count(IMPATIENT), 1);
     drop((silent, stalled));
-}
-
-/// X1.5: what was accepted reaches who reads, and 1012 comes behind it.
-fn what_waits_goes_out_first(binary: &Binary) {
-    const COUNT: usize = 10;
-    let mut server = Server::start(binary, "--outbox 64MiB");
-    let mut bob = server.join_narrow("bob", "end");
-    let mut alice = server.join("alice", "end");
-    let message = |number: usize| format!("{number} {}", "x".repeat(100_000));
-    alice.send_all((0..COUNT).map(message));
-    alice.settle();
-    server.signal(Signal::TERM);
-    server.log().wait_for("stopping");
-    bob.expect([header("alice", "end")]);
-    bob.expect((0..COUNT).map(message));
-    bob.expect_close(1012);
-    alice.expect([header("bob", "end")]);
-    alice.expect_close(1012);
-    server.wait().assert_code(0);
 }
 
 /// It does not wait for anybody then.

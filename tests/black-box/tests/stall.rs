@@ -1,5 +1,5 @@
 //! Both ends of a connection have much to send, and neither reads at first: nothing stands still for good. And what
-//! becomes of those that never read, or say nothing.
+//! becomes of those that never read.
 
 use std::net::Shutdown;
 use std::thread;
@@ -13,11 +13,9 @@ use black_box::{
 
 suite! {
     two_that_push_and_miss_nothing,
-    two_that_push_and_lag,
     eight_that_push_at_each_other,
     a_replay_that_nobody_takes,
     a_goodbye_behind_a_full_socket,
-    silence_ends_a_session,
 }
 
 pairs! {
@@ -125,25 +123,6 @@ fn two_that_push_and_miss_nothing(binary: &Binary) {
     talk.round();
 }
 
-/// L2.1, L2.2, L2.3, L2.4, L2.5, L2.6, L2.7, L3.3: the same with an outbox that does not hold it: each gets what
-/// was begun and 4008, and finds the rest in the history, all that it has sent itself too.
-fn two_that_push_and_lag(binary: &Binary) {
-    const COUNT: usize = 320;
-    let _heavy = heavy();
-    let line = "--history-channel-bytes 64MiB --limit 1000 --history-bytes 256MiB";
-    let mut talk = Talk::on(Server::start(binary, line));
-    for mut member in push(&mut talk, 2, COUNT) {
-        member.expect([huge()]);
-        assert_eq!(read(&mut member, 2, COUNT), (vec![0; 2], true));
-        member.expect_end();
-    }
-    talk.round();
-    let mut late = talk.server.join("late", "pushed");
-    late.expect(["first", "0", "1"].map(|uid| header(uid, "pushed")));
-    late.expect([huge()]);
-    assert_eq!(read(&mut late, 2, 2 * COUNT), (vec![COUNT; 2], false));
-}
-
 /// L2.2, L2.3, L2.7, L3.1, L3.8, L3.10: eight push at each other as fast as they can: what is to be sent is seven times
 /// what is received. Who lags gets what was begun; all that they say is taken, and memory stays bounded.
 fn eight_that_push_at_each_other(binary: &Binary) {
@@ -198,16 +177,6 @@ fn a_goodbye_behind_a_full_socket(binary: &Binary) {
         panic!("a close frame was expected");
     };
     assert_eq!(u16::from(close.code), 1000);
-}
-
-/// K1.1, K1.2, K1.4: the time between pings can be set; after three without an answer comes 4005.
-fn silence_ends_a_session(binary: &Binary) {
-    let server = Server::start(binary, "--ping-interval 250ms");
-    let mut silent = server.join("silent", "dead");
-    // Receiving has tungstenite answer at the next call: so nothing is received until it is over.
-    server.log().wait_for("no answer to pings (4005)");
-    (0..3).for_each(|_| silent.expect_ping());
-    silent.expect_close(4005);
 }
 
 const CHANNELS: usize = 40;

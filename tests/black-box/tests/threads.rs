@@ -1,9 +1,9 @@
 //! The threads of a server: those that serve connections end with them, in whatever way a connection ends.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::Write;
 use std::net::{Shutdown, TcpStream};
-use std::time::Duration;
 
+use black_box::tcp::{is_open, reset};
 use black_box::wire::{CLOSE, TEXT, frame};
 use black_box::{Binary, Client, Launch, Message, Pair, Server, Signal, heavy, pairs};
 use black_box::{request, suite, tls};
@@ -84,6 +84,7 @@ fn full_sockets(binary: &Binary) {
     }
     publisher.leave();
     server.wait_for_threads(before, "full");
+    server.wait_for_number("sessions", 0, "full");
     drop(members);
 }
 
@@ -91,11 +92,6 @@ fn half_a_hello(server: &Server) -> TcpStream {
     let mut tcp = server.tcp();
     tcp.write_all(&tls::hello()[..99]).unwrap();
     tcp
-}
-
-fn reset(stream: &TcpStream) {
-    let socket = socket2::SockRef::from(stream);
-    socket.set_linger(Some(Duration::ZERO)).unwrap();
 }
 
 /// X1.9, X1.11, X1.13, X1.14, X1.15, H3.1: connections that end before the join: within the TLS handshake, with an
@@ -164,11 +160,6 @@ fn displaced_connections(binary: &Binary) {
     };
     assert!(server.threads() <= most, "{} threads", server.threads());
     // Most have been closed: those that are left are as many as may wait.
-    let is_open = |stream: &mut TcpStream| {
-        stream.set_nonblocking(true).unwrap();
-        let read = stream.read(&mut [0]);
-        read.is_err_and(|it| it.kind() == ErrorKind::WouldBlock)
-    };
     waiting.retain_mut(is_open);
     assert!(waiting.len() <= 10, "{} are left", waiting.len());
     drop(waiting);

@@ -19,7 +19,7 @@ suite! {
     the_name_to_open,
     new_files_when_asked,
     new_files_unasked,
-    #[ignore = "slow: run by .ci/run"]
+    #[ignore = "slow: run by .ci/run deep"]
     a_hundred_certificates_under_a_hundred_sessions,
 }
 

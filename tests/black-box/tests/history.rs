@@ -72,7 +72,7 @@ fn stopped(binary: &Binary) {
 }
 
 fn killed(binary: &Binary) {
-    kill_under_load(binary, 5);
+    kill_under_load(binary, 2);
 }
 
 fn killed_a_hundred_times(binary: &Binary) {

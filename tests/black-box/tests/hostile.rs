@@ -16,6 +16,7 @@ suite! {
     half_open_handshakes,
     an_upload_of_a_gibibyte,
     a_flood_of_pings,
+    #[ignore = "slow: run by .ci/run deep"]
     floods_of_nothing,
     resets_everywhere,
 }

@@ -3,7 +3,9 @@
 use black_box::{Binary, Launch, Message, Peer, Talk, heavy, nonce, suite};
 
 suite! {
+    #[ignore = "slow: run by .ci/run deep"]
     a_flood_of_joins,
+    #[ignore = "slow: run by .ci/run deep"]
     a_flood_of_leaves,
     a_flood_of_paths,
     a_peer_that_hears_nothing,
@@ -91,6 +93,8 @@ fn a_peer_that_hears_nothing(binary: &Binary) {
     peer.join("talk");
     let large = Message::binary(vec![7; 64 << 10]);
     for _ in 0..800 {
+        // On a busy machine this loop takes longer than a link may be silent (U1.6).
+        peer.client.send(Message::Pong("".into()));
         talk.alice.send(large.clone());
         talk.bob.expect([large.clone()]);
     }

@@ -6,8 +6,9 @@ use black_box::{Binary, Client, DEADLINE, Message, Server, header, heavy, suite,
 
 suite! {
     a_hundred_members,
-    #[ignore = "slow: run by .ci/run"]
+    #[ignore = "slow: run by .ci/run deep"]
     a_thousand_members,
+    #[ignore = "slow: run by .ci/run deep"]
     a_thousand_reconnects,
     a_client_with_nagles_algorithm,
 }

@@ -14,6 +14,7 @@ suite! {
     numbers_to_the_end,
     metrics,
     metrics_for_others,
+    #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     metrics_do_no_harm,
 }
 

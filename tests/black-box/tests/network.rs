@@ -10,7 +10,7 @@ pairs! {
     two_trees_become_one,
     root_comes_back,
     middle_is_killed_under_load,
-    #[ignore = "slow: run by .ci/run"]
+    #[ignore = "slow: run by .ci/run deep"]
     servers_in_the_middle_come_and_go,
 }
 

@@ -12,6 +12,7 @@ use super::peering::{linked, upper};
 suite! {
     peers_on_a_page,
     a_page_that_is_away,
+    #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     a_page_that_hangs,
     what_is_no_list,
     a_certificate_of_nobody,

@@ -9,7 +9,7 @@ use super::{publish, start, url};
 
 black_box::suite! {
     what_goes_wrong,
-    #[ignore = "asks the system's name server: run by .ci/run"]
+    #[ignore = "asks the system's name server: run by .ci/run deep"]
     an_unknown_host,
     keys,
     certificates,

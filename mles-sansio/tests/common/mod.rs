@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Frames, Instant, Node,
-    NodeId, Notice, Now, Role, Seed, Source, Timer, Violation,
+    Action, Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, Node, NodeId,
+    Notice, Now, Role, Seed, Source, Timer, Violation,
 };
 
 /// The wall clock at the start, in microseconds.
@@ -93,13 +93,6 @@ impl World {
     }
 }
 
-/// A channel with one member, who would notice every message and announcement.
-pub(crate) fn with_alice(config: Config) -> World {
-    let mut world = World::new(config);
-    let _ = world.join(1, "alice", "room");
-    world
-}
-
 /// The actions for a violation before the join: a notice and a close frame, and nothing for others.
 pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Action> {
     let conn = ConnId(conn);
@@ -172,11 +165,6 @@ pub(crate) fn close_frame(conn: u64) -> Event {
         conn: ConnId(conn),
         how: Ending::CloseFrame(1000),
     }
-}
-
-/// A text frame as actions carry it.
-pub(crate) fn one(payload: &str) -> Frames {
-    Frame::text(payload.to_owned()).into()
 }
 
 /// A restored entry of another origin.

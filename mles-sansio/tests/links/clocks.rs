@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mles_sansio::{Action, ConnId, Entry, Event, Frame, NodeId};
 
-use super::harness::{A, B, Linked, config, done, join, sent_to};
+use super::harness::{A, B, Linked, closes, config, done, join, sent_to};
 use crate::common::{self, lost, restored, text};
 
 const HOUR: u64 = 3_600_000_000;
@@ -24,33 +24,6 @@ fn ahead(node: &Linked) -> Vec<i64> {
     entries
         .map(|entry| entry.ts.cast_signed() - now.cast_signed())
         .collect()
-}
-
-fn closes(actions: &[Action], conn: u64) -> Option<u16> {
-    actions.iter().find_map(|action| {
-        let Action::Close { conn: closed, why } = action else {
-            return None;
-        };
-        (*closed == ConnId(conn)).then(|| why.code())
-    })
-}
-
-#[test]
-fn dates_of_a_wrong_clock_are_corrected() {
-    // S2.5: the clock was 40 days ahead while alice said one thing.
-    let mut node = Linked::new(config());
-    node.world.enter(1, "alice", "room");
-    let _ = node.event(text(1, "before"));
-    node.world.now.unix += 40 * DAY;
-    let _ = node.event(text(1, "wrong"));
-    node.world.now.unix -= 40 * DAY;
-    let _ = node.event(text(1, "after"));
-    assert!(ahead(&node).iter().max() > Some(&(39 * DAY.cast_signed())));
-    let _ = node.link_below(2, B);
-    let sent = node.receive(2, &join(B, ""));
-    assert_eq!(said(&sent, 2), ["before", "wrong", "after"]);
-    assert!(ahead(&node).iter().all(|ahead| *ahead <= 1));
-    assert_eq!(said(&node.event(text(1, "live")), 2), ["live"]);
 }
 
 #[test]
@@ -155,18 +128,6 @@ fn nothing_leaves_with_a_date_of_a_clock_that_was_set() {
 }
 
 #[test]
-fn a_message_that_only_a_wrong_clock_finds_ahead_comes_again() {
-    // O1.7, F1.6: otherwise the other end would believe that this node has it.
-    let mut node = Linked::new(config());
-    let _ = node.link_below(2, B);
-    let _ = node.receive(2, &join(B, ""));
-    let ts = node.world.now.unix;
-    node.world.now.unix -= 2 * HOUR;
-    assert_eq!(closes(&node.message(2, B, 1, ts, "one"), 2), Some(1012));
-    assert_eq!(node.world.node.stats().link_ahead, 0);
-}
-
-#[test]
 fn a_database_is_not_at_fault_for_what_it_passes_on() {
     // F1.6
     let mut node = Linked::new(config());
@@ -259,20 +220,4 @@ fn a_correction_keeps_the_order_for_those_who_wait() {
     let _ = node.message(2, A, 1, ts + 1, "from above");
     let replay = sent_to(&node.receive(2, &done(A)), 1);
     assert_eq!(replay, ["hello", "from above"]);
-}
-
-#[test]
-fn messages_of_one_server_stay_in_order() {
-    // S2.5: both clocks were ahead, and the other server has corrected its dates before this one.
-    let mut node = Linked::new(config());
-    node.world.now.unix += 40 * DAY;
-    let _ = node.link_below(2, B);
-    let _ = node.receive(2, &join(B, ""));
-    let _ = node.message(2, B, 1, node.world.now.unix, "one");
-    node.world.now.unix -= 40 * DAY;
-    let _ = node.link_below(3, B);
-    let _ = node.receive(3, &join(B, &format!("\"{B}\":1")));
-    let _ = node.message(3, B, 2, node.world.now.unix, "two");
-    let _ = node.link_below(4, A);
-    assert_eq!(said(&node.receive(4, &join(A, "")), 4), ["one", "two"]);
 }

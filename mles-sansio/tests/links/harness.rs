@@ -6,7 +6,7 @@ use mles_sansio::{
     Action, Config, ConnId, Event, Frame, Kind, NodeId, Nonces, PeerId, Role, Source, auth, peering,
 };
 
-use crate::common::World;
+use crate::common::{World, frame};
 
 pub(crate) const NONCES: Nonces = Nonces {
     dialer: 1,
@@ -28,6 +28,12 @@ pub(crate) fn config() -> Config {
     }
 }
 
+pub(crate) fn with(change: impl FnOnce(&mut Config)) -> Config {
+    let mut config = config();
+    change(&mut config);
+    config
+}
+
 pub(crate) fn handshake(uid: NodeId, path: &[NodeId], ts: u64) -> Frame {
     let channel = "any";
     let hash = auth::link_hash(&uid.to_string(), channel, None, NONCES);
@@ -37,11 +43,6 @@ pub(crate) fn handshake(uid: NodeId, path: &[NodeId], ts: u64) -> Frame {
          \"path\":[{}],\"ts\":{ts},\"max\":1000}}",
         path.join(",")
     ))
-}
-
-pub(crate) fn frame(conn: u64, frame: Frame) -> Event {
-    let conn = ConnId(conn);
-    Event::Frame { conn, frame }
 }
 
 /// What the actions send to a connection: text unchanged, binary as its length.
@@ -63,6 +64,42 @@ pub(crate) fn sent_to(actions: &[Action], to: u64) -> Vec<String> {
         }
     }
     said
+}
+
+/// A peer links below the node.
+pub(crate) fn link_below(world: &mut World, conn: u64, uid: NodeId) -> Vec<Action> {
+    let (role, source) = (Role::Peer(NONCES), Source(0));
+    let opened = Event::Opened {
+        conn: ConnId(conn),
+        role,
+        source,
+    };
+    assert_eq!(world.event(opened), []);
+    let opening = handshake(uid, &[], world.now.unix);
+    world.event(frame(conn, opening))
+}
+
+/// The node links below a peer.
+pub(crate) fn link_above(
+    world: &mut World,
+    conn: u64,
+    uid: NodeId,
+    path: &[NodeId],
+) -> Vec<Action> {
+    let peer = PeerId(u32::try_from(conn).expect("small"));
+    let mut actions = world.event(Event::Peers { peers: vec![peer] });
+    actions.extend(world.wait(Duration::ZERO));
+    assert!(actions.contains(&Action::Dial { peer }), "{actions:?}");
+    let nonces = NONCES;
+    let opened = Event::Opened {
+        conn: ConnId(conn),
+        role: Role::Dialed { peer, nonces },
+        source: Source(0),
+    };
+    let opening = sent_to(&world.event(opened), conn);
+    assert_eq!(opening.len(), 1, "O1.2: the dialer begins");
+    let reply = handshake(uid, path, world.now.unix);
+    world.event(frame(conn, reply))
 }
 
 /// A node whose links accept everything at once and answer pings.
@@ -88,7 +125,11 @@ impl Linked {
 
     /// Handles an event. Links report each batch as written, so all batches follow.
     pub(crate) fn event(&mut self, event: Event) -> Vec<Action> {
-        let mut all = self.world.event(event);
+        let actions = self.world.event(event);
+        self.respond(actions)
+    }
+
+    fn respond(&mut self, mut all: Vec<Action>) -> Vec<Action> {
         let mut looked = 0;
         while let Some(action) = all.get(looked) {
             looked += 1;
@@ -129,35 +170,16 @@ impl Linked {
 
     /// A peer links below the node.
     pub(crate) fn link_below(&mut self, conn: u64, uid: NodeId) -> Vec<Action> {
-        let (role, source) = (Role::Peer(NONCES), Source(0));
-        let opened = Event::Opened {
-            conn: ConnId(conn),
-            role,
-            source,
-        };
-        assert_eq!(self.event(opened), []);
         self.links.push(conn);
-        let opening = handshake(uid, &[], self.world.now.unix);
-        self.event(frame(conn, opening))
+        let actions = link_below(&mut self.world, conn, uid);
+        self.respond(actions)
     }
 
     /// The node links below a peer.
     pub(crate) fn link_above(&mut self, conn: u64, uid: NodeId, path: &[NodeId]) -> Vec<Action> {
-        let peer = PeerId(u32::try_from(conn).expect("small"));
-        let mut actions = self.event(Event::Peers { peers: vec![peer] });
-        actions.extend(self.wait(Duration::ZERO));
-        assert!(actions.contains(&Action::Dial { peer }), "{actions:?}");
-        let nonces = NONCES;
-        let opened = Event::Opened {
-            conn: ConnId(conn),
-            role: Role::Dialed { peer, nonces },
-            source: Source(0),
-        };
-        let opening = sent_to(&self.event(opened), conn);
-        assert_eq!(opening.len(), 1, "O1.2: the dialer begins");
         self.links.push(conn);
-        let reply = handshake(uid, path, self.world.now.unix);
-        self.event(frame(conn, reply))
+        let actions = link_above(&mut self.world, conn, uid, path);
+        self.respond(actions)
     }
 
     /// A frame arrives on a link. Returns all actions.
@@ -211,3 +233,18 @@ pub(crate) fn announcement(uid: &str) -> String {
 }
 
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
+
+/// The code with which the actions close a connection.
+pub(crate) fn closes(actions: &[Action], conn: u64) -> Option<u16> {
+    actions.iter().find_map(|action| {
+        let Action::Close { conn: closed, why } = action else {
+            return None;
+        };
+        (*closed == ConnId(conn)).then(|| why.code())
+    })
+}
+
+pub(crate) fn replayed(conn: u64) -> Event {
+    let conn = ConnId(conn);
+    Event::Replayed { conn }
+}

@@ -110,22 +110,6 @@ fn bob_waits(config: Config) -> Linked {
 }
 
 #[test]
-fn a_joiner_gets_history_evicted_while_it_waited() {
-    // W1.3
-    let mut config = config();
-    config.history_limit = 1;
-    let mut node = bob_waits(config);
-    let ts = node.world.now.unix;
-    for (seq, payload) in [(1, "one"), (2, "two"), (3, "three")] {
-        let _ = node.message(2, A, seq, ts + seq, payload);
-    }
-    assert_eq!(
-        sent_to(&node.receive(2, &done(A)), 3),
-        ["one", "two", "three"]
-    );
-}
-
-#[test]
 fn a_joiner_gets_no_history_evicted_before_its_join() {
     // W1.3: bob has waited since before the first message, carol since the third.
     let mut config = config();

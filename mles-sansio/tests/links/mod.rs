@@ -1,10 +1,12 @@
-//! One node with peers that the test plays, clause by clause.
+//! One node with peers that the test plays. These tests cover what the vectors do not: blocked links,
+//! restored history, counters and limits of memory.
 
+mod batches;
 mod channels;
 mod clocks;
+mod floods;
+mod frames;
 mod harness;
 mod joiners;
-mod messages;
-mod opening;
 mod tree;
 mod upstream;

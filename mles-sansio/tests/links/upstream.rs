@@ -1,4 +1,4 @@
-//! Choice and timing of dials (U1, G1).
+//! Choice and timing of dials, and the end of links (U1, G1).
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use mles_sansio::{
     Violation,
 };
 
-use super::harness::{A, B, Linked, NONCES, SECOND, config, frame, handshake, join};
-use crate::common;
+use super::harness::{A, B, Linked, NONCES, SECOND, config, handshake, join};
+use crate::common::{self, frame};
 
 #[test]
 fn peers_are_dialed_in_order_with_backoff() {
@@ -35,22 +35,6 @@ fn peers_are_dialed_in_order_with_backoff() {
         dials,
         [(1, 0), (2, 250), (1, 250), (2, 250), (1, 500), (2, 250)]
     );
-}
-
-#[test]
-fn only_a_listed_upstream_is_kept() {
-    // U1.4, U1.5
-    let mut node = Linked::new(config());
-    let _ = node.link_above(2, A, &[]);
-    let peers = vec![PeerId(1), PeerId(2)];
-    let _ = node.event(Event::Peers { peers });
-    assert_eq!(node.world.node.upstream(), Some(A));
-    let peers = vec![PeerId(1)];
-    let actions = node.event(Event::Peers { peers });
-    let closed =
-        |action: &&Action| matches!(action, Action::Close { why, .. } if why.code() == 1000);
-    assert_eq!(actions.iter().filter(closed).count(), 1);
-    assert_eq!(node.world.node.upstream(), None);
 }
 
 #[test]
@@ -212,6 +196,8 @@ fn closed_links_are_reported_with_the_cause() {
     };
     let _ = node.event(opened);
     let linked = node.event(frame(1, handshake(B, &[], node.world.now.unix)));
+    let (conn, link) = (ConnId(1), true);
+    assert!(linked.contains(&Action::Resume { conn, link }));
     let from = linked.iter().find_map(|action| {
         let Action::Notice(Notice::Linked { peer, source, .. }) = action else {
             return None;
@@ -223,4 +209,44 @@ fn closed_links_are_reported_with_the_cause() {
         parting(&node.event(common::lost(1))),
         (None, Parting::Lost, 0, 0)
     );
+}
+
+#[test]
+fn a_silent_link_is_pinged_and_closed() {
+    // U1.6: a ping every 5 s, whether anything arrives or not. 20 s of silence close the link.
+    let mut node = Linked::new(config());
+    node.answers = false;
+    let _ = node.link_below(1, A);
+    let conn = ConnId(1);
+    let pings = |actions: &[Action]| {
+        let ping = |action: &&Action| **action == Action::Ping { conn };
+        actions.iter().filter(ping).count()
+    };
+    assert_eq!(pings(&node.wait(19 * SECOND)), 3);
+    let _ = node.event(Event::Pong { conn });
+    assert_eq!(pings(&node.wait(20 * SECOND)), 4);
+    let actions = node.wait(SECOND);
+    let closed =
+        |action: &&Action| matches!(action, Action::Close { why, .. } if why.code() == 4005);
+    assert_eq!(actions.iter().filter(closed).count(), 1);
+}
+
+#[test]
+fn a_peer_that_is_listed_again_while_being_dialed() {
+    // U1.5: a peer is removed from the list while it is dialed, and added again before the answer.
+    // The answer counts.
+    let mut node = Linked::new(config());
+    let peer = PeerId(0);
+    let peers = |peers: &[PeerId]| Event::Peers {
+        peers: peers.to_vec(),
+    };
+    let _ = node.event(peers(&[peer]));
+    assert_eq!(node.event(Event::Timeout), [Action::Dial { peer }]);
+    assert_eq!(node.event(peers(&[])), []);
+    assert_eq!(node.event(peers(&[peer])), []);
+    assert_eq!(node.event(Event::Timeout), [], "it is dialed already");
+    let why = mles_sansio::DialFault::Unreachable;
+    let _ = node.event(Event::DialFailed { peer, why });
+    let dials = node.wait(Duration::from_secs(1));
+    assert!(dials.contains(&Action::Dial { peer }), "{dials:?}");
 }

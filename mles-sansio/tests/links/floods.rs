@@ -5,11 +5,14 @@ use std::time::Duration;
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{Action, Closing, ConnId, NodeId, Violation};
 
-use crate::common::{World, refusal, text};
-use crate::link::{
-    BELOW, OTHER, config, frame, join, kept, label, leave, link_above, link_below, message, path,
-    replayed, sent_frames, size, with,
-};
+use super::frames::{BELOW, OTHER, join, label, leave, message, path, sent_frames};
+use super::harness::{A, B, config, link_above, link_below, replayed, with};
+use crate::common::{World, frame, refusal, text};
+
+/// Approximate size of the node's state: the length of its debug output.
+fn size(world: &World) -> usize {
+    format!("{:?}", world.node).len()
+}
 
 #[test]
 fn the_last_sequence_number_changes_the_node_id() {
@@ -27,8 +30,8 @@ fn the_last_sequence_number_changes_the_node_id() {
         let mut world = World::new(config());
         world.enter(1, "alice", "room");
         let _ = world.join(3, "bob", "room");
-        link_below(&mut world, 2, BELOW);
-        let _ = link_above(&mut world, 4);
+        link_below(&mut world, 2, B);
+        let _ = link_above(&mut world, 4, A, &[]);
         let _ = world.event(frame(2, join(BELOW, "room", &[])));
         let _ = world.event(text(1, "before"));
         forge(&mut world);
@@ -52,11 +55,11 @@ fn the_last_sequence_number_changes_the_node_id() {
         let last = last.map(|entry| (entry.origin, entry.seq));
         assert_eq!(last, Some((world.node.uid(), 1)));
         // The node recognises its former messages and does not accept them again.
-        link_below(&mut world, 5, BELOW);
+        link_below(&mut world, 5, B);
         let _ = world.event(frame(5, join(BELOW, "room", &[])));
-        let (count, ts) = (kept(&world, "room").len(), world.now.unix);
+        let (count, ts) = (world.kept("room").len(), world.now.unix);
         let _ = message(&mut world, 5, label("room", former.0, 3, ts), "before");
-        assert_eq!(kept(&world, "room").len(), count);
+        assert_eq!(world.kept("room").len(), count);
         assert_eq!(world.node.stats().link_duplicates, 1);
         // Other channels continue, too, and old messages remain known.
         let _ = world.join(6, "carol", "other");
@@ -74,7 +77,7 @@ fn a_join_with_wrong_sequence_numbers() {
     let mut world = World::new(config());
     world.enter(1, "alice", "room");
     let own = world.node.uid().0;
-    link_below(&mut world, 2, BELOW);
+    link_below(&mut world, 2, B);
     // All known origins, and others that nobody knows.
     let many: Vec<(u128, u64)> = (1000..1500).map(|n| (n, 7)).collect();
     let actions = world.event(frame(2, join(BELOW, "room", &many)));
@@ -109,7 +112,7 @@ fn a_join_with_wrong_sequence_numbers() {
 fn unexpected_replies() {
     // C1.8: channels are limited, and so are unread refusals.
     let mut world = World::new(with(|config| config.peering.channels = 100));
-    link_below(&mut world, 2, BELOW);
+    link_below(&mut world, 2, B);
     let long = "x".repeat(4000);
     let mut count = 0;
     let closed = loop {
@@ -128,7 +131,7 @@ fn unexpected_replies() {
     assert!((100 + 900..100 + 1100).contains(&count), "{count}");
     assert_eq!(world.node.stats().channels, 0);
     // A peer that reads them may continue.
-    link_below(&mut world, 3, BELOW);
+    link_below(&mut world, 3, B);
     for count in 0..3000 {
         let actions = world.event(frame(3, join(BELOW, &format!("{count}{long}"), &[])));
         assert_eq!(
@@ -146,7 +149,7 @@ fn joins_beyond_the_budget() {
     // C1.8, M3.5: with an exhausted budget no channel is created. Its cost is 100 bytes of name,
     // 256, and 512 for the link.
     let mut world = World::new(with(|config| config.history_bytes = 100_000));
-    link_below(&mut world, 2, BELOW);
+    link_below(&mut world, 2, B);
     for count in 0..1000 {
         let _ = world.event(frame(2, join(BELOW, &format!("{count:0100}"), &[])));
         let _ = world.event(replayed(2));
@@ -171,7 +174,7 @@ fn history_does_not_prevent_joins() {
         }
         let filled = world.node.stats().history_bytes;
         assert_eq!(filled == full, full == exactly);
-        link_below(&mut world, 2, BELOW);
+        link_below(&mut world, 2, B);
         for channel in ["new1", "new2"] {
             let actions = world.event(frame(2, join(BELOW, channel, &[])));
             let leave = format!("\"channel\":\"{channel}\",\"peer\":false");
@@ -188,8 +191,8 @@ fn history_does_not_prevent_joins() {
 fn repeated_joins_and_leaves_use_no_memory() {
     // C1.2, S3.2: one channel is joined and left many times, while the upstream sends nothing.
     let mut world = World::new(config());
-    let _ = link_above(&mut world, 1);
-    link_below(&mut world, 2, BELOW);
+    let _ = link_above(&mut world, 1, A, &[]);
+    link_below(&mut world, 2, B);
     let mut sizes = Vec::new();
     for turn in 0..3000 {
         world.advance(Duration::from_micros(10));
@@ -217,7 +220,7 @@ fn messages_of_many_origins() {
         config.peering.origins = 16;
     }));
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, BELOW);
+    link_below(&mut world, 2, B);
     let _ = world.event(frame(2, join(BELOW, "room", &[])));
     let _ = world.event(replayed(2));
     let mut sizes = Vec::new();
@@ -243,8 +246,8 @@ fn messages_of_many_origins() {
 fn unread_turns_are_limited() {
     // G1.4: two peers alternate turns and read nothing.
     let mut world = World::new(config());
-    link_below(&mut world, 2, BELOW);
-    link_below(&mut world, 3, OTHER);
+    link_below(&mut world, 2, B);
+    link_below(&mut world, 3, NodeId(OTHER));
     let turn = |uid| path(uid, &[], true);
     let _ = world.event(frame(2, turn(BELOW)));
     let flood = Violation::LinkFlood;
@@ -279,7 +282,7 @@ fn a_peer_that_does_not_read() {
         config.peering.link_bytes = 10_000;
     }));
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, BELOW);
+    link_below(&mut world, 2, B);
     let actions = world.event(frame(2, join(BELOW, "room", &[])));
     assert_eq!(sent_frames(&actions, 2).len(), 2, "reply, done");
     for _ in 0..1000 {
@@ -317,8 +320,8 @@ fn rejects_unlimited_origins() {
     for _ in 0..3 {
         let _ = world.event(text(1, &said));
     }
-    let before = kept(&world, "room");
-    link_below(&mut world, 2, BELOW);
+    let before = world.kept("room");
+    link_below(&mut world, 2, B);
     for channel in 0..256 {
         let channel = format!("{channel}");
         let _ = world.event(frame(2, join(BELOW, &channel, &[])));
@@ -331,7 +334,7 @@ fn rejects_unlimited_origins() {
     }
     let stats = world.node.stats();
     assert!(stats.history_bytes < 3 << 20, "{stats:?}");
-    assert_eq!(kept(&world, "room"), before);
+    assert_eq!(world.kept("room"), before);
     // New messages of all origins are still accepted, once.
     let ts = world.now.unix;
     for (ts, news) in [

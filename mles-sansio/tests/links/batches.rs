@@ -1,0 +1,216 @@
+//! What a node sends on links that are blocked or need several batches (S1, S3, C1).
+
+use std::time::Duration;
+
+use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::{Action, Event, Frame, NodeId};
+
+use super::frames::{ABOVE, BELOW, OTHER, done, join, label, message, sent_frames};
+use super::harness::{A, B, announcement, config, link_above, link_below, replayed, sent_to, with};
+use crate::common::{World, frame, lost, restored, text};
+
+/// The frames sent on a link: payloads unchanged, each header as one word and its channel.
+fn summary(frames: &[Frame]) -> Vec<String> {
+    let mut told = Vec::new();
+    let mut frames = frames.iter();
+    while let Some(frame) = frames.next() {
+        told.push(match wire::parse(frame).expect("a header") {
+            LinkFrame::Message(_) => {
+                let payload = frames.next().expect("a payload");
+                String::from_utf8_lossy(&payload.payload).into_owned()
+            }
+            LinkFrame::Join { channel, .. } => format!("join {channel}"),
+            LinkFrame::Done { channel, .. } => format!("done {channel}"),
+            LinkFrame::Leave { channel, .. } => format!("leave {channel}"),
+            LinkFrame::Path { turn, .. } => format!("path {turn}"),
+            LinkFrame::Handshake(_) => "handshake".into(),
+        });
+    }
+    told
+}
+
+/// Reads everything from a link and returns it.
+fn drain(world: &mut World, conn: u64, first: &[Action]) -> Vec<String> {
+    let mut frames = sent_frames(first, conn);
+    let due = |world: &World| world.waits().is_some_and(|(left, _)| left.is_zero());
+    for _ in 0..1000 {
+        let timeout = due(world);
+        let event = if timeout {
+            Event::Timeout
+        } else {
+            replayed(conn)
+        };
+        let batch = sent_frames(&world.event(event), conn);
+        if !timeout && batch.is_empty() && !due(world) {
+            return summary(&frames);
+        }
+        frames.extend(batch);
+    }
+    panic!("the node never becomes idle");
+}
+
+#[test]
+fn entries_of_a_peer_are_not_retained_for_it() {
+    // S1.6: the history keeps one message, the link hardly more, and the peer sends without
+    // reading.
+    let mut world = World::new(with(|config| {
+        config.history_limit = 1;
+        config.peering.link_bytes = 500;
+    }));
+    world.enter(1, "alice", "room");
+    link_below(&mut world, 2, B);
+    let _ = world.event(frame(2, join(BELOW, "room", &[])));
+    let ts = world.now.unix;
+    for n in 1..100 {
+        let _ = message(&mut world, 2, label("room", OTHER, n, ts + n), "talk");
+    }
+    world.advance(Duration::from_millis(1));
+    for say in ["one", "two", "three"] {
+        let _ = world.event(text(1, say));
+    }
+    assert_eq!(world.node.stats().link_dropped, 0);
+    assert_eq!(drain(&mut world, 2, &[]), ["one", "two", "three"]);
+}
+
+#[test]
+fn late_messages_are_sent_in_history_order() {
+    // S1.3, S1.6: while the link is blocked, older messages of another origin arrive, few or many.
+    // Some are evicted before they are sent.
+    for (count, limit) in [(3, 200), (100, 200), (3, 2), (100, 50)] {
+        let mut world = World::new(with(|config| config.history_limit = limit));
+        world.enter(1, "alice", "room");
+        link_below(&mut world, 2, B);
+        link_below(&mut world, 3, NodeId(0xd));
+        let _ = world.event(frame(3, join(0xd, "room", &[])));
+        let actions = world.event(frame(2, join(BELOW, "room", &[])));
+        let ts = world.now.unix;
+        let _ = drain(&mut world, 2, &actions);
+        let actions = message(&mut world, 3, label("room", OTHER, 1, ts + 900), "new");
+        assert_eq!(drain(&mut world, 2, &actions), ["new"]);
+        // One batch is on the way. Nothing else is sent until it is written.
+        let first = message(&mut world, 3, label("room", OTHER, 2, ts + 901), "newer");
+        let mut expected = vec!["newer".to_owned()];
+        for n in 0..count {
+            let _ = message(
+                &mut world,
+                3,
+                label("room", 0xe, n + 1, ts + n),
+                &format!("late {n}"),
+            );
+            expected.push(format!("late {n}"));
+        }
+        let _ = message(&mut world, 3, label("room", OTHER, 3, ts + 902), "newest");
+        expected.push("newest".into());
+        assert_eq!(drain(&mut world, 2, &first), expected, "{count} of {limit}");
+        assert_eq!(drain(&mut world, 2, &[]), [""; 0]);
+    }
+}
+
+/// The disk of the store was away when the server started.
+#[test]
+fn entries_restored_later_are_for_joiners_and_peers() {
+    let mut world = World::new(config());
+    world.enter(1, "alice", "room");
+    link_below(&mut world, 2, B);
+    let actions = world.event(frame(2, join(BELOW, "room", &[])));
+    let _ = drain(&mut world, 2, &actions);
+    // The peer gets each once, alice none.
+    let mut sent = Vec::new();
+    for seq in [1, 2, 2, 3] {
+        let actions = world.event(restored("room", "old", seq, world.now.unix - 1000 + seq));
+        let for_members = |action: &Action| matches!(action, Action::Broadcast { .. });
+        assert!(!actions.iter().any(for_members), "{actions:?}");
+        sent.extend(drain(&mut world, 2, &actions));
+    }
+    assert_eq!(sent, ["hello", "hello", "hello"]);
+    let actions = world.join(3, "bob", "room");
+    let announced = announcement("alice");
+    assert_eq!(
+        sent_to(&actions, 3),
+        ["hello", "hello", "hello", &*announced]
+    );
+}
+
+#[test]
+fn channels_with_members_are_joined_first() {
+    // C1.3: the unused channels are older.
+    let mut world = World::new(config());
+    for n in 0..1000 {
+        let _ = world.event(restored(&format!("{n}"), "a", 1, world.now.unix - 1000));
+    }
+    world.enter(2, "alice", "room");
+    world.enter(3, "bob", "500");
+    let actions = link_above(&mut world, 1, A, &[]);
+    let joins = drain(&mut world, 1, &actions);
+    assert_eq!(joins.len(), 1001);
+    assert_eq!(joins[..3], ["join 500", "join room", "join 0"]);
+}
+
+#[test]
+fn done_follows_all_messages() {
+    // S3.1: two hundred messages need more than one batch.
+    let mut world = World::new(config());
+    for n in 1..=200 {
+        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
+    }
+    link_below(&mut world, 2, B);
+    let actions = world.event(frame(2, join(BELOW, "room", &[])));
+    let said = drain(&mut world, 2, &actions);
+    assert_eq!(said.len(), 202);
+    assert_eq!((&*said[0], &*said[201]), ("join room", "done room"));
+}
+
+#[test]
+fn an_unused_channel_is_sent_upstream_and_left() {
+    // C1.3, C1.7, P6: a channel is left after all its messages were sent, and after the upper end
+    // has sent everything.
+    let mut world = World::new(with(|config| config.peering.linger = Duration::ZERO));
+    for n in 1..=200 {
+        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
+    }
+    let actions = link_above(&mut world, 1, A, &[]);
+    assert_eq!(drain(&mut world, 1, &actions), ["join room"]);
+    let actions = world.event(frame(1, join(ABOVE, "room", &[])));
+    // A client joins and leaves meanwhile.
+    world.enter(2, "alice", "room");
+    let _ = world.event(lost(2));
+    let said = drain(&mut world, 1, &actions);
+    assert_eq!(said.len(), 201, "and no word of leaving: {:?}", said.last());
+    let actions = world.event(frame(1, done(ABOVE, "room")));
+    assert_eq!(drain(&mut world, 1, &actions), ["leave room"]);
+    // Later messages of the upper end on this channel are ignored.
+    let ts = world.now.unix;
+    let _ = message(&mut world, 1, label("room", OTHER, 1, ts), "late");
+    assert_eq!(world.node.stats().link_ignored, 1);
+    // The same, with all messages still unsent when the upper end is done.
+    let mut world = World::new(with(|config| config.peering.linger = Duration::ZERO));
+    for n in 1..=200 {
+        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
+    }
+    let actions = link_above(&mut world, 1, A, &[]);
+    assert_eq!(summary(&sent_frames(&actions, 1)), ["join room"]);
+    let _ = world.event(frame(1, join(ABOVE, "room", &[])));
+    let _ = world.event(frame(1, done(ABOVE, "room")));
+    let said = drain(&mut world, 1, &[]);
+    assert_eq!(said.len(), 201);
+    assert_eq!(said[200], "leave room");
+}
+
+#[test]
+fn oversized_payloads_are_not_sent() {
+    // F1.5: `max` of the other end.
+    let mut world = World::new(config());
+    link_below(&mut world, 2, B);
+    world.enter(1, "alice", "room");
+    let actions = world.event(frame(2, join(BELOW, "room", &[])));
+    assert_eq!(
+        sent_frames(&actions, 2).len(),
+        4,
+        "reply, announcement, done"
+    );
+    let _ = world.event(replayed(2));
+    let _ = world.event(text(1, &"x".repeat(1001)));
+    assert_eq!(world.node.stats().link_too_big, 1);
+    let actions = world.event(text(1, &"y".repeat(1000)));
+    assert_eq!(sent_frames(&actions, 2)[1].payload.len(), 1000);
+}

@@ -1,18 +1,21 @@
 //! Plays the cases of `spec/vectors/cases` on a node, without a network.
 
+mod links;
+
 use std::collections::{BTreeMap, VecDeque};
 
+use mles_cases::links::Links;
 use mles_cases::{FILES, Item, Server, Step};
 use mles_sansio::{Config, Ending, Event, Frame, Instant, Key, Kind, Role};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::player::{OWN, Output, Player};
+use super::player::{OWN, Output, Player, open_peering};
 use super::same;
 use crate::common::START;
 
-/// The verbs of clients that reach the core. The others are about WebSocket, HTTP or links.
-const EVENTS: &str = "members join opened set frame ping pong closes leave lost";
-const ACTIONS: &str = "send quiet hears accepted ping silent close refused";
+/// The verbs that reach the core. The others are about WebSocket, HTTP or dialing.
+const EVENTS: &str = "members join opened set frame ping pong closes leave lost connects said told";
+const ACTIONS: &str = "send quiet hears accepted ping silent close refused said told probed";
 
 type Checked<T = ()> = Result<T, String>;
 
@@ -21,6 +24,7 @@ struct Client {
     channel: String,
     hears_announcements: bool,
     is_mute: bool,
+    is_link: bool,
     has_sent_header: bool,
     /// What a runtime leaves unread between the header and `Action::Resume`.
     unread: VecDeque<Event>,
@@ -31,6 +35,7 @@ struct Play<'a> {
     server: &'a Server,
     player: Player,
     clients: BTreeMap<String, Client>,
+    links: Links,
     markers: u32,
     started: Instant,
     /// Until when the actions of the step may come.
@@ -60,6 +65,9 @@ impl Play<'_> {
     }
 
     fn event(&mut self, event: &Item) -> Checked {
+        if let Some(result) = self.on_link(event) {
+            return result;
+        }
         let (who, server) = (&*event.who, self.server);
         let channel = event.text("channel").unwrap_or(&server.channel);
         match &*event.verb {
@@ -89,6 +97,9 @@ impl Play<'_> {
     }
 
     fn expect(&mut self, action: &Item) -> Checked {
+        if let Some(result) = self.on_link(action) {
+            return result;
+        }
         let who = &*action.who;
         match &*action.verb {
             "send" => check_skipped(action, &self.until(who, &message(action))?),
@@ -132,12 +143,16 @@ impl Play<'_> {
     }
 
     fn open(&mut self, who: &str, channel: &str) {
+        self.open_as(who, channel, Role::Accepted);
+    }
+
+    fn open_as(&mut self, who: &str, channel: &str, role: Role) {
         if self.clients.contains_key(who) {
             self.lose(who);
         }
         self.clients.insert(who.into(), Client::default());
         self.client(who).channel = channel.into();
-        self.player.open(who, Role::Accepted, false);
+        self.player.open(who, role, false);
     }
 
     fn lose(&mut self, who: &str) {
@@ -183,6 +198,9 @@ impl Play<'_> {
     }
 
     fn fence(&mut self, from: &str, to: &str) -> Checked<Vec<Output>> {
+        if self.client(from).is_link {
+            self.said(&Item::new("said", json!({"said": from, "is": "message"})))?;
+        }
         self.markers += 1;
         let marker = self.say(from, &format!("marker {}", self.markers));
         self.until(to, &marker)
@@ -286,12 +304,17 @@ fn play(server: &Server, steps: &[Step]) -> Checked {
     let config = Config {
         key: server.key.as_ref().and_then(|key| Key::new(key.as_bytes())),
         history_limit: usize::try_from(server.limits["limit"]).unwrap(),
-        ..Config::default()
+        ..if server.takes_peers {
+            open_peering()
+        } else {
+            Config::default()
+        }
     };
     let player = Player::new(config, OWN, START);
     let mut play = Play {
         server,
         clients: BTreeMap::new(),
+        links: Links::new(server, ""),
         markers: 0,
         started: player.world.now.mono,
         deadline: player.world.now.mono,
@@ -314,6 +337,7 @@ fn cases() {
         let mut server = Server::default();
         server.limits.insert("limit", limit);
         server.key = key.map(Into::into);
+        server.takes_peers = limit > 0;
         let mut played = 0;
         for script in &scripts {
             if script.unmet(&server).unwrap().is_some() {

@@ -14,7 +14,7 @@ const EXPANDED_MAX: usize = 64 << 20;
 /// The variables at one place of a case.
 #[derive(Clone)]
 pub(crate) struct Scope<'a> {
-    server: &'a Server,
+    pub(crate) server: &'a Server,
     /// The row of the case's table. Its values may contain variables.
     pub(crate) row: Rc<Map<String, Value>>,
     /// The rows of the enclosing steps, expanded.
@@ -151,7 +151,8 @@ impl<'a> Scope<'a> {
         Ok(match (name, server.limits.get(name)) {
             (_, Some(limit)) => json!(limit),
             ("channel", _) => json!(server.channel),
-            ("elsewhere", _) => json!(format!("conformance {}", server.random)),
+            ("elsewhere", _) => json!(server.elsewhere()),
+            ("random", _) => json!(server.random),
             ("token", _) => json!(format!("token{}", server.random)),
             ("host", _) => json!(server.host),
             ("$", _) => json!("$"),

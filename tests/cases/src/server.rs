@@ -53,6 +53,10 @@ impl Server {
         format!("{{{}{}}}", names(uid, channel), self.auth(uid, channel))
     }
 
+    pub(crate) fn elsewhere(&self) -> String {
+        format!("conformance {}", self.random)
+    }
+
     pub(crate) fn auth(&self, uid: &str, channel: &str) -> String {
         let member = |_| format!(r#","auth":"{}""#, self.hash(uid, channel));
         self.key.as_ref().map(member).unwrap_or_default()

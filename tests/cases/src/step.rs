@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::schema;
 use crate::scope::Scope;
+use crate::{links, schema};
 
 /// Events, and the actions of the server that must follow them.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub struct Item {
 
 #[expect(missing_docs, reason = "most return the member with the given name")]
 impl Item {
-    pub(crate) fn new(verb: &str, members: Value) -> Self {
+    pub fn new(verb: &str, members: Value) -> Self {
         Self {
             verb: verb.to_owned(),
             who: members[verb].as_str().unwrap_or_default().to_owned(),
@@ -74,6 +74,12 @@ impl Item {
 
     pub fn is_text(&self) -> bool {
         self.members["kind"] != "binary"
+    }
+
+    pub fn has_payload(&self) -> bool {
+        ["text", "hex", "length"]
+            .iter()
+            .any(|name| self.members.get(name).is_some())
     }
 
     /// `text`, then `hex`, then the last byte (or `x`) up to `length`.
@@ -141,7 +147,8 @@ fn items(scope: &Scope, source: &Value, definition: &str) -> Result<Vec<Item>, S
     for source in list(scope, source)? {
         for scope in scope.repetitions(&source)? {
             let members = scope.members(&source, &[])?;
-            items.push(Item::new(schema::verb(definition, &members)?, members));
+            let item = Item::new(schema::verb(definition, &members)?, members);
+            items.extend(links::spell_out(item, &scope.server.random));
         }
     }
     Ok(items)
@@ -163,8 +170,8 @@ fn list(scope: &Scope, source: &Value) -> Result<Vec<Value>, String> {
     Ok(all)
 }
 
-/// The events that open the connection that they name.
-const OPENING: &[&str] = &["opened", "join", "request"];
+/// The verbs that open the connection that they name.
+const OPENING: &[&str] = &["opened", "join", "request", "connects", "dial", "probed"];
 
 /// How many connections the steps name. It is an error to use a name that no earlier event has opened.
 pub fn connections(steps: &[Step]) -> Result<usize, String> {

@@ -53,6 +53,7 @@ struct Listener {
     url: String,
     who: String,
     uid: String,
+    is_peer: bool,
 }
 
 /// A connection of the server, and the request on it.
@@ -113,6 +114,11 @@ impl DialerTest {
             .map_or("", |listener| &listener.url)
     }
 
+    /// Whether this one is a peer, not a server to be bridged to.
+    pub(crate) fn is_peer(&self, which: usize) -> bool {
+        self.listeners.get(which).is_some_and(|one| one.is_peer)
+    }
+
     /// The uid of the tester as one of the peers.
     #[must_use]
     pub fn uid(&self, which: usize) -> String {
@@ -136,6 +142,12 @@ impl DialerTest {
     /// # Errors
     /// It cannot be started, or takes no connections.
     pub fn start(&mut self, peers: usize, bridges: usize) -> Judged {
+        self.test = Some(self.launch(peers, bridges)?);
+        Ok(())
+    }
+
+    /// The same, and the caller keeps the harness for clients.
+    pub(crate) fn launch(&mut self, peers: usize, bridges: usize) -> Judged<ServerTest> {
         let broken = |what: &str, error: &dyn std::fmt::Display| {
             Stop::Inconclusive(format!("{what}: {error}"))
         };
@@ -157,6 +169,7 @@ impl DialerTest {
                 url: format!("wss://localhost:{}", address.port()),
                 who,
                 uid: random_uid(),
+                is_peer: number < peers,
             });
         }
         let file = self.file.display().to_string();
@@ -214,8 +227,7 @@ impl DialerTest {
         let mut test = ServerTest::new(Arc::new(target), &self.case);
         test.tells(&self.transcript);
         test.channel.clone_from(&self.channel);
-        self.test = Some(test);
-        Ok(())
+        Ok(test)
     }
 
     /// Waits until the server takes connections.
@@ -266,6 +278,17 @@ impl DialerTest {
             _counted: Arc::new(()),
         };
         Ok(Some((which, at, connection)))
+    }
+
+    /// The server opens no connection in this time.
+    pub(crate) fn undialed(&mut self, time: Duration, expected: &str) -> Judged {
+        match self.connection(time)? {
+            Some((_, _, connection)) => Err(Stop::fail(
+                expected,
+                format!("the server dials {}", connection.who),
+            )),
+            None => Ok(()),
+        }
     }
 
     /// The next dial, or none in this time.

@@ -4,7 +4,8 @@ mod frames;
 mod server_test;
 
 pub(crate) use frames::frames;
-pub use frames::{Handshake, Heard, Kind, MINUTE, NUMBER_MOST, Name, Said, clock, random_uid};
+pub use frames::{Handshake, Heard, MINUTE, NUMBER_MOST, Name, Said, clock, random_uid};
+pub use mles_cases::links::Kind;
 
 use crate::server_test::random_digits;
 use crate::session::{Event, Message, Session};
@@ -25,8 +26,7 @@ pub struct Link {
     pub nonces: [String; 2],
     /// The path in the handshake that is sent.
     pub path: Vec<String>,
-    /// The longest payload that this end says it takes.
-    pub max: u64,
+
     key: String,
     /// The server's handshake.
     pub hello: Value,
@@ -40,7 +40,7 @@ pub struct Link {
     pub hears_announcements: bool,
     /// The channels that the case is about. What the server says of others is passed over; but if it joins them at its
     /// upstream, it is answered, so that nobody there has to wait.
-    mine: Vec<String>,
+    pub(crate) mine: Vec<String>,
     /// Whether the case is about all channels.
     pub minds_all: bool,
     /// How many joins of other channels were answered, and how many of those were left again.
@@ -62,7 +62,7 @@ impl Link {
             uid: random_uid(),
             nonces,
             path: Vec::new(),
-            max: 16 << 20,
+
             key,
             hello: Value::Null,
             ahead: 0,
@@ -108,7 +108,7 @@ impl Link {
             channel,
             path: self.path.clone(),
             ts: self.now(),
-            max: self.max,
+            max: 16 << 20,
             probe: false,
         }
     }
@@ -123,6 +123,14 @@ impl Link {
     #[must_use]
     pub fn now(&self) -> u64 {
         clock().saturating_add_signed(self.ahead)
+    }
+
+    /// Sends a probe, and takes the reply.
+    pub fn probe(&mut self) -> Judged {
+        self.shake_with(&Handshake {
+            probe: true,
+            ..self.handshake()
+        })
     }
 
     /// Makes the connection a link: sends the right handshake, and takes the reply.
@@ -151,14 +159,8 @@ impl Link {
 
     /// Replies to the handshake of a server that has dialed: this is the upper end then.
     pub fn welcome(&mut self) -> Judged {
-        let reply = self.handshake();
-        self.welcome_with(&reply)
-    }
-
-    /// The same with this reply.
-    pub fn welcome_with(&mut self, reply: &Handshake) -> Judged {
         self.is_upper = true;
-        self.say(reply)
+        self.say(self.handshake())
     }
 
     /// Sends a frame.
@@ -281,23 +283,11 @@ impl Link {
             return Err(no_frame(&message));
         }
         let text = String::from_utf8_lossy(&message.payload).into_owned();
-        let kind = if head.get("node").is_some() {
+        let kind = Kind::of(&head);
+        if kind == Kind::Message {
             self.header = Some((head, text));
             return Ok(None);
-        } else if head.get("channel").is_none() {
-            match head["turn"] == true {
-                true => Kind::Turn,
-                false => Kind::Path,
-            }
-        } else if head["peer"] == false {
-            Kind::Leave
-        } else if head.get("have").is_some() {
-            Kind::Join
-        } else if head["done"] == true {
-            Kind::Done
-        } else {
-            Kind::Handshake
-        };
+        }
         let heard = Heard {
             kind,
             head,
@@ -312,12 +302,7 @@ impl Link {
         }
         if kind == Kind::Join && self.is_upper {
             // As one who has all that the server has.
-            let channel = heard.channel().to_owned();
-            let answers = [
-                Frame::text(self.join_of(&channel, &heard.head["have"])),
-                Frame::text(self.done_of(&channel)),
-            ];
-            self.session.send_together(&answers)?;
+            self.serve(heard.channel(), &heard.head["have"])?;
             self.served += 1;
         } else if kind == Kind::Leave {
             self.left += 1;
@@ -345,8 +330,7 @@ impl Link {
 
     /// The next frame, in this time.
     pub fn hear_within(&mut self, within: Duration, expected: &str) -> Judged<Heard> {
-        let expected = || format!("{} receives {expected}", self.session.who());
-        let expected = expected();
+        let expected = format!("{} receives {expected}", self.session.who());
         match self.next(within)? {
             Some(Said::Frame(heard)) => Ok(heard),
             Some(other) => Err(Stop::fail(expected, other.to_string())),
@@ -361,19 +345,6 @@ impl Link {
     pub fn hears(&mut self, kind: Kind, channel: &str, expected: &str) -> Judged<Heard> {
         let heard = self.hear(expected)?;
         match heard.is(kind, channel) {
-            true => Ok(heard),
-            false => {
-                let expected = format!("{} receives {expected}", self.session.who());
-                Err(Stop::fail(expected, heard.to_string()))
-            }
-        }
-    }
-
-    /// The next frame is a message with this text.
-    pub fn hears_text(&mut self, text: &str) -> Judged<Heard> {
-        let expected = format!("the message {text:?}");
-        let heard = self.hear(&expected)?;
-        match heard.says(text) {
             true => Ok(heard),
             false => {
                 let expected = format!("{} receives {expected}", self.session.who());
@@ -413,24 +384,14 @@ impl Link {
         })
     }
 
-    /// Joins a channel, having this of it, and takes the reply: it, and the messages that came before `done`.
-    ///
-    /// # Errors
-    /// There is no reply, or no end.
-    pub fn join_having(&mut self, channel: &str, have: &Value) -> Judged<(Heard, Vec<Heard>)> {
-        self.minds(channel);
-        self.say(self.join_of(channel, have))?;
-        let reply = self.hears(Kind::Join, channel, "the reply to its join")?;
-        let (before, _) = self.until("that the channel is synchronised", |heard| {
-            heard.is(Kind::Done, channel)
-        })?;
-        Ok((reply, before))
-    }
-
-    /// The same, on the way to something else, having nothing of it.
+    /// Joins a channel on the way to something else. Returns the reply, and the messages that came before `done`.
     pub fn join(&mut self, channel: &str) -> Judged<(Heard, Vec<Heard>)> {
-        let joined = self.join_having(channel, &json!({}));
-        joined.map_err(Stop::on_the_way)
+        self.minds(channel);
+        self.say(self.join_of(channel, &json!({})))?;
+        let reply = self.hears(Kind::Join, channel, "the reply to its join");
+        let reply = reply.map_err(Stop::on_the_way)?;
+        let done = self.until("`done`", |heard| heard.is(Kind::Done, channel));
+        Ok((reply, done.map_err(Stop::on_the_way)?.0))
     }
 
     /// As the upper end: waits for the join of a channel.
@@ -441,14 +402,10 @@ impl Link {
         Ok(join)
     }
 
-    /// As the upper end: says `done` for a channel.
-    pub fn done(&mut self, channel: &str) -> Judged {
-        self.say(self.done_of(channel))
-    }
-
-    /// As the upper end: replies to a join as one who has this of the channel.
-    pub fn reply(&mut self, channel: &str, have: &Value) -> Judged {
-        self.say(self.join_of(channel, have))
+    /// As the upper end: answers a join with this `have`, and with `done`.
+    pub fn serve(&mut self, channel: &str, have: &Value) -> Judged {
+        let answers = [self.join_of(channel, have), self.done_of(channel)];
+        self.session.send_together(&answers.map(Frame::text))
     }
 
     /// The server closes the connection with this code, whatever it says before.

@@ -3,18 +3,26 @@
 mod actions;
 mod frames;
 mod http;
+mod links;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use mles_cases::links::Links;
 use mles_cases::{Item, Script, Server, Step};
 
 use crate::wire::Request;
-use crate::{Connection, Judged, Limits, ServerTest, Session, Stop, lasted, random_digits};
+use crate::{
+    Connection, DialerTest, Judged, Limits, Link, ServerTest, Session, Stop, lasted, random_digits,
+};
 
 struct Player<'a> {
     test: &'a mut ServerTest,
     sessions: BTreeMap<String, Session>,
+    links: BTreeMap<String, Link>,
+    peers: Links,
+    /// The harness that has started the server, if the case has `lists`.
+    dialer: Option<&'a mut DialerTest>,
     /// Connections that wait for the response to a request.
     requests: BTreeMap<String, (Connection, Request)>,
     /// What the step sends in its next write.
@@ -53,16 +61,30 @@ pub(crate) fn server_with(limits: &Limits) -> Server {
 
 /// Plays a case, and repeats it on a new channel if it fails and has `tries` left.
 pub(crate) fn play(test: &mut ServerTest, script: &Script) -> Judged {
+    let mut result = play_once(test, None, script);
     for _ in 1..script.head.number("tries").unwrap_or(1) {
-        match play_once(test, script) {
-            Err(Stop::Fail { .. }) => test.channel = test.another_channel(),
-            result => return result,
+        if !matches!(result, Err(Stop::Fail { .. })) {
+            break;
+        }
+        test.channel = test.another_channel();
+        match play_once(test, None, script) {
+            // The failure has left the server in a state in which the case does not apply.
+            Err(Stop::Skip(_)) => break,
+            again => result = again,
         }
     }
-    play_once(test, script)
+    result
 }
 
-fn play_once(test: &mut ServerTest, script: &Script) -> Judged {
+/// Starts a server with the `lists` of a case, and plays the case.
+pub(crate) fn play_dialer(dialer: &mut DialerTest, script: &Script) -> Judged {
+    let lists = Item::new("", script.head.members["lists"].clone());
+    let count = |name| lists.small::<u8>(name).map_or(0, usize::from);
+    let mut test = dialer.launch(count("peers"), count("bridges"))?;
+    play_once(&mut test, Some(dialer), script)
+}
+
+fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Script) -> Judged {
     let server = Server {
         channel: test.channel.clone(),
         random: random_digits(),
@@ -75,8 +97,15 @@ fn play_once(test: &mut ServerTest, script: &Script) -> Judged {
     if let Some(why) = script.unmet(&server).map_err(Stop::Inconclusive)? {
         return Err(Stop::Skip(why));
     }
+    let needs_root = script.head.members["needs"]["root"] == true;
+    if needs_root {
+        test.is_root()?;
+    }
     let mut player = Player {
         sessions: BTreeMap::new(),
+        links: BTreeMap::new(),
+        peers: Links::new(&server, &test.peer_key().unwrap_or_default()),
+        dialer,
         requests: BTreeMap::new(),
         unsent: None,
         repeated: None,
@@ -84,19 +113,26 @@ fn play_once(test: &mut ServerTest, script: &Script) -> Judged {
         started: Instant::now(),
         test,
     };
-    for step in script.steps(&server).map_err(Stop::Inconclusive)? {
-        if let Err(stop) = player.step(&step) {
-            player
-                .test
-                .note(format!("the case stops in its step {}", step.number));
-            let is_setup = step.options.is("setup");
-            return Err(if is_setup { stop.on_the_way() } else { stop });
-        }
+    let result = player.steps(&script.steps(&server).map_err(Stop::Inconclusive)?);
+    match needs_root {
+        true => result.and(player.restore_root()),
+        false => result,
     }
-    Ok(())
 }
 
 impl Player<'_> {
+    fn steps(&mut self, steps: &[Step]) -> Judged {
+        for step in steps {
+            if let Err(stop) = self.step(step) {
+                self.test
+                    .note(format!("the case stops in its step {}", step.number));
+                let is_setup = step.options.is("setup");
+                return Err(if is_setup { stop.on_the_way() } else { stop });
+            }
+        }
+        Ok(())
+    }
+
     fn step(&mut self, step: &Step) -> Judged {
         let millis = |name| step.options.millis(name);
         let longer = millis("after").or(millis("within")).unwrap_or_default();
@@ -110,7 +146,14 @@ impl Player<'_> {
         step.expect
             .iter()
             .try_for_each(|action| self.expect(action))?;
-        if millis("before").is_some_and(|time| self.started.elapsed() >= time) {
+        let took = self.started.elapsed();
+        if millis("deadline").is_some_and(|time| took >= time) {
+            return Err(Stop::fail(
+                "the server acts at once",
+                format!("after {:.1} s", took.as_secs_f32()),
+            ));
+        }
+        if millis("before").is_some_and(|time| took >= time) {
             let why = "it took so long that a timeout of the server may have been the cause";
             return Err(Stop::Inconclusive(why.into()));
         }
@@ -126,6 +169,10 @@ impl Player<'_> {
     }
 
     fn event(&mut self, event: &Item) -> Judged {
+        if let Some(play) = self.for_links(event) {
+            self.flush()?;
+            return play(self, event);
+        }
         let who = &*event.who;
         if let Some((bytes, shown)) = frames::encode(event, self.sessions.get(who)) {
             return self.write(who, &bytes, shown);
@@ -237,19 +284,30 @@ impl Player<'_> {
 
     /// The session with this name, with the patience of the step.
     fn session(&mut self, who: &str) -> Judged<&mut Session> {
-        let session = self.sessions.get_mut(who).ok_or_else(|| not_open(who))?;
+        let link = self.links.get_mut(who).map(|link| &mut link.session);
+        let session = self
+            .sessions
+            .get_mut(who)
+            .or(link)
+            .ok_or_else(|| not_open(who))?;
         session.connection().patience = self.patience;
         Ok(session)
     }
 
     fn take(&mut self, who: &str) -> Judged<Session> {
-        let session = self.sessions.remove(who).ok_or_else(|| not_open(who))?;
+        let link = self.links.remove(who).map(|link| link.session);
+        let session = self
+            .sessions
+            .remove(who)
+            .or(link)
+            .ok_or_else(|| not_open(who))?;
         Ok(session.patient_for(self.patience))
     }
 
     fn forget(&mut self, who: &str) {
         self.sessions.remove(who);
         self.requests.remove(who);
+        self.links.remove(who);
     }
 
     fn with_both<T>(

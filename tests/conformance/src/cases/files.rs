@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use mles_cases::{FILES, Script, Server};
 
 use super::order::STEPS;
-use crate::case::{Case, case};
+use crate::case::{Case, case, dialer_case};
 use crate::{clause, player};
 
 pub(super) fn cases() -> Vec<Case> {
@@ -50,7 +50,13 @@ fn checked(script: Script) -> Result<Case, String> {
     let connections = connections(&script)?;
     let script = Arc::new(script);
     let played = script.clone();
-    let mut case = case(script.id(), move |test| player::play(test, &played))
+    let case = match head.members.get("lists") {
+        Some(_) => dialer_case(script.id(), move |dialer| {
+            player::play_dialer(dialer, &played)
+        }),
+        None => case(script.id(), move |test| player::play(test, &played)),
+    };
+    let mut case = case
         .title(head.text("given").unwrap_or_default())
         .connections(connections)
         .lasts(move |limits| script.lasts(&player::server_with(limits)));

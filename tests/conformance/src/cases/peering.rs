@@ -1,17 +1,15 @@
-//! Peering (peering.md): the tester plays a peer.
+//! Peering (peering.md): the tester plays a peer. The simple cases are in `spec/vectors/cases/links-*.json`.
 
 mod bridges;
 mod channels;
 mod dialed;
 mod frames;
-mod merging;
 mod messages;
 mod opening;
-mod paths;
-mod upstream;
+mod timeouts;
 mod waiting;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::case::{Case, Judged, Stop};
 use crate::server_test::ServerTest;
@@ -23,9 +21,7 @@ pub(super) fn cases() -> Vec<Case> {
         channels::cases(),
         messages::cases(),
         waiting::cases(),
-        paths::cases(),
-        merging::cases(),
-        upstream::cases(),
+        timeouts::cases(),
         dialed::cases(),
         bridges::cases(),
     ]
@@ -35,32 +31,15 @@ pub(super) fn cases() -> Vec<Case> {
 /// How long a joining client waits for an upstream at most (W1.1).
 const WAIT: Duration = Duration::from_secs(2);
 
-/// What takes no wait may take as long as one on a machine that is busy, but not each time: it is tried three times. Each
-/// try says when it began, and ends when what is expected is there.
-fn without_a_wait(
-    test: &mut ServerTest,
-    expected: &str,
-    mut once: impl FnMut(&mut ServerTest) -> Judged<Instant>,
-) -> Judged {
-    let mut took = Vec::new();
-    for _ in 0..3 {
-        let began = once(test)?;
-        let time = began.elapsed();
-        if time < WAIT * 4 / 5 {
-            return Ok(());
-        }
-        took.push(format!("{:.1} s", time.as_secs_f32()));
-    }
-    Err(Stop::fail(
-        format!("{expected} at once"),
-        format!("after {}", took.join(", ")),
-    ))
-}
-
 /// Goes on only if the server keeps what a case says on a channel.
 fn keeps_history(test: &ServerTest) -> Judged {
     match test.limits().limit {
         0..=3 => Err(Stop::Skip("the server keeps no history".into())),
         _ => test.keeps(4, 2048),
     }
+}
+
+/// How long so many bytes may take, there and back again.
+fn time_for(bytes: usize, patience: Duration) -> Duration {
+    patience + Duration::from_millis(u64::try_from(bytes / 1000).unwrap_or(u64::MAX))
 }

@@ -3,6 +3,7 @@
 use crate::server_test::random_digits;
 use crate::session::Message;
 use crate::wire::{Close, End};
+use mles_cases::links::Kind;
 use serde_json::{Value, json};
 use std::fmt;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -90,25 +91,6 @@ impl fmt::Display for Name {
             r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}}}"#
         )
     }
-}
-
-/// What a frame on a link is (F1.4).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// A message's header, with the payload that came behind it.
-    Message,
-    /// A path.
-    Path,
-    /// A path that turns the link.
-    Turn,
-    /// A leave, or a refusal.
-    Leave,
-    /// A join, or the reply to one.
-    Join,
-    /// The end of what the other lacked.
-    Done,
-    /// A handshake.
-    Handshake,
 }
 
 /// A frame that has come on a link.

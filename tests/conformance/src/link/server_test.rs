@@ -1,6 +1,6 @@
 //! Links as a case gets them.
 
-use super::{Handshake, Link, random_uid};
+use super::{Link, random_uid};
 use crate::server_test::ServerTest;
 use crate::session::Session;
 use crate::{Judged, Stop};
@@ -57,40 +57,40 @@ impl ServerTest {
         let mut link = self.link("peer")?;
         let mut alice = self.join("alice")?;
         link.join(&self.channel)?;
-        // Where little is kept, it may be gone before she is a member.
+        self.reach(&mut alice, |marker| link.tells(marker))
+            .map_err(Stop::on_the_way)?;
+        Ok((link, alice))
+    }
+
+    /// Waits until a client that is joining receives a text that `tell` sends over a link.
+    pub(crate) fn reach(
+        &mut self,
+        client: &mut Session,
+        mut tell: impl FnMut(&str) -> Judged,
+    ) -> Judged {
+        // Where little is kept, the text may be gone before the client is a member.
         let tries = if self.keeps_little() { 8 } else { 1 };
-        let patience = alice.patience();
-        alice.connection().patience = patience / tries;
+        let patience = client.patience();
+        client.connection().patience = patience / tries;
         let mut heard = Ok(Vec::new());
         for _ in 0..tries {
             let marker = self.marker();
-            link.tells(&marker)?;
-            heard = alice.until(&marker);
+            tell(&marker)?;
+            heard = client.until(&marker);
             if heard.is_ok() {
                 break;
             }
         }
-        alice.connection().patience = patience;
-        heard.map_err(Stop::on_the_way)?;
-        Ok((link, alice))
-    }
-
-    /// What the server replies to a probe of a node that it does not know.
-    pub fn probe(&self) -> Judged<Value> {
-        let mut link = self.peer("probe")?;
-        let handshake = Handshake {
-            probe: true,
-            ..link.handshake()
-        };
-        link.shake_with(&handshake).map_err(Stop::on_the_way)?;
-        let reply = link.hello.clone();
-        link.leave();
-        Ok(reply)
+        client.connection().patience = patience;
+        heard.map(drop)
     }
 
     /// The path in what the server replies to a probe.
     pub fn path_of_server(&self) -> Judged<Vec<String>> {
-        let reply = self.probe()?;
+        let mut link = self.peer("probe")?;
+        link.probe().map_err(Stop::on_the_way)?;
+        let reply = link.hello.take();
+        link.leave();
         let path = reply["path"].as_array().map(Vec::as_slice);
         let nodes = path.unwrap_or_default().iter();
         Ok(nodes.filter_map(Value::as_str).map(str::to_owned).collect())
@@ -128,7 +128,7 @@ impl ServerTest {
         }
     }
 
-    /// A link whose upper end the tester is, with this uid and path, while the case is about it. Afterwards the server
+    /// A link whose upper end the tester is, with this path, while the case is about it. Afterwards the server
     /// is as it was: a root.
     ///
     /// # Errors
@@ -138,21 +138,8 @@ impl ServerTest {
         path: &[String],
         judge: impl FnOnce(&mut Self, &mut Link) -> Judged,
     ) -> Judged {
-        self.beneath_as(&random_uid(), path, judge)
-    }
-
-    /// The same with this uid.
-    pub fn beneath_as(
-        &mut self,
-        uid: &str,
-        path: &[String],
-        judge: impl FnOnce(&mut Self, &mut Link) -> Judged,
-    ) -> Judged {
-        self.peer_key()?;
         self.is_root()?;
-        let mut upstream = self.peer("upstream")?;
-        upstream.uid = uid.to_owned();
-        upstream.shake().map_err(Stop::on_the_way)?;
+        let mut upstream = self.link("upstream")?;
         upstream.turn(path).map_err(Stop::on_the_way)?;
         let judged = judge(self, &mut upstream);
         upstream.leave();

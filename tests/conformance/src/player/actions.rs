@@ -12,6 +12,9 @@ use crate::{Event, Judged, Message, ServerTest, Stop, listed};
 
 impl Player<'_> {
     pub(super) fn expect(&mut self, action: &Item) -> Judged {
+        if let Some(play) = self.for_links(action) {
+            return play(self, action);
+        }
         let (who, patience) = (&*action.who, self.patience);
         let from = action.text("from").unwrap_or_default();
         match &*action.verb {

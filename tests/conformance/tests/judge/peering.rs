@@ -189,7 +189,7 @@ fn number(head: &Value, member: &str) -> u64 {
 }
 
 /// The join of the channel in this frame, or the reply to one, by this node.
-fn join(uid: &Value, frame: &Value, have: &Value) -> Value {
+pub(crate) fn join(uid: &Value, frame: &Value, have: &Value) -> Value {
     json!({"uid": uid, "channel": frame["channel"], "peer": true, "have": have})
 }
 

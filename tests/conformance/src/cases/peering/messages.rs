@@ -1,35 +1,20 @@
 //! Messages on links (peering.md, section 5).
 
 mod forgetting;
-mod numbers;
-mod order;
-mod synchronised;
 
 use std::time::Duration;
 
 use serde_json::json;
 
-use super::keeps_history;
-use crate::case::{Case, Judged, Stop, case, holds};
-use crate::link::{Link, NUMBER_MOST, Name, frames, random_uid};
+use super::{keeps_history, time_for};
+use crate::case::{Case, Isolation, Judged, Stop, case, holds};
+use crate::link::{Link, NUMBER_MOST, Name, Said};
 use crate::server_test::ServerTest;
 use crate::session::{Message, listed};
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
     let mut all = vec![
-        case("S1.1/higher-numbers", higher_numbers).title(
-            "a message is taken if its seq is above the highest of its origin, by however much",
-        ),
-        case("S1.1/seen", seen)
-            .title("a message whose seq is not above the highest of its origin is dropped"),
-        case("S1.1/each-origin-by-itself", each_origin_by_itself)
-            .title("the seq of one origin says nothing of another's"),
-        case("S1.1/own-come-back", own_come_back)
-            .title("a message of the server's own clients that comes back over a link is dropped"),
-        case("S1.5/latest-have", latest_have).title(
-            "the latest `have` of a peer counts, even if it says less than has gone over the link",
-        ),
         case(
             "S1.6/more-than-the-history-keeps",
             more_than_the_history_keeps,
@@ -41,84 +26,17 @@ pub(super) fn cases() -> Vec<Case> {
             .alone(),
         case("J3.10/before-the-message", announced_again)
             .title("who was left out of a replay is announced before the next message from there"),
-        case("J1.11/elsewhere-is-nobody-here", elsewhere_is_nobody_here)
-            .title("a member of the same pair on another server has nobody wait"),
+        case("S1.4/greatest", greatest)
+            .title("a server that hears of 2^53 - 1 as its own number closes its links with 1012 and takes a new uid")
+            .connections(4)
+            .isolation(Isolation::Disruptive),
+        case("S2.3/goes-on-above", goes_on_above)
+            .title("on a channel that was forgotten, seq and ts go on above those given before")
+            .connections(5)
+            .isolation(Isolation::Disruptive),
     ];
-    all.extend(order::cases());
-    all.extend(numbers::cases());
     all.extend(forgetting::cases());
-    all.extend(synchronised::cases());
     all
-}
-
-fn higher_numbers(test: &mut ServerTest) -> Judged {
-    let (mut link, mut alice) = test.link_and_alice()?;
-    for step in [1, 2, 1000, NUMBER_MOST >> 1] {
-        let mut name = link.name();
-        name.node = "0123456789abcdef0123456789abcdef".into();
-        name.seq = step;
-        let text = format!("number {step}");
-        link.tell(&name, &text)?;
-        alice.hears(&text)?;
-    }
-    Ok(())
-}
-
-fn seen(test: &mut ServerTest) -> Judged {
-    let (mut link, mut alice) = test.link_and_alice()?;
-    let origin = random_uid();
-    for (seq, is_new) in [
-        (5, true),
-        (5, false),
-        (3, false),
-        (1, false),
-        (6, true),
-        (6, false),
-    ] {
-        let name = Name {
-            node: origin.clone(),
-            seq,
-            ..link.name()
-        };
-        let text = format!("{seq}{}", if is_new { "" } else { ", seen" });
-        link.tell(&name, &text)?;
-    }
-    alice.hears("5")?;
-    alice.hears("6")?;
-    let marker = test.marker();
-    link.tells(&marker)?;
-    alice.hears(&marker)
-}
-
-fn each_origin_by_itself(test: &mut ServerTest) -> Judged {
-    let (mut link, mut alice) = test.link_and_alice()?;
-    for (origin, seq) in [(random_uid(), 7), (random_uid(), 7), (random_uid(), 1)] {
-        let name = Name {
-            node: origin,
-            seq,
-            ..link.name()
-        };
-        let text = test.marker();
-        link.tell(&name, &text)?;
-        alice.hears(&text)?;
-    }
-    Ok(())
-}
-
-fn own_come_back(test: &mut ServerTest) -> Judged {
-    let (mut link, mut alice) = test.link_and_alice()?;
-    let mut bob = test.join("bob")?;
-    test.meet(&mut alice, &mut bob)?;
-    let marker = test.marker();
-    alice.say(&marker)?;
-    bob.until(&marker).map_err(Stop::on_the_way)?;
-    let (_, heard) = link.until_text(&marker).map_err(Stop::on_the_way)?;
-    link.say(&heard.text)?;
-    link.say(&marker)?;
-    let behind = test.marker();
-    link.tells(&behind)?;
-    bob.hears(&behind)?;
-    alice.hears(&behind)
 }
 
 fn announced_again(test: &mut ServerTest) -> Judged {
@@ -151,25 +69,6 @@ fn announced_again(test: &mut ServerTest) -> Judged {
         "carol hears the announcement of zoe, who was not in the replay, before a message from zoe",
         listed(&heard),
     )
-}
-
-fn latest_have(test: &mut ServerTest) -> Judged {
-    keeps_history(test)?;
-    let channel = test.channel.clone();
-    let (mut link, mut alice) = test.link_and_alice()?;
-    let (told, said) = (test.marker(), test.marker());
-    link.tells(&told)?;
-    alice.hears(&told)?;
-    alice.say(&said)?;
-    link.until_text(&said).map_err(Stop::on_the_way)?;
-    let (_, messages) = link.join_having(&channel, &json!({}))?;
-    for text in [&told, &said] {
-        if !messages.iter().any(|heard| heard.says(text)) {
-            let expected = format!("{text:?} again, to one who says that it has nothing");
-            return Err(Stop::fail(expected, frames(&messages)));
-        }
-    }
-    Ok(())
 }
 
 fn more_than_the_history_keeps(test: &mut ServerTest) -> Judged {
@@ -215,15 +114,9 @@ fn too_long_for_the_history(test: &ServerTest) -> Judged<Message> {
     ]))
 }
 
-/// How long so many bytes may take.
-fn time_for(message: &Message, patience: Duration) -> Duration {
-    let millis = u64::try_from(message.payload.len() / 1000).unwrap_or(0);
-    patience + Duration::from_millis(millis)
-}
-
 fn never_in_the_history(test: &mut ServerTest) -> Judged {
     let long = too_long_for_the_history(test)?;
-    let time = time_for(&long, test.patience());
+    let time = time_for(long.payload.len(), test.patience());
     let (mut link, mut alice) = test.link_and_alice()?;
     let bytes = Frame::binary(long.payload.clone()).encode();
     alice.send_bytes_within(&bytes, "a message too long for the history", time)?;
@@ -263,27 +156,82 @@ fn fill(test: &ServerTest) -> Judged {
     Ok(())
 }
 
-fn elsewhere_is_nobody_here(test: &mut ServerTest) -> Judged {
-    keeps_history(test)?;
+fn greatest(test: &mut ServerTest) -> Judged {
     let channel = test.channel.clone();
-    let mut link = test.link("peer")?;
-    link.join(&channel)?;
-    // Alice joins elsewhere, and says something.
-    let elsewhere = |link: &mut Link| Name {
-        uid: "alice".into(),
-        ..link.name()
+    let (mut link, mut alice) = test.link_and_alice()?;
+    let server = link.server();
+    link.say(link.join_of(&channel, &json!({server.clone(): NUMBER_MOST})))?;
+    // It has given none that is as high: it may notice only when it gives the next.
+    let patience = test.patience();
+    let closed = match link.next(patience)? {
+        Some(Said::Frame(_)) => {
+            let marker = test.marker();
+            alice.say(&marker)?;
+            link.closed(1012).map(drop)
+        }
+        Some(Said::Close(close)) if close.code == Some(1012) => Ok(()),
+        Some(other) => Err(Stop::fail("peer is closed with 1012", other.to_string())),
+        None => Err(Stop::fail("peer is closed with 1012", "nothing")),
     };
-    let name = elsewhere(&mut link);
-    link.tell(
-        &name,
-        &format!(r#"{{"uid":"alice","channel":"{channel}"}}"#),
-    )?;
-    let name = elsewhere(&mut link);
-    link.tell(&name, "elsewhere")?;
-    // And here: she does not wait for anybody, and hears herself as she would another. (Patience ends before a probe.)
+    closed?;
+    let again = test.link("again")?;
+    if again.server() == server {
+        return Err(Stop::fail("another uid than before", server));
+    }
+    // Its clients stay.
+    let mut bob = test.join("bob")?;
+    let marker = test.marker();
+    bob.say(&marker)?;
+    alice.hears(&marker)
+}
+
+fn goes_on_above(test: &mut ServerTest) -> Judged {
+    let limits = test.limits().clone();
+    if limits.history_bytes > 128 << 20 {
+        return Err(Stop::Skip(
+            "the histories of the server have too much room to be filled".into(),
+        ));
+    }
+    let channel = test.channel.clone();
+    let (mut link, mut alice) = test.link_and_alice()?;
+    let server = link.server();
+    let mut last = (0, 0);
+    for _ in 0..20 {
+        let marker = test.marker();
+        alice.say(&marker)?;
+        let (_, heard) = link.until_text(&marker).map_err(Stop::on_the_way)?;
+        last = (heard.seq(), heard.ts());
+    }
+    alice.leave();
+    link.say(link.leave_of(&channel))?;
+    fill(test)?;
+    let mut other = test.link("other")?;
+    let (_, messages) = other.join(&channel)?;
+    if limits.limit > 0 && !messages.is_empty() {
+        let why = "the channel was not forgotten";
+        return Err(Stop::Inconclusive(why.into()));
+    }
+    // Leaves it again: it is forgotten now, if it was not before.
+    drop(other);
+    let mut other = test.link("another")?;
+    other.join(&channel)?;
     let mut alice = test.join("alice")?;
-    alice.until("elsewhere")?;
-    let name = elsewhere(&mut link);
-    link.tell(&name, "elsewhere again")?;
-    alice.hears("elsewhere again")
+    let marker = test.marker();
+    alice.say(&marker)?;
+    let (_, heard) = other.until_text(&marker)?;
+    if heard.head["node"] != *server {
+        let why = "the server has taken a new uid meanwhile (S1.4)";
+        return Err(Stop::Inconclusive(why.into()));
+    }
+    if heard.seq() <= last.0 {
+        return Err(Stop::fail(
+            format!("a seq above {}", last.0),
+            heard.to_string(),
+        ));
+    }
+    holds(
+        heard.ts() > last.1,
+        format!("a ts above {}", last.1),
+        heard.to_string(),
+    )
 }

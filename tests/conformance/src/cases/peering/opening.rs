@@ -1,11 +1,8 @@
 //! Opening a link (peering.md, section 2), as the server does that is dialed.
 
-mod checks;
 mod links;
 
-pub(super) use checks::proves;
-
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::link::{Handshake, Link, MINUTE, NUMBER_MOST, clock, random_uid};
@@ -17,8 +14,6 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a request with a nonce is answered with one: 32 lower-case hexadecimal digits"),
         case("O1.1/new-for-each-connection", new_for_each_connection)
             .title("each connection has a nonce of its own"),
-        case("O1.1/only-when-asked", only_when_asked)
-            .title("a request without a nonce is answered without one"),
         case("O1.1/another-form", |test| {
             let right = random_uid();
             let others = [
@@ -36,30 +31,25 @@ pub(super) fn cases() -> Vec<Case> {
             is_no_nonce(test, &[&random_uid(), &random_uid()])
         })
         .title("a nonce that comes twice counts as none"),
-        case("O1.1/handshake-without-nonce", handshake_without_nonce)
-            .title("a handshake on a connection without nonces is refused with 4011"),
-        case("O1.2/longest", longest)
-            .title("a handshake may be 4096 bytes long, and its channel be any name"),
-        case("O1.2/too-long", too_long).title("a handshake of 4097 bytes is refused with 4000"),
-        case("O1.2/joins-nothing", joins_nothing)
-            .title("the channel that a handshake names is not joined by it"),
         case("O1.3/reply", reply)
             .title("the reply to a handshake is a handshake with the server's own values"),
-        case("O1.3/same-uid", same_uid).title("a server has the same uid on each link"),
-        case("O1.3/upper-end", upper_end)
-            .title("after the reply the server answers joins, as the upper end of a link"),
+        case("O1.4/reply", auth_of_the_reply).title(
+            "the reply proves that the server knows the peer key, by the nonces of both ends",
+        ),
+        case("O1.4/either-case", |test| {
+            let mut link = test.peer("peer")?;
+            let handshake = link.handshake();
+            let auth = handshake.auth.clone().map(|auth| auth.to_uppercase());
+            link.shake_with(&Handshake { auth, ..handshake })
+        })
+        .title("auth may be written in upper case"),
+        case("O1.4/leading-zeros", leading_zeros).title("leading zeros of auth may be left out"),
+        case("O1.4/overheard", overheard)
+            .title("a handshake that was right on one connection is refused with 4001 on another"),
+        case("O1.7/says-which", says_which).title("the reason says whose clock is behind"),
     ];
-    all.extend(checks::cases());
     all.extend(links::cases());
     all
-}
-
-/// A connection without nonces, whose hash would cover these.
-fn without_nonces(test: &ServerTest, nonce: &str) -> Judged<Link> {
-    let key = test.peer_key()?;
-    let session = test.open("peer")?;
-    let nonces = [nonce.to_owned(), nonce.to_owned()];
-    Ok(Link::new(session, nonces, key, &test.channel))
 }
 
 /// Fields of a request that count as no nonce: neither has the response one, nor is a handshake taken.
@@ -103,16 +93,8 @@ fn nonce_in_the_response(test: &mut ServerTest) -> Judged {
             Err(response) => return Err(Stop::fail(expected, response.status.to_string())),
         };
         let nonces: Vec<_> = response.all("Mles-Nonce").collect();
-        match nonces[..] {
-            [nonce] if is_uid(nonce.trim()) => {}
-            [] => return Err(Stop::fail(expected, "101 without it")),
-            _ => {
-                return Err(Stop::fail(
-                    expected,
-                    format!("Mles-Nonce: {}", nonces.join(", ")),
-                ));
-            }
-        }
+        let is_right = matches!(nonces[..], [nonce] if is_uid(nonce.trim()));
+        holds(is_right, expected, format!("Mles-Nonce: {nonces:?}"))?;
     }
     Ok(())
 }
@@ -124,67 +106,6 @@ fn new_for_each_connection(test: &mut ServerTest) -> Judged {
         return Err(Stop::fail("each nonce is drawn anew", came));
     }
     Ok(())
-}
-
-fn only_when_asked(test: &mut ServerTest) -> Judged {
-    // It knows what a nonce is.
-    test.peer("peer")?;
-    let upgraded = test.upgrade("client", &test.upgrade_request())?;
-    let Ok((_session, response)) = upgraded else {
-        return Err(Stop::Inconclusive("no upgrade".into()));
-    };
-    match response.field("Mles-Nonce") {
-        None => Ok(()),
-        Some(nonce) => Err(Stop::fail(
-            "no field Mles-Nonce",
-            format!("Mles-Nonce: {nonce}"),
-        )),
-    }
-}
-
-fn handshake_without_nonce(test: &mut ServerTest) -> Judged {
-    // As if nonces were nothing, and as if they were zeros.
-    for nonce in ["", &"0".repeat(32)] {
-        let mut link = without_nonces(test, nonce)?;
-        link.say(link.handshake())?;
-        link.closed(4011)?;
-    }
-    Ok(())
-}
-
-/// The right handshake with a channel that makes it this long.
-fn of_length(link: &Link, length: usize) -> Handshake {
-    let mut handshake = link.handshake();
-    handshake.channel = "Kanal \"1\" \u{1f30d} ".into();
-    let missing = length - handshake.to_string().len();
-    handshake.channel.push_str(&"x".repeat(missing));
-    handshake.auth = Some(link.auth(&handshake.channel));
-    handshake
-}
-
-fn longest(test: &mut ServerTest) -> Judged {
-    let mut link = test.peer("peer")?;
-    let handshake = of_length(&link, 4096);
-    link.shake_with(&handshake)
-}
-
-fn too_long(test: &mut ServerTest) -> Judged {
-    let mut link = test.peer("peer")?;
-    let handshake = of_length(&link, 4097);
-    link.say(&handshake)?;
-    link.closed(4000).map(drop)
-}
-
-fn joins_nothing(test: &mut ServerTest) -> Judged {
-    let mut link = test.peer("peer")?;
-    let mut handshake = link.handshake();
-    handshake.channel = test.channel.clone();
-    handshake.auth = Some(link.auth(&handshake.channel));
-    link.shake_with(&handshake).map_err(Stop::on_the_way)?;
-    let (mut alice, mut bob) = test.pair()?;
-    test.fence(&mut alice, &mut bob).map_err(Stop::on_the_way)?;
-    // What was said before would come before the reply to the join.
-    link.join_having(&test.channel, &json!({})).map(drop)
 }
 
 /// What a reply lacks of being a handshake (O1.2), if it lacks anything.
@@ -233,24 +154,74 @@ fn reply(test: &mut ServerTest) -> Judged {
     Ok(())
 }
 
-fn same_uid(test: &mut ServerTest) -> Judged {
-    let (first, second) = (test.link("first")?, test.link("second")?);
-    holds(
-        first.server() == second.server(),
-        "one uid in both replies",
-        format!("{} and {}", first.server(), second.server()),
-    )
+fn leading_zeros(test: &mut ServerTest) -> Judged {
+    let mut link = test.peer("peer")?;
+    let channel = link.handshake().channel;
+    while !link.auth(&channel).starts_with('0') {
+        link.uid = random_uid();
+    }
+    let handshake = link.handshake();
+    let auth = Some(link.auth(&channel).trim_start_matches('0').to_owned());
+    link.shake_with(&Handshake { auth, ..handshake })
 }
 
-fn upper_end(test: &mut ServerTest) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    let mut link = test.link("peer")?;
-    link.join_having(&test.channel, &json!({}))?;
-    let marker = test.marker();
-    alice.say(&marker)?;
-    bob.until(&marker).map_err(Stop::on_the_way)?;
-    link.hears_text(&marker)?;
-    let marker = test.marker();
-    link.tells(&marker)?;
-    alice.until(&marker).map(drop)
+fn auth_of_the_reply(test: &mut ServerTest) -> Judged {
+    let key = test.peer_key()?;
+    proves(&test.link("peer")?, &key)
+}
+
+/// Whether the server's handshake proves that it knows the key.
+pub(super) fn proves(link: &Link, key: &str) -> Judged {
+    let hello = &link.hello;
+    let text = |name: &str| hello[name].as_str().unwrap_or_default();
+    let right = link.auth_of(text("uid"), text("channel"), key);
+    let came = text("auth");
+    let value = |digits: &str| u64::from_str_radix(digits, 16).ok();
+    let is_hex = !came.is_empty() && came.len() <= 16 && !came.starts_with('+');
+    if is_hex && value(came) == value(&right) {
+        return Ok(());
+    }
+    let expected = format!("auth {right}, the hash over uid, channel, peer key and both nonces");
+    Err(Stop::fail(expected, format!("auth {}", hello["auth"])))
+}
+
+fn overheard(test: &mut ServerTest) -> Judged {
+    let mut first = test.peer("first")?;
+    let handshake = first.handshake();
+    first.shake_with(&handshake).map_err(Stop::on_the_way)?;
+    let dialer = first.nonces[0].clone();
+    first.leave();
+    // The one who has overheard it can say the dialer's nonce again, but not the server's.
+    let request = test.upgrade_request().with("Mles-Nonce", &dialer);
+    let Ok((mut session, _)) = test.upgrade("second", &request)? else {
+        return Err(Stop::Inconclusive("no upgrade".into()));
+    };
+    session.say(&handshake.to_string())?;
+    session.closed(4001).map(drop)
+}
+
+/// The answer to a handshake whose clock is so far ahead of the server's, which refuses it.
+fn clock_off(test: &ServerTest, micros: i64) -> Judged<crate::wire::Close> {
+    let first = test.link("first")?;
+    let mut second = test.peer("second")?;
+    let handshake = Handshake {
+        ts: first.now().saturating_add_signed(micros),
+        ..second.handshake()
+    };
+    second.say(&handshake)?;
+    second.closed(4011)
+}
+
+fn says_which(test: &mut ServerTest) -> Judged {
+    let eleven = i64::try_from(11 * MINUTE).unwrap_or(0);
+    let ahead = clock_off(test, eleven).map_err(Stop::on_the_way)?;
+    let behind = clock_off(test, -eleven).map_err(Stop::on_the_way)?;
+    if ahead.reason.is_empty() || ahead.reason == behind.reason {
+        let came = format!(
+            "{:?} if the tester's clock is ahead, and {:?} if it is behind",
+            ahead.reason, behind.reason
+        );
+        return Err(Stop::fail("two reasons that differ", came));
+    }
+    Ok(())
 }

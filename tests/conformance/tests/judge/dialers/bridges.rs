@@ -8,6 +8,7 @@ use mles_conformance::wire::{Frame, Opcode, Response};
 use serde_json::{Value, json};
 
 use crate::mutant::{Mutant, is_close, is_data, mutant, run_wrong};
+use crate::peering::{and_up, done, down, join, say};
 use crate::proxy::{Hooks, Wires};
 use crate::roles::names;
 
@@ -96,6 +97,23 @@ fn sessions() -> Vec<Mutant> {
             })
         })
         .noticed_by("B1.2/four-at-a-time"),
+        mutant("does not wait for its upstream", || {
+            let upstream = Arc::new(Mutex::new(Value::Null));
+            let learned = upstream.clone();
+            let hooks = down(move |passing, _| {
+                learned.lock().unwrap().clone_from(&passing.head["uid"]);
+                true
+            });
+            and_up(hooks, move |passing, wires| {
+                if passing.has("have") {
+                    let uid = upstream.lock().unwrap();
+                    say(wires, &join(&uid, &passing.head, &json!({})));
+                    say(wires, &done(&uid, &passing.head));
+                }
+                true
+            })
+        })
+        .noticed_by("B1.2/when-synchronised"),
         mutant("ends its first session when something comes", || {
             back(|session, frame, wires| match session {
                 0 => {

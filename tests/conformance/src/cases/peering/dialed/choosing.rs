@@ -9,11 +9,6 @@ use crate::link::{Kind, Link};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
-        case("U1.1/in-order", in_order)
-            .title("a server dials its peers in the order of its list; the first that takes it is its upstream"),
-        case("U1.1/one-at-a-time", one_at_a_time)
-            .title("a server does not dial a peer while another has not answered")
-            .lasts(|_| Duration::from_secs(2)),
         case("U1.2/lost", |dialer| goes_on(dialer, Link::cut))
             .title("when its upstream is lost, a server goes on with the entry behind, and from the last to the first"),
         case("U1.2/closed", |dialer| {
@@ -21,12 +16,12 @@ pub(super) fn cases() -> Vec<Case> {
         })
         .title("when its upstream closes, a server goes on with the entry behind"),
         case("U1.3/doubles-with-each-pass", |dialer| {
-            doubles(dialer, |link| link.refuse(4004))
+            doubles(dialer, 5, |link| link.refuse(4004))
         })
         .title("behind the last entry a server waits for 250 ms at first, and twice as long with each pass")
         .lasts(|_| Duration::from_secs(4)),
         case("U1.3/lost-soon", |dialer| {
-            doubles(dialer, |mut link| {
+            doubles(dialer, 5, |mut link| {
                 link.welcome()?;
                 link.still_taken()?;
                 link.cut()
@@ -37,9 +32,11 @@ pub(super) fn cases() -> Vec<Case> {
         case("U1.3/between-entries", between_entries)
             .title("between two entries a server waits for 250 ms, in later passes too")
             .lasts(|_| Duration::from_secs(9)),
-        case("U1.3/at-most-30-seconds", at_most_30_seconds)
-            .title("a server waits for 30 s at most")
-            .lasts(|_| Duration::from_secs(125)),
+        case("U1.3/at-most-30-seconds", |dialer| {
+            doubles(dialer, 10, |link| link.refuse(4004))
+        })
+        .title("a server waits for 30 s at most")
+        .lasts(|_| Duration::from_secs(125)),
         case("U1.4/kept", kept)
             .title("an upstream that lives is kept, even if a peer before it in the list can be had again")
             .lasts(|_| Duration::from_secs(4)),
@@ -53,34 +50,6 @@ fn refused(dialer: &mut DialerTest, which: usize, within: Duration) -> Judged {
     let dial = dialer.dial_to(which, within)?;
     let (link, _) = dialer.greeted(dial).map_err(Stop::on_the_way)?;
     link.refuse(4004)
-}
-
-fn in_order(dialer: &mut DialerTest) -> Judged {
-    let channel = dialer.channel.clone();
-    let patience = dialer.patience();
-    dialer.start(3, 0)?;
-    refused(dialer, 0, patience)?;
-    refused(dialer, 1, patience)?;
-    let dial = dialer.dial_to(2, patience)?;
-    let (mut link, _) = dialer.greeted(dial).map_err(Stop::on_the_way)?;
-    link.welcome()?;
-    let _alice = dialer.server_test()?.join("alice")?;
-    link.joined(&channel).map(drop)
-}
-
-fn one_at_a_time(dialer: &mut DialerTest) -> Judged {
-    let patience = dialer.patience();
-    dialer.start(2, 0)?;
-    let (link, _) = dialer.greeting(0)?;
-    match dialer.dial_within(Duration::from_secs(2))? {
-        None => {}
-        Some(_) => {
-            let expected = "no second dial while the first peer has not answered";
-            return Err(Stop::fail(expected, "the server dials again"));
-        }
-    }
-    link.refuse(4004)?;
-    refused(dialer, 1, patience)
 }
 
 fn goes_on(dialer: &mut DialerTest, end: impl FnOnce(Link) -> Judged) -> Judged {
@@ -126,12 +95,13 @@ fn waited(began: Instant, ended: Instant, time: Duration, late: Duration) -> Jud
     )
 }
 
-fn doubles(dialer: &mut DialerTest, end: fn(Link) -> Judged) -> Judged {
+fn doubles(dialer: &mut DialerTest, passes: u32, end: fn(Link) -> Judged) -> Judged {
+    const MOST: Duration = Duration::from_secs(30);
     let patience = dialer.patience();
     dialer.start(1, 0)?;
     let mut ended = None;
-    for pass in 0..5 {
-        let time = FIRST * (1 << pass) / 2;
+    for pass in 0..passes {
+        let time = (FIRST * (1 << pass) / 2).min(MOST);
         let dial = dialer.dial(patience + time * 5 / 4)?;
         if let Some(ended) = ended {
             waited(ended, dial.at, time, patience)?;
@@ -161,24 +131,6 @@ fn between_entries(dialer: &mut DialerTest) -> Judged {
             if pass + 1 < PASSES { patience } else { LATE },
         )?;
         let (link, _) = dialer.greeted(dial).map_err(Stop::on_the_way)?;
-        link.refuse(4004)?;
-    }
-    Ok(())
-}
-
-fn at_most_30_seconds(dialer: &mut DialerTest) -> Judged {
-    const MOST: Duration = Duration::from_secs(30);
-    let patience = dialer.patience();
-    dialer.start(1, 0)?;
-    let mut ended = None;
-    for pass in 0..10 {
-        let time = (FIRST * (1 << pass) / 2).min(MOST);
-        let dial = dialer.dial(patience + time * 5 / 4)?;
-        if let Some(ended) = ended {
-            waited(ended, dial.at, time, patience)?;
-        }
-        let (link, _) = dialer.greeted(dial).map_err(Stop::on_the_way)?;
-        ended = Some(Instant::now());
         link.refuse(4004)?;
     }
     Ok(())

@@ -7,14 +7,12 @@ use serde_json::json;
 use super::{is_probe, stays};
 use crate::case::{Case, Judged, Stop, dialer_case as case, holds};
 use crate::dialer_test::DialerTest;
-use crate::link::{Heard, Kind, Link, random_uid};
+use crate::link::{Heard, Link, random_uid};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
         case("G1.1/begins-soon", begins_soon)
             .title("a server that has an upstream probes another peer 0.1 to 1 s after its root has changed"),
-        case("G1.1/in-order", in_order)
-            .title("a server probes the others of its list in its order, one at a time, and not its upstream"),
         case("G1.1/anew-with-each-change", anew_with_each_change)
             .title("a server begins to probe anew when its root has changed"),
         case("G1.9/doubles", doubles)
@@ -23,14 +21,6 @@ pub(super) fn cases() -> Vec<Case> {
         case("G1.10/left-alone", left_alone)
             .title("a peer in the same tree is left alone for as long as the root had been the same, a quarter more or less")
             .lasts(|_| Duration::from_secs(8)),
-        case("G1.2/dials-to-stay", dials_to_stay)
-            .title("a server that finds another root dials that peer to stay, its own path in the handshake"),
-        case("G1.3/turns-the-old-link", turns_the_old_link)
-            .title("a peer with another root becomes the upstream, and the old upstream link is turned"),
-        case("G1.3/same-root-by-then", same_root_by_then)
-            .title("a peer that has the same root when it is dialed to stay is closed with 1000"),
-        case("G1.3/its-upstream", its_upstream)
-            .title("a reply from the node that is the upstream already takes the place of the former link, which is closed with 4002"),
         case(
             "G1.6/while-a-turn-is-outstanding",
             while_a_turn_is_outstanding,
@@ -84,6 +74,7 @@ fn soon(began: Instant, at: Instant, least: Duration, most: Duration, late: Dura
 }
 
 const LEAST: Duration = Duration::from_millis(100);
+
 const MOST: Duration = Duration::from_secs(1);
 
 fn begins_soon(dialer: &mut DialerTest) -> Judged {
@@ -91,31 +82,8 @@ fn begins_soon(dialer: &mut DialerTest) -> Judged {
     let (_upstream, began) = beneath(dialer, 2)?;
     let (at, _, handshake) = probed(dialer, 1, MOST + patience)?;
     soon(began, at, LEAST, MOST, patience)?;
-    match handshake.text.trim_end().ends_with(r#""probe":true}"#) {
-        true => Ok(()),
-        false => Err(Stop::fail(
-            "`probe` as the last member",
-            handshake.to_string(),
-        )),
-    }
-}
-
-fn in_order(dialer: &mut DialerTest) -> Judged {
-    let patience = dialer.patience();
-    let (_upstream, _) = beneath(dialer, 3)?;
-    let root = dialer.uid(0);
-    let (_, first, _) = probed(dialer, 1, MOST + patience)?;
-    // One at a time.
-    if let Some(dial) = dialer.dial_within(Duration::from_millis(700))? {
-        let expected = "no second probe before the first is answered";
-        return Err(Stop::fail(
-            expected,
-            format!("the server dials peer {}", dial.which),
-        ));
-    }
-    answer(first, &root)?;
-    let (_, second, _) = probed(dialer, 2, MOST + patience)?;
-    answer(second, &root)
+    let is_last = handshake.text.trim_end().ends_with(r#""probe":true}"#);
+    holds(is_last, "`probe` as the last member", handshake.to_string())
 }
 
 fn anew_with_each_change(dialer: &mut DialerTest) -> Judged {
@@ -174,8 +142,7 @@ fn left_alone(dialer: &mut DialerTest) -> Judged {
     upstream.joined(&channel).map_err(Stop::on_the_way)?;
     // It has the reply by now, however late the tester sees it.
     let changed = Instant::now();
-    upstream.reply(&channel, &json!({}))?;
-    upstream.done(&channel)?;
+    upstream.serve(&channel, &json!({}))?;
     let root = dialer.uid(0);
     let (_, mut probe, _) = probed(dialer, 1, MOST + patience)?;
     for _ in 0..3 {
@@ -198,63 +165,6 @@ fn left_alone(dialer: &mut DialerTest) -> Judged {
     Ok(())
 }
 
-/// The second peer has another root, and is dialed to stay.
-fn found(dialer: &mut DialerTest) -> Judged<(Link, Link, Heard)> {
-    let patience = dialer.patience();
-    let (upstream, _) = beneath(dialer, 2)?;
-    let (_, mut probe, _) = probed(dialer, 1, MOST + patience).map_err(Stop::on_the_way)?;
-    probe.welcome()?;
-    let dial = dialer.dial_to(1, patience + MOST)?;
-    let (link, handshake) = dialer.greeted(dial)?;
-    Ok((upstream, link, handshake))
-}
-
-fn dials_to_stay(dialer: &mut DialerTest) -> Judged {
-    let (_upstream, _, handshake) = found(dialer)?;
-    stays(&handshake, true)?;
-    let path = json!([dialer.uid(0)]);
-    holds(
-        handshake.head["path"] == path,
-        format!("the path {path}"),
-        handshake.to_string(),
-    )
-}
-
-fn turns_the_old_link(dialer: &mut DialerTest) -> Judged {
-    let channel = dialer.channel.clone();
-    let (mut upstream, mut link, _) = found(dialer).map_err(Stop::on_the_way)?;
-    link.welcome()?;
-    let heard = upstream.hear("a turn")?;
-    let path = json!([dialer.uid(1)]);
-    if heard.kind != Kind::Turn || heard.head["path"] != path {
-        return Err(Stop::fail(
-            format!("a turn with the path {path}"),
-            heard.to_string(),
-        ));
-    }
-    upstream.answer_turn(&[dialer.uid(1), upstream.server()])?;
-    let _alice = dialer.server_test()?.join("alice")?;
-    link.joined(&channel).map(drop)
-}
-
-fn same_root_by_then(dialer: &mut DialerTest) -> Judged {
-    let (_upstream, mut link, _) = found(dialer).map_err(Stop::on_the_way)?;
-    link.path = vec![dialer.uid(0)];
-    link.welcome()?;
-    link.closed(1000).map(drop)
-}
-
-fn its_upstream(dialer: &mut DialerTest) -> Judged {
-    let channel = dialer.channel.clone();
-    let (mut former, mut link, _) = found(dialer).map_err(Stop::on_the_way)?;
-    // By now the entry leads to the node that is the upstream.
-    link.uid = dialer.uid(0);
-    link.welcome()?;
-    former.closed(4002)?;
-    let _alice = dialer.server_test()?.join("alice")?;
-    link.joined(&channel).map(drop)
-}
-
 fn while_a_turn_is_outstanding(dialer: &mut DialerTest) -> Judged {
     let patience = dialer.patience();
     let (mut upstream, _) = beneath(dialer, 3)?;
@@ -275,18 +185,10 @@ fn while_a_turn_is_outstanding(dialer: &mut DialerTest) -> Judged {
     link.welcome()?;
     upstream.hear("a turn").map_err(Stop::on_the_way)?;
     // It would begin 0.2 to 2 s after this change of the root.
-    let deadline = Instant::now() + Duration::from_millis(2500);
-    while let left = deadline.saturating_duration_since(Instant::now())
-        && !left.is_zero()
-    {
-        if let Some(dial) = dialer.dial_within(left)? {
-            let expected = "no dial while its turn is not answered";
-            return Err(Stop::fail(
-                expected,
-                format!("the server dials peer {}", dial.which),
-            ));
-        }
-    }
+    dialer.undialed(
+        Duration::from_millis(2500),
+        "no dial while its turn is not answered",
+    )?;
     upstream.answer_turn(&[dialer.uid(1), upstream.server()])?;
     // And now it does.
     let dial = dialer.dial(MOST * 4 + patience)?;

@@ -6,9 +6,9 @@ use serde_json::json;
 
 use super::stays;
 use crate::case::{Case, Judged, Stop, dialer_case as case, holds};
+use crate::cases::peering::WAIT;
 use crate::cases::peering::opening::{fault, is_uid, proves};
 use crate::dialer_test::DialerTest;
-use crate::link::{Handshake, Link, MINUTE, random_uid};
 use crate::server_test::lasted;
 use crate::session::Event;
 
@@ -24,14 +24,6 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a server that dials begins with a handshake"),
         case("O1.2/dialer-waits", waits)
             .title("a server that dials waits for the reply before it sends more"),
-        case("O1.3/dialer-is-the-lower-end", is_the_lower_end)
-            .title("after the reply, a server that has dialed is the lower end of a link"),
-        bad_reply(
-            "O1.3/dialer-on-the-path",
-            "a reply whose path has the dialer on it",
-            1000,
-            |link, reply| reply.path = vec![link.server()],
-        ),
         case("O1.4/dialer-proves", |dialer| {
             dialer.start(1, 0)?;
             let key = dialer.server_test()?.peer_key()?;
@@ -39,126 +31,15 @@ pub(super) fn cases() -> Vec<Case> {
             proves(&link, &key)
         })
         .title("the handshake proves that the server knows the peer key, by the nonces of both ends"),
-        bad_reply(
-            "O1.4/dialer-missing",
-            "a reply without auth",
-            4001,
-            |_, reply| reply.auth = None,
-        ),
-        bad_reply(
-            "O1.4/dialer-another-key",
-            "a reply under another key",
-            4001,
-            |link, reply| {
-                reply.auth = Some(link.auth_of(&reply.uid, &reply.channel, "another key"));
-            },
-        ),
-        bad_reply(
-            "O1.4/dialer-given-back",
-            "a reply with the dialer's own hash",
-            4001,
-            |link, reply| {
-                reply.auth = link.hello["auth"].as_str().map(str::to_owned);
-            },
-        ),
-        bad_reply(
-            "O1.2/dialer-too-long",
-            "a reply of 4097 bytes",
-            4000,
-            |link, reply| {
-                let missing = 4097 - reply.to_string().len();
-                reply.channel.push_str(&"x".repeat(missing));
-                reply.auth = Some(link.auth(&reply.channel));
-            },
-        ),
-        bad_reply(
-            "O1.2/dialer-bad-uid",
-            "a reply whose uid is in upper case",
-            4012,
-            |link, reply| {
-                link.uid = format!("{}F", &link.uid[1..]);
-                *reply = link.handshake();
-            },
-        ),
-        bad_reply(
-            "O1.7/dialer-ahead",
-            "a reply whose clock is more than ten minutes ahead",
-            4011,
-            |_, reply| {
-                reply.ts += 11 * MINUTE;
-            },
-        ),
-        bad_reply(
-            "O1.7/dialer-behind",
-            "a reply whose clock is more than ten minutes behind",
-            4011,
-            |_, reply| {
-                reply.ts -= 11 * MINUTE;
-            },
-        ),
-        bad_reply(
-            "R1.1/dialer-itself",
-            "a reply with the dialer's own uid",
-            4010,
-            |link, reply| {
-                link.uid = link.server();
-                *reply = link.handshake();
-            },
-        ),
-        bad_reply(
-            "R1.7/dialer-65-nodes",
-            "a reply whose path has 65 nodes",
-            4011,
-            |_, reply| {
-                reply.path = (0..65).map(|_| random_uid()).collect();
-            },
-        ),
-        bad_reply(
-            "R1.7/dialer-64-nodes",
-            "a reply whose path has 64 nodes, and makes its own longer",
-            4011,
-            |_, reply| {
-                reply.path = (0..64).map(|_| random_uid()).collect();
-            },
-        ),
-        case("R1.7/dialer-63-nodes", |dialer| {
-            dialer.start(1, 0)?;
-            let (mut link, _) = dialer.greeting(0).map_err(Stop::on_the_way)?;
-            link.path = (0..63).map(|_| random_uid()).collect();
-            link.welcome()?;
-            joins(dialer, &mut link)
-        })
-        .title("a reply may have a path of 63 nodes"),
         case("O1.8/dialer-gives-up", gives_up)
             .title("a link that is not open 10 s after the connection was dialed is given up")
             .lasts(|_| TEN),
-        case("O1.10/dialer-closes", closes)
-            .title("a server that has probed closes with 1000 when it has the reply"),
         case("W1.1/only-dialing", only_dialing)
             .title("nobody waits for an upstream that is only dialed yet"),
     ]
 }
 
 const TEN: Duration = Duration::from_secs(10);
-
-/// A case in which the right reply, changed in this way, makes the dialer close with this code.
-fn bad_reply(
-    name: &'static str,
-    what: &str,
-    code: u16,
-    change: fn(&mut Link, &mut Handshake),
-) -> Case {
-    let title = format!("a server that has dialed closes with {code} on {what}");
-    case(name, move |dialer| {
-        dialer.start(1, 0)?;
-        let (mut link, _) = dialer.greeting(0).map_err(Stop::on_the_way)?;
-        let mut reply = link.handshake();
-        change(&mut link, &mut reply);
-        link.say(&reply)?;
-        link.closed(code).map(drop)
-    })
-    .title(title)
-}
 
 fn nonce(dialer: &mut DialerTest) -> Judged {
     dialer.start(1, 0)?;
@@ -251,19 +132,6 @@ fn waits(dialer: &mut DialerTest) -> Judged {
     link.joined(&channel).map(drop)
 }
 
-/// The server joins the case's channel on this link: it is its upstream.
-fn joins(dialer: &mut DialerTest, link: &mut Link) -> Judged {
-    let channel = dialer.channel.clone();
-    let _alice = dialer.server_test()?.join("alice")?;
-    link.joined(&channel).map(drop)
-}
-
-fn is_the_lower_end(dialer: &mut DialerTest) -> Judged {
-    dialer.start(1, 0)?;
-    let mut link = dialer.upstream()?;
-    joins(dialer, &mut link)
-}
-
 fn gives_up(dialer: &mut DialerTest) -> Judged {
     dialer.start(1, 0)?;
     let dial = dialer.dial(dialer.patience()).map_err(Stop::on_the_way)?;
@@ -286,29 +154,25 @@ fn gives_up(dialer: &mut DialerTest) -> Judged {
     }
 }
 
-fn closes(dialer: &mut DialerTest) -> Judged {
-    dialer.start(2, 0)?;
-    let _upstream = dialer.upstream()?;
-    let root = dialer.uid(0);
-    let (mut probe, handshake) = dialer.greeting(1).map_err(Stop::on_the_way)?;
-    stays(&handshake, false)?;
-    probe.path = vec![root];
-    probe.welcome()?;
-    probe.closed(1000).map(drop)
-}
-
 fn only_dialing(dialer: &mut DialerTest) -> Judged {
     dialer.start(1, 0)?;
     let (_link, _) = dialer.greeting(0).map_err(Stop::on_the_way)?;
     let test = dialer.server_test()?;
     test.keeps(4, 100)?;
-    crate::cases::peering::without_a_wait(test, "the replay", |test| {
+    // A busy machine may take as long as the wait, but not three times in a row.
+    for _ in 0..3 {
         test.channel = test.another_channel();
         let mut alice = test.join("alice")?;
         alice.say(crate::ServerTest::HELLO)?;
         let began = Instant::now();
         let mut bob = test.join("bob")?;
         bob.until(crate::ServerTest::HELLO)?;
-        Ok(began)
-    })
+        if began.elapsed() < WAIT * 4 / 5 {
+            return Ok(());
+        }
+    }
+    Err(Stop::fail(
+        "the replay at once",
+        "after 1.6 s or more, three times",
+    ))
 }

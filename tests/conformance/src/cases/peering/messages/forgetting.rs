@@ -2,20 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
-
-use super::{fill, time_for, too_long_for_the_history};
+use super::{fill, too_long_for_the_history};
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
-use crate::cases::peering::keeps_history;
-use crate::link::{Heard, Link, MINUTE, Name, frames, random_uid};
+use crate::cases::peering::time_for;
+use crate::link::{Heard, Link, MINUTE, Name, random_uid};
 use crate::server_test::ServerTest;
 use crate::session::Session;
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
-        case("S2.1/with-its-history", with_its_history)
-            .title("what was seen on a channel is remembered with its history when the last link has left it"),
         case("S2.2/256-origins", origins_256)
             .title("a channel remembers 256 origins, those with the newest messages")
             .connections(4),
@@ -39,30 +35,6 @@ pub(super) fn cases() -> Vec<Case> {
         .title("a channel without members and entries is forgotten when the last link has left it, and not before")
         .alone(),
     ]
-}
-
-fn with_its_history(test: &mut ServerTest) -> Judged {
-    keeps_history(test)?;
-    let channel = test.channel.clone();
-    let (mut link, mut alice) = test.link_and_alice()?;
-    let mut name = link.name();
-    name.seq += 10;
-    let marker = test.marker();
-    link.tell(&name, &marker)?;
-    alice.hears(&marker)?;
-    alice.leave();
-    link.say(link.leave_of(&channel))?;
-    let mut other = test.link("other")?;
-    let (reply, messages) = other.join_having(&channel, &json!({}))?;
-    if reply.head["have"][&name.node] != name.seq {
-        let expected = format!("`have` says {} of {}", name.seq, name.node);
-        return Err(Stop::fail(expected, reply.to_string()));
-    }
-    holds(
-        messages.iter().any(|heard| heard.says(&marker)),
-        "the history",
-        frames(&messages),
-    )
 }
 
 /// Has a channel remember more origins than it can: their uids and the times of their messages, oldest first.
@@ -259,7 +231,7 @@ fn remembers_origins(test: &ServerTest) -> Judged {
 
 fn forgotten_with_the_last_link(test: &mut ServerTest) -> Judged {
     let long = too_long_for_the_history(test)?;
-    let time = time_for(&long, test.patience());
+    let time = time_for(long.payload.len(), test.patience());
     let channel = test.channel.clone();
     // On the link to an upstream it would stay joined (C1.2).
     test.peer_key()?;

@@ -13,10 +13,6 @@ pub(super) fn cases() -> Vec<Case> {
         case("O1.5/takes-no-peers", takes_no_peers).title(
             "a server that takes no peers refuses a handshake with 4011, however wrong it is",
         ),
-        case("O1.6/comes-again", comes_again)
-            .title("a second link of one node is taken, and the first is closed with 4002"),
-        case("O1.6/probe", probe_replaces_nothing)
-            .title("a probe does not end the link of its node"),
         case("O1.8/nothing-comes", nothing_comes)
             .title(
                 "a connection with nonces is closed with 4003 when no handshake has come in time",
@@ -32,8 +28,6 @@ pub(super) fn cases() -> Vec<Case> {
             )
             .connections(68)
             .isolation(Isolation::Disruptive),
-        case("O1.10/reply-and-close", reply_and_close)
-            .title("a probe is replied to, and the connection closed with 1000"),
     ]
 }
 
@@ -67,28 +61,6 @@ fn takes_no_peers(test: &mut ServerTest) -> Judged {
         )),
         _ => Err(Stop::fail(expected, close.to_string())),
     }
-}
-
-fn comes_again(test: &mut ServerTest) -> Judged {
-    let mut first = test.link("first")?;
-    let mut second = test.peer("second")?;
-    second.uid = first.uid.clone();
-    second.shake()?;
-    first.closed(4002)?;
-    second.still_works()
-}
-
-fn probe_replaces_nothing(test: &mut ServerTest) -> Judged {
-    let mut link = test.link("peer")?;
-    let mut probe = test.peer("probe")?;
-    probe.uid = link.uid.clone();
-    let handshake = Handshake {
-        probe: true,
-        ..probe.handshake()
-    };
-    probe.shake_with(&handshake).map_err(Stop::on_the_way)?;
-    probe.closed(1000).map_err(Stop::on_the_way)?;
-    link.still_works()
 }
 
 /// Whether the connection is to be a link shows only by its first frame: until then it is a client's, too (H3.1).
@@ -171,12 +143,7 @@ fn links_64(test: &mut ServerTest) -> Judged {
 
 fn no_room_needed(test: &mut ServerTest) -> Judged {
     let mut links = all_links(test).map_err(Stop::on_the_way)?;
-    let mut probe = test.peer("probe")?;
-    let handshake = Handshake {
-        probe: true,
-        ..probe.handshake()
-    };
-    probe.shake_with(&handshake)?;
+    test.peer("probe")?.probe()?;
     let Some(former) = links.first_mut() else {
         return Err(Stop::Inconclusive("the server takes no link".into()));
     };
@@ -184,14 +151,4 @@ fn no_room_needed(test: &mut ServerTest) -> Judged {
     again.uid.clone_from(&former.uid);
     again.shake()?;
     former.closed(4002).map(drop)
-}
-
-fn reply_and_close(test: &mut ServerTest) -> Judged {
-    let mut link = test.peer("peer")?;
-    let handshake = Handshake {
-        probe: true,
-        ..link.handshake()
-    };
-    link.shake_with(&handshake)?;
-    link.closed(1000).map(drop)
 }

@@ -1,0 +1,182 @@
+//! The events and actions of links, and of a server that dials.
+
+use mles_cases::Item;
+use serde_json::json;
+
+use super::{Player, not_open};
+use crate::case::holds;
+use crate::wire::{Frame, Opcode};
+use crate::{Heard, Judged, Kind, Link, Message, Stop, clock, header_of};
+
+impl Player<'_> {
+    /// The function that plays an item, if that is in this module.
+    pub(super) fn for_links(&self, item: &Item) -> Option<fn(&mut Self, &Item) -> Judged> {
+        Some(match &*item.verb {
+            "connects" => Self::connects,
+            "said" => Self::said,
+            "told" => Self::told,
+            "probed" => Self::probed,
+            "dial" => Self::dial,
+            "undialed" => Self::undialed,
+            "hears" if self.links.contains_key(item.text("from")?) => Self::hears_link,
+            "frame" | "closes" if self.dialer.is_some() => Self::sends,
+            _ => return None,
+        })
+    }
+
+    fn connects(&mut self, event: &Item) -> Judged {
+        let who = &event.who;
+        self.forget(who);
+        let link = match event.flag("nonce") {
+            Some(false) => Link::new(
+                self.test.open(who)?,
+                Default::default(),
+                self.test.peer_key()?,
+                &self.test.channel,
+            ),
+            Some(true) | None => self.test.peer(who)?,
+        };
+        self.add_link(who, link);
+        Ok(())
+    }
+
+    fn add_link(&mut self, who: &str, link: Link) {
+        self.peers.opened(who, &link.nonces);
+        self.links.insert(who.to_owned(), link);
+    }
+
+    fn link(&mut self, who: &str) -> Judged<&mut Link> {
+        let link = self.links.get_mut(who).ok_or_else(|| not_open(who))?;
+        link.session.connection().patience = self.patience;
+        Ok(link)
+    }
+
+    fn said(&mut self, event: &Item) -> Judged {
+        let text = self
+            .peers
+            .write(event, clock())
+            .map_err(Stop::Inconclusive)?;
+        let uid = self.peers.values.get(&event.who);
+        let link = self.link(&event.who)?;
+        // An upper end answers the joins of other channels by itself.
+        link.uid = uid.as_str().unwrap_or_default().to_owned();
+        link.is_upper ^= Kind::named_by(event) == Ok(Kind::Turn);
+        match event.has_payload() {
+            true => link
+                .session
+                .send_together(&[Frame::text(text), message(event).frame()]),
+            false => link.say(text),
+        }
+    }
+
+    fn told(&mut self, action: &Item) -> Judged {
+        let pattern = self
+            .peers
+            .pattern(action, clock())
+            .map_err(Stop::Inconclusive)?;
+        let payload = action.has_payload().then(|| message(action));
+        let expected = match &payload {
+            Some(payload) => format!("{pattern} + {payload}"),
+            None => pattern.to_string(),
+        };
+        let matches = |heard: &Heard| {
+            let mut both = payload.iter().zip(&heard.payload);
+            pattern.matches(&heard.head) && both.all(|(payload, came)| payload.equals(came))
+        };
+        let link = self.link(&action.who)?;
+        link.mine.clone_from(&pattern.channels);
+        link.hears_paths = pattern.kind == Kind::Path;
+        link.hears_announcements = action.is("announcements");
+        let (_, heard) = link.until(&expected, |heard| {
+            !action.is("eventually") || matches(heard)
+        })?;
+        holds(
+            matches(&heard),
+            format!("{} receives {expected}", action.who),
+            heard.to_string(),
+        )?;
+        self.peers.received(action, heard.head, clock());
+        Ok(())
+    }
+
+    fn probed(&mut self, action: &Item) -> Judged {
+        let path = self.peers.values.resolve(&action.members["path"]);
+        let path = serde_json::from_value::<Vec<String>>(path.map_err(Stop::Inconclusive)?);
+        self.test
+            .has_path(&path.map_err(|error| Stop::Inconclusive(error.to_string()))?)
+    }
+
+    /// A client, which may still be joining, receives a message from a link.
+    fn hears_link(&mut self, action: &Item) -> Judged {
+        let (who, from) = (&*action.who, action.text("from").unwrap_or_default());
+        let mut client = self.take(who)?;
+        let link = self.links.get_mut(from).ok_or_else(|| not_open(from))?;
+        let said = Item::new("said", json!({"said": from, "is": "message"}));
+        self.test.reach(&mut client, |marker| {
+            let header = self
+                .peers
+                .write(&said, clock())
+                .map_err(Stop::Inconclusive)?;
+            link.session
+                .send_together(&[Frame::text(header), Frame::text(marker)])
+        })?;
+        self.sessions.insert(who.to_owned(), client);
+        Ok(())
+    }
+
+    fn dial(&mut self, action: &Item) -> Judged {
+        let (who, entry) = (&action.who, action.small("entry").unwrap_or(0));
+        self.forget(who);
+        let dialer = self.dialer.as_mut().ok_or_else(no_lists)?;
+        self.peers.values.set("address", json!(dialer.url(entry)));
+        let dial = dialer.dial_to(entry, self.patience)?;
+        if action.is("full") {
+            dialer.no_room(dial)?;
+        } else if dialer.is_peer(entry) {
+            let mut link = dialer.upgrade(dial, true)?;
+            link.is_upper = true;
+            self.add_link(who, link);
+        } else {
+            let mut session = dialer.session(dial)?;
+            header_of(&session.message("a header")?)?;
+            session.hears_announcements = false;
+            self.sessions.insert(who.clone(), session);
+        }
+        Ok(())
+    }
+
+    fn undialed(&mut self, action: &Item) -> Judged {
+        let dialer = self.dialer.as_mut().ok_or_else(no_lists)?;
+        let time = action.millis("undialed").unwrap_or_default();
+        dialer.undialed(time, &format!("no dial for {:.1} s", time.as_secs_f32()))
+    }
+
+    /// Leaves the masking to the session: the tester is the server of a connection that was dialed.
+    fn sends(&mut self, event: &Item) -> Judged {
+        let frame = match event.small("code") {
+            Some(code) => Frame::close(code, event.text("text").unwrap_or_default()),
+            None if event.verb == "closes" => Frame::new(Opcode::CLOSE, []),
+            None => message(event).frame(),
+        };
+        self.session(&event.who)?.send(&frame)
+    }
+
+    /// Closes all links, and waits until the server is a root again.
+    pub(super) fn restore_root(&mut self) -> Judged {
+        std::mem::take(&mut self.links)
+            .into_values()
+            .for_each(Link::leave);
+        self.test.has_path(&[]).map_err(Stop::on_the_way)
+    }
+}
+
+fn no_lists() -> Stop {
+    Stop::Inconclusive("the case is wrong: without \"lists\" the server dials nobody".into())
+}
+
+fn message(item: &Item) -> Message {
+    Message {
+        text: item.is_text(),
+        ..Message::binary(item.payload())
+    }
+}

@@ -54,7 +54,8 @@ fn conforms(schema: &Value, object: &Value) -> Result<(), String> {
 
 /// What the value should be, if it is not that.
 fn mismatch(property: &Value, value: &Value) -> Option<String> {
-    let is_hex = |text: &str| text.len() % 2 == 0 && text.bytes().all(|b| b.is_ascii_hexdigit());
+    let is_hex =
+        |text: &str| text.len().is_multiple_of(2) && text.bytes().all(|b| b.is_ascii_hexdigit());
     let are_texts = |list: &Vec<Value>| list.iter().all(Value::is_string);
     let most = property["maximum"].as_u64().unwrap_or(u64::MAX);
     let (fits, expected) = match property["$ref"].as_str()?.strip_prefix("#/$defs/case_")? {

@@ -70,6 +70,9 @@ struct Options {
     /// Judge only these: a letter, group, clause or case, such as J, J2, J2.1 or J2.1/oldest-first (may be repeated)
     #[arg(long, value_name = "WHICH")]
     only: Vec<String>,
+    /// Play the cases in this file instead of the built-in ones: JSON of at most 1 MiB, see spec/vectors/README.md
+    #[arg(long, value_name = "FILE", conflicts_with = "client")]
+    cases: Option<PathBuf>,
     /// Try only the cases that this verdict needs, so that the exit status follows it
     #[arg(long, value_enum, default_value_t = Goal::Complete)]
     goal: Goal,
@@ -131,10 +134,22 @@ fn main() -> ExitCode {
     }))
 }
 
+/// The cases of `--cases`, or else the built-in ones.
+fn available(options: &Options) -> Result<Vec<Case>, String> {
+    let file = options.cases.as_deref();
+    file.map_or_else(|| Ok(cases::all()), cases::files::read)
+}
+
 /// The cases that are meant, of those that this keeps.
 fn chosen(options: &Options, keeps: impl Fn(&Case) -> bool) -> Result<Vec<Case>, String> {
-    let mut all = cases::all();
+    let mut all = available(options)?;
     all.retain(keeps);
+    if all.is_empty() {
+        return Err(
+            "--cases: no case in the file is for this subject; those with \"lists\" need --dialer"
+                .into(),
+        );
+    }
     let only = &options.only;
     let mut meant = HashSet::new();
     for selection in only {
@@ -155,7 +170,7 @@ fn chosen(options: &Options, keeps: impl Fn(&Case) -> bool) -> Result<Vec<Case>,
 }
 
 fn known(options: &Options) -> Result<Known, String> {
-    let (all, mut known) = (cases::all(), Known::default());
+    let (all, mut known) = (available(options)?, Known::default());
     for list in &options.except {
         let added = known.add(list, &all);
         added.map_err(|error| format!("--except: {error}"))?;
@@ -225,6 +240,12 @@ fn patience(options: &Options) -> Result<Duration, String> {
 /// What has to be said again to judge a client or a server in the same way.
 fn common(options: &Options) -> Vec<String> {
     let mut again = Vec::new();
+    again.extend(
+        options
+            .cases
+            .iter()
+            .map(|file| repeated("--cases", file.display())),
+    );
     again.extend(options.slow.then(|| "--slow".into()));
     again.extend(options.disruptive.then(|| "--disruptive".into()));
     again.extend(options.port.map(|port| format!("--port {port}")));
@@ -341,7 +362,7 @@ impl Job {
     fn judge_all(&self, cases: Vec<Case>, options: &Options) -> Result<Report, String> {
         let is_basic = |case: &Case| BASICS.iter().any(|basic| basic.case == case.name);
         let (basics, rest) = match &*options.only {
-            [] => cases.into_iter().partition(is_basic),
+            [] if options.cases.is_none() => cases.into_iter().partition(is_basic),
             _ => (Vec::new(), cases),
         };
         let mut verdicts = self.judge_some(&basics);

@@ -1,9 +1,11 @@
 //! Cases from files: those of `spec/vectors/cases`, and those of `--cases`.
 
 use std::collections::HashSet;
+use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use mles_cases::{FILES, Script, Server};
+use mles_common::io::file::NamedFile;
 
 use super::order::STEPS;
 use crate::case::{Case, case, dialer_case};
@@ -19,11 +21,18 @@ pub(super) fn cases() -> Vec<Case> {
     CASES.clone()
 }
 
-/// The cases in the text of a file.
+/// The cases in a user's file.
 ///
 /// # Errors
-/// The first mistake in the text, with its case and step.
-pub fn parse(text: &str) -> Result<Vec<Case>, String> {
+/// The first mistake, in one line with its file, case and step.
+pub fn read(file: &Path) -> Result<Vec<Case>, String> {
+    let bytes = NamedFile::new("--cases", file).read_text(1 << 20, "a file of cases")?;
+    let text = String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".to_owned());
+    let cases = text.and_then(|text| parse(&text));
+    cases.map_err(|error| format!("{}: {error}", file.display()))
+}
+
+fn parse(text: &str) -> Result<Vec<Case>, String> {
     let (mut cases, mut ids) = (Vec::new(), HashSet::new());
     for script in mles_cases::read(text)? {
         let id = script.id().to_owned();
@@ -88,8 +97,8 @@ fn connections(script: &Script) -> Result<usize, String> {
     }
 }
 
-fn step_number(title: &str) -> Result<usize, String> {
-    let titles: Vec<_> = STEPS.iter().map(|step| step.title).collect();
-    let found = titles.iter().position(|known| *known == title);
-    found.ok_or_else(|| format!("\"first\" must be one of {titles:?}"))
+fn step_number(name: &str) -> Result<usize, String> {
+    let names: Vec<_> = STEPS.iter().map(|step| step.name).collect();
+    let found = names.iter().position(|known| *known == name);
+    found.ok_or_else(|| format!("\"first\" must be one of: {}", names.join(", ")))
 }

@@ -202,7 +202,12 @@ pub fn place(case: &Case) -> Option<(usize, usize)> {
     let clause = case.clause_id();
     let group = clause.split('.').next()?;
     let names = [&case.name, clause, group, group.get(..1)?];
-    names.iter().find_map(|which| PLACES.get(which)).copied()
+    let listed = names.iter().find_map(|which| PLACES.get(which)).copied();
+    match case.first {
+        // A case that names another step than the table comes last in that step.
+        Some(step) if listed.is_none_or(|(other, _)| other != step) => Some((step, usize::MAX)),
+        Some(_) | None => listed,
+    }
 }
 
 /// The cases in this order; those of one place stay in theirs.

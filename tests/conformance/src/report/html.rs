@@ -235,6 +235,9 @@ fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>
     match &verdict.result {
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
+            if let Some(wrong) = &verdict.case.wrong {
+                let _ = writeln!(page, "<p>{}</p>", escape(wrong));
+            }
             let _ = writeln!(
                 page,
                 "<dl><dt>expected<dd>{}<dt>came<dd>{}</dl>",

@@ -64,6 +64,9 @@ fn one(report: &Report, verdict: &Verdict) -> Value {
     match &verdict.result {
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
+            if let Some(wrong) = &verdict.case.wrong {
+                value["wrong"] = json!(wrong);
+            }
             value["expected"] = json!(expected);
             value["came"] = json!(came);
         }

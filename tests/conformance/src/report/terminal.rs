@@ -156,6 +156,9 @@ fn write_verdict(
     match &verdict.result {
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
+            if let Some(wrong) = &verdict.case.wrong {
+                writeln!(out, "          wrong     {wrong}")?;
+            }
             writeln!(out, "          expected  {expected}")?;
             writeln!(out, "          came      {came}")?;
         }

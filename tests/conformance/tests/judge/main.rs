@@ -15,6 +15,7 @@ mod closing;
 mod command;
 mod coverage;
 mod dialers;
+mod files;
 mod general;
 mod harmless;
 mod header;

@@ -169,6 +169,9 @@ pub fn write_failure(
     match &verdict.result {
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
+            if let Some(wrong) = &verdict.case.wrong {
+                writeln!(out, "  wrong     {wrong}")?;
+            }
             writeln!(out, "  expected  {}", shortened(expected))?;
             writeln!(out, "  came      {}", shortened(came))?;
         }

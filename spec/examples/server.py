@@ -42,7 +42,7 @@ REASONS = {                                                                     
 
 class Refused(Exception): """args: the name of the violation, the close code"""
 
-def siphash(data):                                              # A1.1: SipHash-2-4, key of zero bits, 64-bit result
+def siphash(data: bytes) -> int:                              # A1.1: SipHash-2-4, key of zero bits, 64-bit result
     mask, (a, b, c, d) = (1 << 64) - 1, (0x736f6d6570736575, 0x646f72616e646f6d, 0x6c7967656e657261, 0x7465646279746573)
     rotl = lambda x, n: (x << n | x >> 64 - n) & mask
     padded = data + bytes(-(len(data) + 1) % 8) + bytes([len(data) & 255])

@@ -12,13 +12,14 @@
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
 
 use crate::api::{
-    BridgeId, BridgeTrouble, BridgedChannelId, ConnId, DialId, GroupId, Name, Notice, Seed,
+    BridgeId, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialId, Ending, Frame, GroupId,
+    Name, Notice, Seed,
 };
-use crate::node::Node;
-#[cfg(debug_assertions)]
-use crate::node::connection::Conn;
+use crate::client::{ClientEvent, Goodbye};
+use crate::context::{Context, Input};
 
 mod catch_up;
 mod channel;
@@ -35,6 +36,10 @@ pub(crate) struct Bridges {
     /// Secret, so that nobody can construct two messages with the same digest.
     digest_key: [u8; 16],
     bridges: Vec<Bridge>,
+    /// Open connections, with the id that the client has for each.
+    conns: BTreeMap<ConnId, (BridgedChannelId, ConnId)>,
+    /// Messages that the node has not taken yet.
+    arrived: VecDeque<Message>,
     /// Unanswered dials, with the client's id of the connection.
     dials: BTreeMap<DialId, (BridgedChannelId, ConnId)>,
     next_dial: u64,
@@ -44,6 +49,27 @@ pub(crate) struct Bridges {
     rechecks: BTreeSet<GroupId>,
     /// Position of a recheck of all channels.
     scan: Option<GroupId>,
+}
+
+/// A message from another server.
+#[derive(Clone, Debug)]
+pub(crate) struct Message {
+    pub(crate) from: BridgedChannelId,
+    pub(crate) uid: Name,
+    pub(crate) frame: Frame,
+    digest: u64,
+    is_announcement: bool,
+    /// Whether it came after the replay.
+    is_live: bool,
+}
+
+/// All that bridges know of the links of a channel.
+#[derive(Clone, Copy)]
+pub(crate) struct Demand {
+    /// Whether a node below has joined the channel.
+    pub(crate) below: bool,
+    /// Whether the channel has the upstream's history, or can't get it.
+    pub(crate) synced: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -84,11 +110,40 @@ impl Bridges {
             seed: *seed,
             digest_key,
             bridges: names.iter().map(bridge).collect(),
+            conns: BTreeMap::new(),
+            arrived: VecDeque::new(),
             dials: BTreeMap::new(),
             next_dial: 0,
             channels_created: 0,
             rechecks: BTreeSet::new(),
             scan: None,
+        }
+    }
+
+    /// Handles an event of a connection. [`Self::next_message`] has the messages that it brought.
+    pub(crate) fn handle(&mut self, cx: &mut Context, id: ConnId, input: Input) {
+        let Some(&(key, conn)) = self.conns.get(&id) else {
+            return;
+        };
+        match input {
+            Input::Frame(frame) => {
+                self.record_message(cx, key);
+                self.drive_client(cx, key, ClientEvent::Frame { conn, frame });
+            }
+            Input::Heard => self.handle_sign_of_life(cx, key, false),
+            Input::Pong => self.handle_sign_of_life(cx, key, true),
+            Input::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
+            Input::Overrun | Input::Drained => {}
+            Input::Faulted(fault) => {
+                self.report(cx, key, BridgeTrouble::Violated(fault.in_message()));
+                cx.out.close_for_violation(id, fault.in_message());
+                self.handle_closed(cx, id, Goodbye::Lost);
+            }
+            Input::Closed(Ending::CloseFrame(code)) => {
+                self.handle_closed(cx, id, Goodbye::Close(code));
+                cx.out.close(id, Closing::Answer);
+            }
+            Input::Closed(Ending::Lost) => self.handle_closed(cx, id, Goodbye::Lost),
         }
     }
 
@@ -110,76 +165,60 @@ impl Bridges {
         (0..u32::try_from(self.bridges.len()).unwrap_or(u32::MAX)).map(BridgeId)
     }
 
-    fn bridge_mut(&mut self, (bridge, _): BridgedChannelId) -> Option<&mut Bridge> {
-        self.bridges.get_mut(bridge.0 as usize)
+    fn bridge_mut(&mut self, (bridge, _): BridgedChannelId) -> &mut Bridge {
+        &mut self.bridges[bridge.0 as usize]
     }
 
     fn channel_mut(&mut self, key: BridgedChannelId) -> Option<&mut BridgedChannel> {
-        self.bridge_mut(key)?.channels.get_mut(&key.1)
+        self.bridge_mut(key).channels.get_mut(&key.1)
     }
 
-    pub(crate) fn connections(&self) -> u64 {
-        self.bridges
-            .iter()
-            .map(|bridge| bridge.connections as u64)
-            .sum()
-    }
-
-    #[cfg(debug_assertions)]
-    pub(crate) fn timers(&self) -> usize {
-        let channels = self
-            .bridges
-            .iter()
-            .flat_map(|bridge| bridge.channels.values());
-        channels
-            .filter(|bridged| bridged.timer_at.is_some())
-            .count()
-    }
-
-    /// Panics if a counter is wrong.
-    #[cfg(debug_assertions)]
-    pub(crate) fn check(&self, conns: &BTreeMap<ConnId, Conn>) {
-        let mut open = 0;
-        for (bridge, id) in self.bridges.iter().zip(0..) {
-            let channels = || bridge.channels.iter();
-            let dialing = channels().filter(|(_, it)| it.dialing.is_some()).count();
-            assert_eq!(dialing, bridge.dialing, "invariant 11: dials");
-            for (group, bridged) in channels() {
-                let waits = bridged.is_dial_queued;
-                assert!(
-                    !waits || bridge.dial_queue.contains(group),
-                    "invariant 11: dial queue"
-                );
-                let Some((conn, _)) = bridged.conn else {
-                    continue;
-                };
-                open += 1;
-                let key = (BridgeId(id), *group);
-                let known = matches!(conns.get(&conn), Some(Conn::Bridge(it)) if *it == key);
-                assert!(
-                    known,
-                    "invariant 11: {conn:?} is not a connection of a bridge"
-                );
-            }
-        }
-        assert_eq!(open, self.connections(), "invariant 11: connections");
-        let conns = conns.values();
-        let conns = conns.filter(|conn| matches!(conn, Conn::Bridge(_))).count();
-        assert_eq!(open, conns as u64, "invariant 11");
-    }
-}
-
-impl Node {
     /// Reports a problem, if it differs from the last one reported.
-    fn report_bridge_trouble(&mut self, key: BridgedChannelId, trouble: BridgeTrouble) {
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+    fn report(&mut self, cx: &mut Context, key: BridgedChannelId, trouble: BridgeTrouble) {
         // Other channels of the bridge may have no problem.
-        let told = bridge.reported_trouble.replace(trouble) == Some(trouble);
-        if !told {
+        if self.bridge_mut(key).reported_trouble.replace(trouble) != Some(trouble) {
             let bridge = key.0;
-            self.notice(Notice::BridgeTrouble { bridge, trouble });
+            cx.out.notice(Notice::BridgeTrouble { bridge, trouble });
         }
     }
+
+    pub(crate) fn owns(&self, conn: ConnId) -> bool {
+        self.conns.contains_key(&conn)
+    }
+
+    pub(crate) fn connections(&self) -> usize {
+        self.conns.len()
+    }
+
+    /// Hashes the connections, but not the state of their clients.
+    pub(crate) fn hash<H: Hasher>(&self, state: &mut H) {
+        self.conns.hash(state);
+    }
+
+    /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
+    #[cfg(debug_assertions)]
+    pub(crate) fn check(&self) -> usize {
+        assert!(self.arrived.is_empty(), "invariant 13: bridges");
+        let (mut conns, mut timers) = (BTreeMap::new(), 0);
+        for (bridge, id) in self.bridges.iter().zip(self.ids()) {
+            let (mut dialing, mut open) = (0, 0);
+            for (group, bridged) in &bridge.channels {
+                timers += usize::from(bridged.timer_at.is_some());
+                dialing += usize::from(bridged.dialing.is_some());
+                let lost = bridged.is_dial_queued && !bridge.dial_queue.contains(group);
+                assert!(!lost, "invariant 11: dial queue");
+                if let Some((conn, client_conn)) = bridged.conn {
+                    open += 1;
+                    conns.insert(conn, ((id, *group), client_conn));
+                }
+            }
+            assert_eq!(dialing, bridge.dialing, "invariant 11: dials");
+            assert_eq!(open, bridge.connections, "invariant 11: connections");
+        }
+        assert_eq!(conns, self.conns, "invariant 11");
+        timers
+    }
 }
+
+#[cfg(test)]
+mod tests;

@@ -8,12 +8,12 @@ use crate::api::limits::AHEAD_MAX;
 use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now};
 use crate::wire::header;
 
-mod channels;
+pub(crate) mod accept;
+pub(crate) mod channels;
 mod dates;
 mod history;
 mod version_vector;
 
-pub(crate) use channels::{Channels, Eviction};
 pub use dates::DateCorrection;
 pub(crate) use history::{Bounds, Dropped, History, Position};
 pub(crate) use version_vector::VersionVector;
@@ -185,5 +185,32 @@ impl Channel {
             self.evicted_meanwhile.clear();
             self.evicted_meanwhile_cost = 0;
         }
+    }
+
+    /// Moves dates that are too far ahead of the clock back to it (S2.5).
+    fn correct_dates(&mut self, now: Now) -> DateCorrection {
+        let latest_right = now.unix.saturating_add(AHEAD_MAX);
+        let right = self.history.iter().map(|entry| entry.ts);
+        let correction = DateCorrection {
+            channel: self.name.clone(),
+            latest_right,
+            ahead: self.last_ts.saturating_sub(now.unix),
+            floor: right
+                .take_while(|ts| *ts <= latest_right)
+                .last()
+                .unwrap_or(0),
+        };
+        let correct = |ts: &mut u64| *ts = correction.apply(*ts);
+        correct(&mut self.last_ts);
+        correct(&mut self.own_ts);
+        self.versions.dates().for_each(correct);
+        self.history.correct_dates(&correction);
+        let evicted = core::mem::take(&mut self.evicted_meanwhile).into_values();
+        let evicted = evicted.map(|(before, mut entry)| {
+            correct(&mut entry.ts);
+            (entry.order(), (before, entry))
+        });
+        self.evicted_meanwhile = evicted.collect();
+        correction
     }
 }

@@ -11,11 +11,12 @@
 //! | `api` | events, actions and their parts; re-exported here |
 //! | `wire` | syntax of headers and of frames between nodes |
 //! | `channel` | history, version vectors and the byte budget |
+//! | `context` | what the three parts below get for a call: time, settings, channels, output |
 //! | `session` | joining, duplicates, replay, keep-alive and lag |
 //! | [`peering`] | links between nodes |
 //! | `bridge` | servers without peering |
 //! | [`client`] | the client's side of the protocol, as a state machine of the same kind |
-//! | `node` | dispatch of events to all of these |
+//! | `node` | passes events to the parts, and the effects of each to the others |
 //!
 //! # The run loop
 //!
@@ -135,6 +136,7 @@ mod api;
 mod bridge;
 mod channel;
 pub mod client;
+mod context;
 mod node;
 pub mod peering;
 mod session;
@@ -147,6 +149,7 @@ pub use api::{
     Nonces, Notice, Now, Parting, PeerId, Role, Seed, Source, Stats, Timer, Trouble, Violation,
 };
 pub use channel::DateCorrection;
-pub use node::{Node, StoredAt};
+pub use node::Node;
+pub use node::history::StoredAt;
 pub use wire::header::HEADER_MAX;
 pub use wire::{auth, header};

@@ -2,99 +2,277 @@
 //!
 //! | module | topic |
 //! |---|---|
-//! | `handshake` | opening links and keeping them alive |
-//! | `dialer` | choice and timing of dials |
+//! | `handshake`, `keep_alive` | opening links and noticing dead ones |
 //! | `tree` | paths, rings and merging of trees |
-//! | `link`, `channel_sync` | state of a link, and of one channel on it |
-//! | `join`, `interest`, `recheck` | which channels are joined on a link, and for how long |
-//! | `incoming`, `outgoing` | frames in both directions |
+//! | `dialer` | choice and timing of dials; it knows no links |
+//! | `links` | channels and messages on links; it knows no tree |
 //!
 //! The syntax of the frames is in [`wire`].
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
-use core::time::Duration;
 
-use crate::api::{ConnId, GroupId, Instant, NodeId, Seed};
-#[cfg(debug_assertions)]
-use crate::node::connection::Conn;
+use crate::api::{
+    Action, Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces,
+    Parting, PeerId, Seed, Source, Timer, Violation,
+};
+use crate::channel::accept::Accepted;
+use crate::context::{Context, Input};
 
-mod channel_sync;
 mod dialer;
 mod handshake;
-mod incoming;
-mod interest;
-mod join;
-mod link;
-mod outgoing;
-mod recheck;
+mod keep_alive;
+mod links;
 mod tree;
 
 pub use crate::api::PeeringConfig as Config;
 pub use crate::wire::link_frame as wire;
-pub(crate) use channel_sync::ChannelSync;
-pub(crate) use dialer::UpstreamDialer;
-pub(crate) use link::{Link, LinkEnd};
+use dialer::{Dialer, Situation};
+pub(crate) use links::Effect;
+use links::Links;
+use links::link::Link;
+use wire::LinkFrame;
 
-use recheck::RecheckQueue;
+/// Limit on the nodes of a path (R1.7).
+const PATH_MAX: usize = 64;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Peering {
-    seed: Seed,
-    /// Number of random values used for jitter.
-    jitter_draws: u64,
-    /// How often the node id changed.
-    node_id_changes: u64,
-    pub(crate) links: BTreeMap<ConnId, Link>,
-    /// The link to the upstream node, if there is one.
-    pub(crate) upstream: Option<ConnId>,
+    pub(crate) links: Links,
     /// The nodes above, root first. In a ring, the rest of it (R1.2).
-    pub(crate) path: Vec<NodeId>,
-    pub(crate) dialer: UpstreamDialer,
-    /// Links that may have something to send.
-    pending_links: BTreeSet<ConnId>,
-    /// Channels still to be removed from links that were closed or turned. Each event removes a
-    /// limited number.
-    stale_channels: Vec<(ConnId, BTreeMap<GroupId, ChannelSync>)>,
-    rechecks: RecheckQueue,
-    /// When the recheck timer is due, if it is armed.
-    recheck_armed: Option<Instant>,
+    path: Vec<NodeId>,
+    dialer: Dialer,
+    dialed: Option<Dialed>,
+}
+
+/// A connection on which this node waits for the reply to its handshake (O1.3).
+#[derive(Clone, Copy, Debug)]
+struct Dialed {
+    conn: ConnId,
+    peer: PeerId,
+    nonces: Nonces,
+    /// Remote address.
+    source: Source,
+    /// Whether only the reply is wanted, and no link.
+    probe: bool,
+    deadline: Instant,
 }
 
 impl Peering {
     pub(crate) fn new(seed: &Seed) -> Self {
         Self {
-            seed: *seed,
-            jitter_draws: 0,
-            node_id_changes: 0,
-            links: BTreeMap::new(),
-            upstream: None,
+            links: Links::default(),
             path: Vec::new(),
-            dialer: UpstreamDialer::default(),
-            pending_links: BTreeSet::new(),
-            stale_channels: Vec::new(),
-            rechecks: RecheckQueue::default(),
-            recheck_armed: None,
+            dialer: Dialer::new(seed),
+            dialed: None,
         }
     }
 
-    /// The node id that replaces the current one (S1.4).
-    pub(crate) fn next_node_id(&mut self) -> NodeId {
-        self.node_id_changes += 1;
-        NodeId::nth(&self.seed, self.node_id_changes)
+    /// Handles an event of a connection. Returns the message that it brought, if that is new.
+    pub(crate) fn handle(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        input: Input,
+    ) -> Option<(GroupId, Accepted)> {
+        let dialed = self.dialed.filter(|it| it.conn == conn);
+        match (input, self.links.by_conn.get_mut(&conn)) {
+            (Input::Frame(frame), None) => self.handle_handshake_reply(cx, dialed?, &frame),
+            (Input::Frame(frame), Some(link)) => {
+                link.record_activity(cx.now.mono);
+                if let Some(label) = link.awaited_payload.take() {
+                    match self.links.handle_message(cx, conn, label, frame) {
+                        Ok(accepted) => return accepted,
+                        Err(why) => self.close(cx, conn, why),
+                    }
+                } else if let Err(violation) = self.handle_frame(cx, conn, &frame) {
+                    self.close_for_violation(cx, conn, violation); // F1.4
+                }
+            }
+            (Input::Heard | Input::Pong, Some(link)) => link.record_activity(cx.now.mono),
+            (Input::Replayed, Some(link)) => {
+                link.writing = false;
+                self.links.pending.insert(conn);
+            }
+            (Input::Heard | Input::Pong | Input::Replayed | Input::Overrun | Input::Drained, _) => {
+            }
+            (Input::Faulted(fault), link) => {
+                let violation = match (fault, link) {
+                    (_, None) => fault.in_header(),
+                    (Fault::TooBig, Some(_)) => Violation::LinkPayloadTooBig, // F1.5
+                    (_, Some(_)) => fault.in_message(),
+                };
+                self.close_for_violation(cx, conn, violation);
+            }
+            (Input::Closed(Ending::CloseFrame(code)), _) => {
+                if let Some(Dialed { peer, .. }) = dialed {
+                    self.dialer
+                        .handle_refusal(&mut self.situation(cx), peer, code);
+                }
+                cx.out.close(conn, Closing::Answer); // X1.4
+                self.remove(cx, conn, Parting::There(code));
+            }
+            (Input::Closed(Ending::Lost), _) => self.remove(cx, conn, Parting::Lost),
+        }
+        None
     }
 
-    /// A random duration in this range, evenly distributed.
-    fn random_between(&mut self, least: Duration, most: Duration) -> Duration {
-        let span = most.saturating_sub(least);
-        if span.is_zero() {
-            return least;
+    /// Handles a frame of a link that is not a payload.
+    fn handle_frame(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        frame: &Frame,
+    ) -> Result<(), Violation> {
+        let Some(link) = self.links.by_conn.get_mut(&conn) else {
+            return Ok(());
+        };
+        let parsed = wire::parse(frame).ok_or(Violation::LinkFrame)?; // F1.4
+        let sender = match &parsed {
+            LinkFrame::Message(_) => link.node_id,
+            LinkFrame::Handshake(handshake) => handshake.uid,
+            LinkFrame::Path { uid, .. }
+            | LinkFrame::Join { uid, .. }
+            | LinkFrame::Done { uid, .. }
+            | LinkFrame::Leave { uid, .. } => *uid,
+        };
+        if sender != link.node_id {
+            return Err(Violation::LinkUid); // F1.4
         }
-        let block = self.seed.block("jitter", self.jitter_draws);
-        self.jitter_draws += 1;
-        // 32 random bits are enough, and the product can't overflow.
-        least + span.mul_f64((block >> 32) as f64 / (1_u64 << 32) as f64)
+        match parsed {
+            LinkFrame::Message(label) => link.awaited_payload = Some(label),
+            LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
+            LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
+            _ if link.is_turning() => {} // G1.4
+            LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
+            LinkFrame::Join { channel, have, .. } => {
+                self.links.handle_join(cx, conn, &channel, &have)?
+            }
+            LinkFrame::Done { channel, .. } => self.links.handle_done(cx, conn, &channel)?,
+            LinkFrame::Leave { channel, .. } => self.links.handle_leave(cx, conn, &channel)?,
+        }
+        Ok(())
+    }
+
+    /// The oldest effect of the calls so far.
+    pub(crate) fn next_effect(&mut self) -> Option<Effect> {
+        self.links.effects.pop_front()
+    }
+
+    /// Sends one batch on each link whose socket is ready.
+    pub(crate) fn write(&mut self, cx: &mut Context) {
+        let mut later = Vec::new();
+        while let Some(conn) = self.links.pending.pop_first() {
+            let Some(link) = self.links.by_conn.get(&conn) else {
+                continue;
+            };
+            if link.writing || !link.has_work() {
+                continue;
+            }
+            // O1.7: nothing leaves with a date that the other end has not checked.
+            if link.was_clock_set(cx.now) {
+                self.close(cx, conn, Closing::Restarting);
+                continue;
+            }
+            let frames = self.links.next_batch(cx, conn, &self.path);
+            if frames.is_empty() {
+                later.push(conn);
+                continue;
+            }
+            if let Some(link) = self.links.by_conn.get_mut(&conn) {
+                link.writing = true;
+            }
+            let frames = frames.into();
+            cx.out.emit(Action::Replay { conn, frames });
+        }
+        for conn in later {
+            let link = self.links.by_conn.get(&conn);
+            if link.is_some_and(Link::has_work) {
+                // None of the checked channels had anything to send, and others are left.
+                self.links.pending.insert(conn);
+                cx.out.timers.arm(cx.now.mono, Timer::Relief);
+            }
+        }
+        self.links.arm_recheck(cx);
+    }
+
+    /// Replaces the list of peers (U1.1, U1.5).
+    pub(crate) fn set_peers(&mut self, cx: &mut Context, peers: Vec<PeerId>) {
+        self.dialer.set_peers(peers);
+        if let Some(conn) = self.links.upstream
+            && let Some(peer) = self.situation(cx).upstream_peer
+            && !self.dialer.is_listed(peer)
+        {
+            self.close(cx, conn, Closing::Unneeded); // U1.5
+        }
+        self.dialer.restart(&mut self.situation(cx));
+    }
+
+    pub(crate) fn dial_next_peer(&mut self, cx: &mut Context) {
+        self.dialer.dial_next_peer(&mut self.situation(cx));
+    }
+
+    pub(crate) fn handle_dial_failure(&mut self, cx: &mut Context, peer: PeerId, why: DialFault) {
+        self.dialer
+            .handle_dial_failure(&mut self.situation(cx), peer, why);
+    }
+
+    fn situation<'a>(&self, cx: &'a mut Context) -> Situation<'a> {
+        let upstream = self.links.upstream_link();
+        // While a turn is unanswered, the roots that other nodes report may be outdated.
+        let turning = upstream.is_some() && self.links.is_turning(); // G1.6
+        Situation {
+            now: cx.now.mono,
+            config: &cx.config.peering,
+            has_upstream: upstream.is_some(),
+            upstream_peer: upstream.and_then(|link| link.dialed_peer),
+            paused: cx.shutting_down || turning,
+            out: &mut cx.out,
+        }
+    }
+
+    pub(crate) fn close_for_violation(&mut self, cx: &mut Context, conn: ConnId, why: Violation) {
+        self.close(cx, conn, Closing::Violation(why));
+    }
+
+    pub(crate) fn close(&mut self, cx: &mut Context, conn: ConnId, why: Closing) {
+        if let Closing::Violation(violation) = why {
+            cx.out.report_violation(conn, violation);
+        }
+        cx.out.close(conn, why);
+        self.remove(cx, conn, Parting::Here(why));
+    }
+
+    fn remove(&mut self, cx: &mut Context, conn: ConnId, why: Parting) {
+        match self.end_handshake(cx, conn) {
+            Some(_) => self.dialer.continue_after_failure(&mut self.situation(cx)),
+            None => self.remove_link(cx, conn, why),
+        }
+    }
+
+    /// Ends the wait for a reply on this connection, if there is one.
+    fn end_handshake(&mut self, cx: &mut Context, conn: ConnId) -> Option<Dialed> {
+        let dialed = self.dialed.take_if(|it| it.conn == conn)?;
+        cx.out.timers.disarm(dialed.deadline, Timer::Header(conn));
+        Some(dialed)
+    }
+
+    pub(crate) fn owns(&self, conn: ConnId) -> bool {
+        self.links.by_conn.contains_key(&conn) || self.dialed.is_some_and(|it| it.conn == conn)
+    }
+
+    pub(crate) fn connections(&self) -> impl Iterator<Item = ConnId> {
+        let links = self.links.by_conn.keys().copied();
+        links.chain(self.dialed.map(|it| it.conn))
+    }
+
+    /// Whether a dialed connection waits for the reply to its handshake.
+    pub(crate) fn is_handshaking(&self) -> bool {
+        self.dialed.is_some()
+    }
+
+    pub(crate) fn path(&self) -> &[NodeId] {
+        &self.path
     }
 
     /// The root of this node's tree. `own` is the id of this node.
@@ -102,101 +280,23 @@ impl Peering {
         self.path.first().copied().unwrap_or(own)
     }
 
-    /// Whether a turn is unanswered.
-    fn is_turning(&self) -> bool {
-        self.links.values().any(Link::is_turning)
-    }
-
-    /// This node's end of a link.
-    fn link_end(&self, conn: ConnId) -> Option<LinkEnd> {
-        let link = self.links.get(&conn)?;
-        Some(match link.is_turning() {
-            true => LinkEnd::Turning,
-            false if self.upstream == Some(conn) => LinkEnd::Lower,
-            false => LinkEnd::Upper,
-        })
-    }
-
-    fn channel_mut(&mut self, conn: ConnId, group: GroupId) -> Option<&mut ChannelSync> {
-        self.links.get_mut(&conn)?.channels.get_mut(&group)
-    }
-
-    fn upstream_link(&self) -> Option<&Link> {
-        self.links.get(&self.upstream?)
-    }
-
     /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (
-            self.jitter_draws,
-            self.node_id_changes,
-            self.upstream,
-            &self.path,
-            &self.pending_links,
-        )
-            .hash(state);
+        let dialed = self.dialed.map(|it| {
+            let left = it.deadline.micros_since(now);
+            (it.conn, it.peer, it.nonces, it.probe, left)
+        });
+        (&self.path, dialed).hash(state);
         self.dialer.hash(now, state);
-        self.links.len().hash(state);
-        for (conn, link) in &self.links {
-            conn.hash(state);
-            link.hash(now, state);
-        }
-        self.stale_channels.len().hash(state);
-        for (conn, channels) in &self.stale_channels {
-            conn.hash(state);
-            channels.keys().for_each(|group| group.hash(state));
-        }
-        for (at, group) in self.rechecks.iter() {
-            (at.micros_since(now), group).hash(state);
-        }
+        self.links.hash(now, state);
     }
 
-    /// Number of armed timers, except keep-alive timers.
+    /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
     #[cfg(debug_assertions)]
-    pub(crate) fn timers(&self) -> usize {
-        let turns = self
-            .links
-            .values()
-            .filter(|link| link.turn_deadline.is_some());
-        turns.count()
-            + usize::from(self.dialer.is_waiting())
-            + usize::from(self.recheck_armed.is_some())
-    }
-
-    #[cfg(debug_assertions)]
-    pub(crate) fn check(&self, conns: &BTreeMap<ConnId, Conn>, config: &Config) {
-        for (conn, link) in &self.links {
-            assert!(matches!(conns.get(conn), Some(Conn::Link)), "invariant 6");
-            let turning = link.is_turning() && self.upstream == Some(*conn);
-            assert!(!turning, "invariant 6: upstream");
-            let kept: u64 = link.channels.values().map(ChannelSync::retained).sum();
-            assert_eq!(kept, link.retained_bytes, "invariant 7: retained bytes");
-            let entries: usize = link
-                .channels
-                .values()
-                .map(ChannelSync::retained_entries)
-                .sum();
-            let bounded = kept <= config.link_bytes || entries == 1;
-            assert!(bounded, "invariant 7: {kept} bytes retained");
-            let most = link.channels.values().map(ChannelSync::known_origins).max();
-            let bounded = most <= Some(2 * (config.origins + 1) + 1);
-            assert!(bounded, "invariant 9: {most:?} origins");
-            let queued = link.ready_channels.iter();
-            let same = |(ticket, group): (&u64, &GroupId)| {
-                let sync = link.channels.get(group);
-                assert!(sync.is_some_and(|sync| sync.queue_position == Some(*ticket)));
-            };
-            queued.for_each(same);
-            let queued = link
-                .channels
-                .values()
-                .filter(|sync| sync.queue_position.is_some());
-            let count = queued.count();
-            assert_eq!(
-                count,
-                link.ready_channels.len(),
-                "invariant 8: queued channels"
-            );
-        }
+    pub(crate) fn check(&self, config: &Config) -> usize {
+        self.links.check(config) + usize::from(self.dialer.is_waiting() || self.is_handshaking())
     }
 }
+
+#[cfg(test)]
+mod tests;

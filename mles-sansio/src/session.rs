@@ -1,45 +1,243 @@
-//! Members: sessions that joined a channel (spec: section "Session states"). Before that, a session
-//! is a `Conn::AwaitHeader` or `Conn::AwaitIncumbent`.
+//! Sessions: accepted connections, from the header to their end (spec/client.md, section "Session
+//! states").
 
 use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
-use crate::api::{ConnId, Frame, GroupId, Instant, Name};
+use crate::api::{
+    Action, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Source,
+    Timer, Violation,
+};
+use crate::context::{Context, Input};
 
 mod duplicate;
+mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
 mod replay;
 
-#[derive(Clone, Debug)]
-pub(crate) struct AwaitIncumbent {
-    pub(crate) incumbent: ConnId,
-    pub(crate) end_mark: EndMark,
-    pub(crate) deadline: Instant,
-    /// Whether anything arrived from the incumbent since it was pinged.
-    pub(crate) incumbent_alive: bool,
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Sessions {
+    conns: BTreeMap<ConnId, Conn>,
+    /// Channels whose members no longer wait for history, but have no replay yet.
+    released_channels: BTreeSet<GroupId>,
+    /// Frames in the replays that the current event started.
+    frames_replayed: usize,
+    /// Connections whose replay the current event started.
+    replays_begun: Vec<ConnId>,
+}
+
+/// What a session asks of the node.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Effect {
+    /// A client may join. The node answers with [`Sessions::join`].
+    Join(Joiner),
+    /// A member sent a message.
+    Message {
+        conn: ConnId,
+        group: GroupId,
+        uid: Name,
+        frame: Frame,
+    },
+    /// A member left this channel.
+    Left(GroupId),
+    /// The first frame is the handshake of a peer. The connection is not a session any more.
+    Handshake {
+        conn: ConnId,
+        upgrade: PeerUpgrade,
+        frame: Frame,
+    },
+}
+
+/// A client with a valid header.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Joiner {
+    pub(crate) conn: ConnId,
+    pub(crate) uid: Name,
+    pub(crate) channel: Name,
+    mark: EndMark,
+}
+
+/// Nonces and address of a connection whose request was that of a peer (O1.1).
+type PeerUpgrade = Option<(Nonces, Source)>;
+
+impl Sessions {
+    pub(crate) fn handle_opened(&mut self, cx: &mut Context, conn: ConnId, upgrade: PeerUpgrade) {
+        let deadline = cx.now.mono + cx.config.header_timeout;
+        cx.out.timers.arm(deadline, Timer::Header(conn)); // H3.1
+        self.conns
+            .insert(conn, Conn::AwaitHeader { deadline, upgrade });
+    }
+
+    /// Handles an event of a connection. If the connection is unknown, the event came too late.
+    pub(crate) fn handle(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        input: Input,
+    ) -> Option<Effect> {
+        let Some(state) = self.conns.get_mut(&conn) else {
+            cx.out.stats.stale += 1;
+            return None;
+        };
+        match (input, state) {
+            (Input::Frame(frame), Conn::AwaitHeader { .. }) => {
+                return self.handle_header(cx, conn, frame);
+            }
+            (Input::Frame(_), Conn::AwaitIncumbent(_)) => {
+                let rule = "after its first message a connection is not read until Resume";
+                cx.out.report_breach(rule);
+            }
+            (Input::Frame(frame), Conn::Joined(session)) => {
+                session.record_activity(cx.now.mono);
+                let (group, uid) = (session.group, session.uid.clone());
+                cx.out.stats.messages += 1;
+                cx.out.stats.message_bytes += frame.payload.len() as u64;
+                if let Some(newcomer) = session.newcomer {
+                    self.incumbent_heard(cx, newcomer, false);
+                }
+                return Some(Effect::Message {
+                    conn,
+                    group,
+                    uid,
+                    frame,
+                });
+            }
+            (sign @ (Input::Heard | Input::Pong), Conn::Joined(session)) => {
+                session.record_activity(cx.now.mono); // K1.3
+                if let Some(newcomer) = session.newcomer {
+                    self.incumbent_heard(cx, newcomer, matches!(sign, Input::Pong)); // J1.3
+                }
+            }
+            (Input::Heard | Input::Pong, _) => {}
+            (Input::Replayed, _) => self.end_replay(cx, conn),
+            (Input::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
+            (Input::Drained, _) => {
+                if self.is_lagging(conn) {
+                    return self.close(cx, conn, Closing::Violation(Violation::Lagging)); // L2.5
+                }
+            }
+            (Input::Faulted(fault), Conn::Joined(_)) => {
+                return self.close_for_violation(cx, conn, fault.in_message());
+            }
+            (Input::Faulted(fault), _) => {
+                return self.close_for_violation(cx, conn, fault.in_header());
+            }
+            (Input::Closed(Ending::CloseFrame(_)), _) => {
+                return self.close(cx, conn, Closing::Answer); // L1.1, X1.4
+            }
+            (Input::Closed(Ending::Lost), _) => {
+                return self.remove(cx, conn); // L1.1, X1.15
+            }
+        }
+        None
+    }
+
+    pub(crate) fn close_for_violation(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        violation: Violation,
+    ) -> Option<Effect> {
+        cx.out.report_violation(conn, violation);
+        self.close(cx, conn, Closing::Violation(violation))
+    }
+
+    /// Closes a connection with a close frame. What is queued is sent first only when the server
+    /// restarts (X1.5).
+    pub(crate) fn close(&mut self, cx: &mut Context, conn: ConnId, why: Closing) -> Option<Effect> {
+        if self.session(conn).is_some() && why != Closing::Restarting {
+            cx.out.emit(Action::Discard { conn });
+        }
+        cx.out.close(conn, why);
+        self.remove(cx, conn)
+    }
+
+    pub(crate) fn owns(&self, conn: ConnId) -> bool {
+        self.conns.contains_key(&conn)
+    }
+
+    pub(crate) fn connections(&self) -> impl ExactSizeIterator<Item = ConnId> {
+        self.conns.keys().copied()
+    }
+
+    fn remove(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
+        match self.conns.get(&conn)? {
+            Conn::AwaitHeader { .. } => _ = self.stop_awaiting_header(cx, conn),
+            Conn::AwaitIncumbent(_) => _ = self.withdraw_claim(cx, conn),
+            Conn::Joined(_) => return self.leave(cx, conn),
+        }
+        None
+    }
+
+    fn stop_awaiting_header(&mut self, cx: &mut Context, conn: ConnId) -> PeerUpgrade {
+        let Conn::AwaitHeader { deadline, upgrade } = self.conns.remove(&conn)? else {
+            return None;
+        };
+        cx.out.timers.disarm(deadline, Timer::Header(conn));
+        upgrade
+    }
+
+    fn session(&self, conn: ConnId) -> Option<&Session> {
+        let Some(Conn::Joined(session)) = self.conns.get(&conn) else {
+            return None;
+        };
+        Some(session)
+    }
+
+    fn session_mut(&mut self, conn: ConnId) -> Option<&mut Session> {
+        let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
+            return None;
+        };
+        Some(session)
+    }
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Session {
-    pub(crate) group: GroupId,
-    pub(crate) uid: Name,
+enum Conn {
+    /// The header has not arrived. It is due at the deadline (H3.1).
+    AwaitHeader {
+        deadline: Instant,
+        upgrade: PeerUpgrade,
+    },
+    /// The header is valid. The newcomer waits until the incumbent of its uid answers or ends
+    /// (J1.2).
+    AwaitIncumbent(AwaitIncumbent),
+    /// A member of a channel.
+    Joined(Session),
+}
+
+#[derive(Clone, Debug)]
+struct AwaitIncumbent {
+    incumbent: ConnId,
+    end_mark: EndMark,
+    deadline: Instant,
+    /// Whether anything arrived from the incumbent since it was pinged.
+    incumbent_alive: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Session {
+    group: GroupId,
+    uid: Name,
     /// When anything last arrived (K1.1).
-    pub(crate) last_heard: Instant,
+    last_heard: Instant,
     /// Keep-alive pings sent since then.
-    pub(crate) unanswered_pings: u8,
-    pub(crate) keep_alive_at: Instant,
-    pub(crate) delivery: DeliveryState,
+    unanswered_pings: u8,
+    keep_alive_at: Instant,
+    delivery: DeliveryState,
     /// The newcomer that claims this uid and waits until this session answers or ends (J1.2).
-    pub(crate) newcomer: Option<ConnId>,
+    newcomer: Option<ConnId>,
 }
 
 /// The frame that marks the end of the replay, if the client asked for one (J2.7).
-pub(crate) type EndMark = Option<Box<Frame>>;
+type EndMark = Option<Box<Frame>>;
 
 /// What a session currently receives.
 #[derive(Clone, Debug)]
-pub(crate) enum DeliveryState {
+enum DeliveryState {
     /// Nothing yet: it waits for the upstream's history until the deadline (W1.1). Its own messages
     /// have sequence numbers above `seq_at_join`.
     AwaitHistory {
@@ -56,8 +254,11 @@ pub(crate) enum DeliveryState {
 }
 
 impl Session {
-    pub(crate) fn record_activity(&mut self, now: Instant) {
+    fn record_activity(&mut self, now: Instant) {
         self.last_heard = now;
         self.unanswered_pings = 0;
     }
 }
+
+#[cfg(test)]
+mod tests;

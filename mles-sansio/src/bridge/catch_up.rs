@@ -3,7 +3,6 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use super::channel::{QUEUE_BYTES, QUEUE_MESSAGES};
 use crate::api::{Entry, Frame, Name};
 use crate::client::{cost, digest};
 use crate::wire::header;
@@ -101,3 +100,7 @@ impl CatchingUp {
         newer.chain(self.accepted_since).collect()
     }
 }
+
+/// Limit on queued and unconfirmed messages per channel, in bytes.
+pub(super) const QUEUE_BYTES: usize = 4 << 20;
+pub(super) const QUEUE_MESSAGES: usize = 16_384;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::catch_up::CatchingUp;
+use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
 use crate::api::{ConnId, DialId, Entry, Frame, Instant, Key, Name, NodeId, Now, Seed, Violation};
 use crate::client::{Client, ClientAction, ClientConfig, ClientEvent};
@@ -177,10 +177,6 @@ impl BridgedChannel {
         Vec::new()
     }
 }
-
-/// Limit on queued and unconfirmed messages per channel, in bytes.
-pub(super) const QUEUE_BYTES: usize = 4 << 20;
-pub(super) const QUEUE_MESSAGES: usize = 16_384;
 
 /// Number of the server's messages that are recognised in a replay. It exceeds the history limit of
 /// most servers.

@@ -2,44 +2,42 @@
 
 use core::time::Duration;
 
+use super::Bridges;
 use crate::api::{
     Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice,
-    Now, Timer, Violation,
+    Timer,
 };
 use crate::client::{ClientEvent, Goodbye};
-use crate::node::Node;
-use crate::node::connection::Conn;
+use crate::context::Context;
 
-impl Node {
-    pub(crate) fn handle_bridge_timer(&mut self, now: Now, key: BridgedChannelId) {
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+impl Bridges {
+    pub(crate) fn handle_timer(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let bridge = self.bridge_mut(key);
         let dials_exhausted = bridge.dialing >= DIALS_MAX;
         let Some(bridged) = bridge.channels.get_mut(&key.1) else {
             return;
         };
         bridged.timer_at = None;
-        if bridged.close_at.is_some_and(|until| until <= now.mono) {
+        if bridged.close_at.is_some_and(|until| until <= cx.now.mono) {
             if bridged.is_idle() {
-                return self.close_bridged_channel(now, key);
+                return self.close_channel(cx, key);
             }
-            bridged.close_at = Some(now.mono + DRAIN_RETRY);
+            bridged.close_at = Some(cx.now.mono + DRAIN_RETRY);
         }
         let dials = bridged.conn.is_none() && bridged.dialing.is_none();
-        if dials && dials_exhausted && bridged.client_is_due(now.mono) {
+        if dials && dials_exhausted && bridged.client_is_due(cx.now.mono) {
             if !bridged.is_dial_queued {
                 bridged.is_dial_queued = true;
                 bridge.dial_queue.push_back(key.1);
             }
-            return self.arm_bridge_timer(key);
+            return self.arm_timer(cx, key);
         }
         bridged.is_dial_queued = false;
-        self.drive_bridge_client(now, key, ClientEvent::Timeout);
+        self.drive_client(cx, key, ClientEvent::Timeout);
     }
 
-    pub(super) fn arm_bridge_timer(&mut self, key: BridgedChannelId) {
-        let Some(bridged) = self.bridges.channel_mut(key) else {
+    pub(super) fn arm_timer(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let Some(bridged) = self.channel_mut(key) else {
             return;
         };
         let timer = Timer::Bridge(key.0, key.1);
@@ -50,65 +48,61 @@ impl Node {
             (armed, due) => {
                 bridged.timer_at = due;
                 if let Some(armed) = armed {
-                    self.timers.disarm(armed, timer);
+                    cx.out.timers.disarm(armed, timer);
                 }
                 if let Some(due) = due {
-                    self.timers.arm(due, timer);
+                    cx.out.timers.arm(due, timer);
                 }
             }
         }
     }
 
-    pub(super) fn bridge_dial(&mut self, key: BridgedChannelId, conn: ConnId) {
-        let dial = DialId(self.bridges.next_dial);
-        self.bridges.next_dial += 1;
-        if let Some(bridge) = self.bridges.bridge_mut(key)
-            && let Some(bridged) = bridge.channels.get_mut(&key.1)
-        {
+    pub(super) fn dial(&mut self, cx: &mut Context, key: BridgedChannelId, conn: ConnId) {
+        let dial = DialId(self.next_dial);
+        self.next_dial += 1;
+        let bridge = self.bridge_mut(key);
+        if let Some(bridged) = bridge.channels.get_mut(&key.1) {
             bridged.dialing = Some(dial);
             bridge.dialing += 1;
-            self.bridges.dials.insert(dial, (key, conn));
+            self.dials.insert(dial, (key, conn));
             let bridge = key.0;
-            self.emit(Action::DialBridge { bridge, dial });
+            cx.out.emit(Action::DialBridge { bridge, dial });
         }
     }
 
     /// A dial ended, so the first channel in the queue may dial.
-    pub(super) fn start_queued_dial(&mut self, id: BridgeId) {
-        while let Some(bridge) = self.bridges.bridges.get_mut(id.0 as usize)
+    pub(super) fn start_queued_dial(&mut self, cx: &mut Context, id: BridgeId) {
+        while let Some(bridge) = self.bridges.get_mut(id.0 as usize)
             && let Some(group) = bridge.dial_queue.pop_front()
         {
             if let Some(bridged) = bridge.channels.get_mut(&group)
                 && core::mem::take(&mut bridged.is_dial_queued)
             {
-                return self.arm_bridge_timer((id, group));
+                return self.arm_timer(cx, (id, group));
             }
         }
     }
 
-    pub(super) fn bridge_dial_abandoned(&mut self, key: BridgedChannelId) {
-        if let Some(bridge) = self.bridges.bridge_mut(key)
-            && let Some(bridged) = bridge.channels.get_mut(&key.1)
+    pub(super) fn abandon_dial(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let bridge = self.bridge_mut(key);
+        if let Some(bridged) = bridge.channels.get_mut(&key.1)
             && bridged.dialing.take().is_some()
         {
             bridge.dialing -= 1;
-            self.start_queued_dial(key.0);
-            self.report_bridge_trouble(key, BridgeTrouble::Dial(DialFault::Unreachable));
+            self.start_queued_dial(cx, key.0);
+            self.report(cx, key, BridgeTrouble::Dial(DialFault::Unreachable));
         }
     }
 
-    pub(crate) fn handle_bridge_opened(&mut self, now: Now, conn: ConnId, dial: DialId) {
-        let Some((key, client_conn)) = self.take_answered_dial(dial) else {
-            let why = Closing::Unneeded;
-            return self.emit(Action::Close { conn, why });
+    pub(crate) fn handle_opened(&mut self, cx: &mut Context, conn: ConnId, dial: DialId) {
+        let Some((key, client_conn)) = self.take_answered_dial(cx, dial) else {
+            return cx.out.close(conn, Closing::Unneeded);
         };
-        let digest_key = self.bridges.digest_key;
-        let Some(channel) = self.channels.get(key.1) else {
+        let digest_key = self.digest_key;
+        let Some(channel) = cx.channels.get(key.1) else {
             return;
         };
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+        let bridge = self.bridge_mut(key);
         let Some(bridged) = bridge.channels.get_mut(&key.1) else {
             return;
         };
@@ -120,99 +114,90 @@ impl Node {
         // Only a message from the server will show whether it accepts this node.
         let refused_silently = bridge.reported_trouble == Some(CLOSED_WITHOUT_REASON);
         let recovered = !refused_silently && bridge.reported_trouble.take().is_some();
-        self.conns.insert(conn, Conn::Bridge(key));
-        self.emit(Action::Resume { conn, link: false });
+        self.conns.insert(conn, (key, client_conn));
+        cx.out.emit(Action::Resume { conn, link: false });
         if !refused_silently && (first || recovered) {
-            self.notice(Notice::Bridged { bridge: key.0 });
+            cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
-        self.drive_bridge_client(now, key, ClientEvent::Opened { conn: client_conn });
+        self.drive_client(cx, key, ClientEvent::Opened { conn: client_conn });
     }
 
-    pub(crate) fn handle_bridge_failure(&mut self, now: Now, dial: DialId, why: DialFault) {
-        let Some((key, conn)) = self.take_answered_dial(dial) else {
+    pub(crate) fn handle_dial_failure(&mut self, cx: &mut Context, dial: DialId, why: DialFault) {
+        let Some((key, conn)) = self.take_answered_dial(cx, dial) else {
             return;
         };
-        self.report_bridge_trouble(key, BridgeTrouble::Dial(why));
+        self.report(cx, key, BridgeTrouble::Dial(why));
         let lasting = false;
-        self.drive_bridge_client(now, key, ClientEvent::Failed { conn, lasting });
+        self.drive_client(cx, key, ClientEvent::Failed { conn, lasting });
     }
 
     /// Ends a dial. Returns the channel, and the client's id of the connection; `None` if the dial
     /// was abandoned.
     pub(super) fn take_answered_dial(
         &mut self,
+        cx: &mut Context,
         dial: DialId,
     ) -> Option<(BridgedChannelId, ConnId)> {
-        let (key, conn) = self.bridges.dials.remove(&dial)?;
-        let bridge = self.bridges.bridge_mut(key)?;
+        let (key, conn) = self.dials.remove(&dial)?;
+        let bridge = self.bridge_mut(key);
         let bridged = bridge.channels.get_mut(&key.1)?;
         if bridged.dialing != Some(dial) {
             return None;
         }
         bridged.dialing = None;
         bridge.dialing -= 1;
-        self.start_queued_dial(key.0);
+        self.start_queued_dial(cx, key.0);
         Some((key, conn))
     }
 
     /// A connection ended, closed by either end.
-    pub(crate) fn bridge_closed(&mut self, now: Now, conn: ConnId, how: Goodbye) {
-        let Some(Conn::Bridge(key)) = self.conns.get(&conn) else {
+    pub(super) fn handle_closed(&mut self, cx: &mut Context, conn: ConnId, how: Goodbye) {
+        let Some((key, conn)) = self.conns.remove(&conn) else {
             return;
         };
-        let key = *key;
-        self.conns.remove(&conn);
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+        let bridge = self.bridge_mut(key);
         let Some(bridged) = bridge.channels.get_mut(&key.1) else {
             return;
         };
-        let Some((_, conn)) = bridged.conn.take() else {
-            return;
-        };
+        bridged.conn = None;
         let refused = how == Goodbye::Close(1005) && !bridged.has_received;
         bridge.connections -= 1;
         if bridge.connections == 0 && bridge.reported_trouble != Some(CLOSED_WITHOUT_REASON) {
-            self.notice(Notice::Unbridged { bridge: key.0 });
+            cx.out.notice(Notice::Unbridged { bridge: key.0 });
         }
         if refused {
-            self.report_bridge_trouble(key, CLOSED_WITHOUT_REASON);
+            self.report(cx, key, CLOSED_WITHOUT_REASON);
         }
-        self.drive_bridge_client(now, key, ClientEvent::Closed { conn, how });
+        self.drive_client(cx, key, ClientEvent::Closed { conn, how });
     }
 
     /// A sign of life arrived. The server's pings show how often to expect them. A pong shows that
     /// it answers pings, so the client starts to send some (B1.3).
-    pub(crate) fn handle_bridge_activity(&mut self, now: Now, key: BridgedChannelId, pong: bool) {
-        let Some(bridged) = self.bridges.channel_mut(key) else {
+    pub(super) fn handle_sign_of_life(
+        &mut self,
+        cx: &mut Context,
+        key: BridgedChannelId,
+        pong: bool,
+    ) {
+        let Some(bridged) = self.channel_mut(key) else {
             return;
         };
         if pong {
-            let actions = bridged.handle_pong(now);
-            self.execute_client_actions(now, key, actions, false);
+            let actions = bridged.handle_pong(cx.now);
+            self.execute_client_actions(cx, key, actions, false);
         } else {
-            bridged.handle_sign_of_life(now);
-            self.arm_bridge_timer(key);
+            bridged.handle_sign_of_life(cx.now);
+            self.arm_timer(cx, key);
         }
     }
 
-    pub(super) fn record_bridge_message(&mut self, now: Now, key: BridgedChannelId) {
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+    pub(super) fn record_message(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let bridge = self.bridge_mut(key);
         let bridged = bridge.channels.get_mut(&key.1);
-        let first = bridged.is_some_and(|it| it.record_received(now));
+        let first = bridged.is_some_and(|it| it.record_received(cx.now));
         if first && bridge.reported_trouble == Some(CLOSED_WITHOUT_REASON) {
             bridge.reported_trouble = None;
-            self.notice(Notice::Bridged { bridge: key.0 });
-        }
-    }
-
-    pub(crate) fn report_bridge_violation(&mut self, conn: ConnId, violation: Violation) {
-        if let Some(Conn::Bridge(key)) = self.conns.get(&conn) {
-            let key = *key;
-            self.report_bridge_trouble(key, BridgeTrouble::Violated(violation));
+            cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
     }
 }

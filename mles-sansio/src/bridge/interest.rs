@@ -1,97 +1,88 @@
 //! Which channels are bridged, and for how long (spec: B1.2).
 
 use super::channel::BridgedChannel;
+use super::{Bridges, Demand};
 use crate::api::limits::BATCH;
-use crate::api::{
-    Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, GroupId, Now, Seed, Timer,
-};
-use crate::node::Node;
+use crate::api::{BridgeId, BridgeTrouble, BridgedChannelId, Closing, GroupId, Seed, Timer};
+use crate::channel::Channel;
+use crate::context::Context;
 
-impl Node {
+impl Bridges {
     /// Opens and closes bridged channels as their use requires, within the limit on work per event
     /// (B1.2).
-    pub(crate) fn recheck_bridges(&mut self, now: Now) {
-        if self.shutting_down {
+    pub(crate) fn recheck_channels(
+        &mut self,
+        cx: &mut Context,
+        demand: impl Fn(GroupId, Option<&Channel>) -> Demand,
+    ) {
+        if cx.shutting_down {
             return;
         }
         for _ in 0..BATCH {
-            if let Some(group) = self.bridges.rechecks.pop_first() {
-                self.recheck_bridged_channel(now, group);
-            } else if let Some(from) = self.bridges.scan {
-                let next = self.channels.iter_from(from).next().map(|(group, _)| group);
-                self.bridges.scan = next.map(|group| GroupId(group.0 + 1));
-                self.bridges.rechecks.extend(next);
+            if let Some(group) = self.rechecks.pop_first() {
+                self.recheck_channel(cx, group, demand(group, cx.channels.get(group)));
+            } else if let Some(from) = self.scan {
+                let next = cx.channels.iter_from(from).next().map(|(group, _)| group);
+                self.scan = next.map(|group| GroupId(group.0 + 1));
+                self.rechecks.extend(next);
             } else {
                 return;
             }
         }
-        self.timers.arm(now.mono, Timer::Relief);
+        cx.out.timers.arm(cx.now.mono, Timer::Relief);
     }
 
-    pub(super) fn recheck_bridged_channel(&mut self, now: Now, group: GroupId) {
-        let channel = self.channels.get(group);
-        let wanted = channel.is_some_and(|channel| {
-            !channel.members.is_empty() || self.is_wanted_below(group, channel)
-        });
-        let ready = self.is_synced(group);
-        let linger = self.config.peering.linger;
-        let most = self.config.bridge_channels;
-        for id in self.bridges.ids() {
+    pub(super) fn recheck_channel(&mut self, cx: &mut Context, group: GroupId, demand: Demand) {
+        let channel = cx.channels.get(group);
+        let wanted = channel.is_some_and(|channel| !channel.members.is_empty() || demand.below);
+        let linger = cx.config.peering.linger;
+        let most = cx.config.bridge_channels;
+        for id in self.ids() {
             let key = (id, group);
-            let Some(bridge) = self.bridges.bridge_mut(key) else {
-                continue;
-            };
+            let bridge = self.bridge_mut(key);
             let full = bridge.channels.len() >= most;
             match bridge.channels.get_mut(&group) {
                 Some(bridged) if wanted => bridged.close_at = None,
                 Some(bridged) => {
-                    let until = now.mono + linger;
+                    let until = cx.now.mono + linger;
                     bridged.close_at.get_or_insert(until);
-                    self.arm_bridge_timer(key);
+                    self.arm_timer(cx, key);
                 }
                 None if !wanted => {
                     bridge.over_limit.remove(&group);
                 }
-                None if !ready => {} // B1.2
+                None if !demand.synced => {} // B1.2
                 None if full => {
                     let first = bridge.over_limit.is_empty();
                     bridge.over_limit.insert(group);
                     if first {
-                        self.report_bridge_trouble(key, BridgeTrouble::Channels);
+                        self.report(cx, key, BridgeTrouble::Channels);
                     }
                 }
-                None => self.open_bridged_channel(now, key),
+                None => self.open_channel(cx, key, demand.below),
             }
-            self.recheck_over_limit(key.0);
+            self.recheck_over_limit(cx, key.0);
         }
     }
 
-    pub(super) fn open_bridged_channel(&mut self, now: Now, key: BridgedChannelId) {
-        let name = self.channels.update(key.1, |channel| {
+    pub(super) fn open_channel(&mut self, cx: &mut Context, key: BridgedChannelId, below: bool) {
+        let name = cx.channels.update(key.1, |channel| {
             channel.bridges += 1;
             channel.name.clone()
         });
         let Some(channel) = name else { return };
-        let block = |index| {
-            self.bridges
-                .seed
-                .block("bridge", 4 * self.bridges.channels_created + index)
-        };
+        let block = |index| self.seed.block("bridge", 4 * self.channels_created + index);
         let mut seed = [0; 32];
         for (bytes, index) in seed.chunks_mut(8).zip(0..) {
             bytes.copy_from_slice(&block(index).to_le_bytes());
         }
-        self.bridges.channels_created += 1;
-        let known = self.channels.get(key.1);
-        let below = known.is_some_and(|channel| self.is_wanted_below(key.1, channel));
-        let wait = self.config.peering.history_wait;
-        let (config, digest_key) = (&self.config, self.bridges.digest_key);
+        self.channels_created += 1;
+        let wait = cx.config.peering.history_wait;
+        let (config, digest_key) = (&cx.config, self.digest_key);
         let keeps_history =
             config.history_limit > 0 && config.history_channel_bytes.min(config.history_bytes) > 0;
-        let bridged = BridgedChannel::new(self.node_id, &channel, config.key.as_ref(), &Seed(seed));
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+        let bridged = BridgedChannel::new(cx.node_id, &channel, config.key.as_ref(), &Seed(seed));
+        let bridge = self.bridge_mut(key);
         match bridged {
             Ok(mut bridged) => {
                 if !keeps_history {
@@ -100,59 +91,52 @@ impl Node {
                 if below {
                     // Nodes below may have messages on the way here that the other server has
                     // already.
-                    bridged.retry_at(now.mono + wait, usize::MAX);
+                    bridged.retry_at(cx.now.mono + wait, usize::MAX);
                 }
                 bridge.channels.insert(key.1, bridged);
-                self.handle_bridge_timer(now, key); // A client starts with a timeout.
+                self.handle_timer(cx, key); // A client starts with a timeout.
             }
             Err(violation) => {
                 // Uid and channel name are too long for a header at that server.
-                self.channels.update(key.1, |channel| channel.bridges -= 1);
-                self.report_bridge_trouble(key, BridgeTrouble::Violated(violation));
+                cx.channels.update(key.1, |channel| channel.bridges -= 1);
+                self.report(cx, key, BridgeTrouble::Violated(violation));
             }
         }
     }
 
-    pub(super) fn close_bridged_channel(&mut self, now: Now, key: BridgedChannelId) {
-        let Some(bridge) = self.bridges.bridge_mut(key) else {
-            return;
-        };
+    pub(super) fn close_channel(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let bridge = self.bridge_mut(key);
         let Some(bridged) = bridge.channels.remove(&key.1) else {
             return;
         };
         bridge.dialing -= usize::from(bridged.dialing.is_some());
         if let Some(at) = bridged.timer_at {
-            self.timers.disarm(at, Timer::Bridge(key.0, key.1));
+            cx.out.timers.disarm(at, Timer::Bridge(key.0, key.1));
         }
         if let Some((conn, _)) = bridged.conn {
             bridge.connections -= 1;
             self.conns.remove(&conn);
-            let why = Closing::Unneeded;
-            self.emit(Action::Close { conn, why });
+            cx.out.close(conn, Closing::Unneeded);
         }
-        self.channels.update(key.1, |channel| channel.bridges -= 1);
-        self.arm_expiry(now);
-        self.recheck_over_limit(key.0);
-        self.start_queued_dial(key.0);
+        cx.channels.update(key.1, |channel| channel.bridges -= 1);
+        cx.arm_expiry();
+        self.recheck_over_limit(cx, key.0);
+        self.start_queued_dial(cx, key.0);
     }
 
     /// If the bridge has room, rechecks the next channel that waits for it.
-    pub(super) fn recheck_over_limit(&mut self, bridge: BridgeId) {
-        let most = self.config.bridge_channels;
-        let bridge = self.bridges.bridges.get_mut(bridge.0 as usize);
+    pub(super) fn recheck_over_limit(&mut self, cx: &Context, bridge: BridgeId) {
+        let most = cx.config.bridge_channels;
+        let bridge = self.bridges.get_mut(bridge.0 as usize);
         if let Some(bridge) = bridge.filter(|it| it.channels.len() < most) {
-            self.bridges.rechecks.extend(bridge.over_limit.pop_first()); // B1.2
+            self.rechecks.extend(bridge.over_limit.pop_first()); // B1.2
         }
     }
 
-    pub(crate) fn close_bridges(&mut self, now: Now) {
-        for bridge in self.bridges.ids() {
-            while let Some(first) = self.bridges.bridges[bridge.0 as usize]
-                .channels
-                .keys()
-                .next()
-            {
-                self.close_bridged_channel(now, (bridge, *first));
+    pub(crate) fn close_all(&mut self, cx: &mut Context) {
+        for bridge in self.ids() {
+            while let Some(first) = self.bridges[bridge.0 as usize].channels.keys().next() {
+                self.close_channel(cx, (bridge, *first));
             }
         }
     }

@@ -5,35 +5,34 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::channel::{BridgedChannel, Deferral};
+use super::{Bridges, Message};
 use crate::api::{
-    Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Now,
-    Violation,
+    Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Violation,
 };
-use crate::client::{Age, ClientAction, ClientEvent, ClientNotice, Delivery, End, digest};
-use crate::node::Node;
-use crate::node::distribute::Sender;
+use crate::client::{Age, ClientAction, ClientEvent, ClientNotice, Delivery, End, Goodbye, digest};
+use crate::context::Context;
 use crate::wire::header;
 
-impl Node {
+impl Bridges {
     /// Passes an event to the client of a bridged channel and executes its actions.
-    pub(super) fn drive_bridge_client(
+    pub(super) fn drive_client(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         key: BridgedChannelId,
         event: ClientEvent,
     ) {
-        let Some(bridged) = self.bridges.channel_mut(key) else {
+        let Some(bridged) = self.channel_mut(key) else {
             return;
         };
         let header = matches!(event, ClientEvent::Opened { .. });
-        let actions = bridged.handle(now, event);
-        self.execute_client_actions(now, key, actions, header);
+        let actions = bridged.handle(cx.now, event);
+        self.execute_client_actions(cx, key, actions, header);
     }
 
     /// Executes the actions of a client. With `header`, the first frame to send is the header.
     pub(super) fn execute_client_actions(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         key: BridgedChannelId,
         actions: Vec<ClientAction>,
         mut header: bool,
@@ -41,77 +40,76 @@ impl Node {
         let mut frames = Vec::new();
         for action in actions {
             match action {
-                ClientAction::Dial { conn } => self.bridge_dial(key, conn),
+                ClientAction::Dial { conn } => self.dial(cx, key, conn),
                 ClientAction::Send { frame, .. } if header => {
                     header = false; // All other frames are queued after it.
-                    let conn = self.bridges.channel_mut(key).and_then(|it| it.conn);
+                    let conn = self.channel_mut(key).and_then(|it| it.conn);
                     if let Some((conn, _)) = conn {
                         let frames = frame.into();
-                        self.emit(Action::Send { conn, frames });
+                        cx.out.emit(Action::Send { conn, frames });
                     }
                 }
                 ClientAction::Send { frame, .. } => frames.push(frame),
-                ClientAction::Deliver(delivery) => self.accept_from_bridge(now, key, delivery),
-                ClientAction::Refused { .. } => self.stats.bridge_dropped += 1,
-                ClientAction::Notice(notice) => self.handle_client_notice(now, key, notice),
+                ClientAction::Deliver(delivery) => self.receive(cx, key, delivery),
+                ClientAction::Refused { .. } => cx.out.stats.bridge_dropped += 1,
+                ClientAction::Notice(notice) => self.handle_client_notice(cx, key, notice),
                 ClientAction::Drop { conn } => {
-                    let open = self.bridges.channel_mut(key).and_then(|it| it.conn);
+                    let open = self.channel_mut(key).and_then(|it| it.conn);
                     match open.filter(|(_, client_conn)| *client_conn == conn) {
                         Some((conn, _)) => {
-                            let why = Closing::Violation(Violation::NoAnswer);
-                            self.close(now, conn, why);
+                            cx.out.close(conn, Closing::Violation(Violation::NoAnswer));
+                            self.handle_closed(cx, conn, Goodbye::Lost);
                         }
                         // The connection has no id at the node yet, as it is being dialed.
-                        None => self.bridge_dial_abandoned(key),
+                        None => self.abandon_dial(cx, key),
                     }
                 }
                 // This client is never asked to finish.
                 ClientAction::Close { .. } | ClientAction::Room => {}
             }
         }
-        let conn = self.bridges.channel_mut(key).and_then(|it| it.conn);
+        let conn = self.channel_mut(key).and_then(|it| it.conn);
         if let Some((conn, _)) = conn.filter(|_| !frames.is_empty()) {
-            self.stats.bridge_sent += frames.len() as u64;
+            cx.out.stats.bridge_sent += frames.len() as u64;
             let frames: Arc<[Frame]> = frames.into();
-            self.emit(Action::Replay { conn, frames });
+            cx.out.emit(Action::Replay { conn, frames });
         }
-        if let Some(bridged) = self.bridges.channel_mut(key)
-            && bridged.take_ping(now)
+        if let Some(bridged) = self.channel_mut(key)
+            && bridged.take_ping(cx.now)
             && let Some((conn, _)) = bridged.conn
         {
-            self.emit(Action::Ping { conn });
+            cx.out.emit(Action::Ping { conn });
         }
-        self.arm_bridge_timer(key);
+        self.arm_timer(cx, key);
     }
 
     pub(super) fn handle_client_notice(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         key: BridgedChannelId,
         notice: ClientNotice,
     ) {
         match notice {
             ClientNotice::CaughtUp { .. } => {
-                let bridged = self.bridges.channel_mut(key);
+                let bridged = self.channel_mut(key);
                 let frames = bridged
                     .map(BridgedChannel::end_catch_up)
                     .unwrap_or_default();
                 for frame in frames {
-                    self.bridge_send(now, key, frame);
+                    self.queue_frame(cx, key, frame);
                 }
             }
             ClientNotice::Ended(end) => {
-                if let Some(bridge) = self.bridges.bridge_mut(key)
-                    && let Some(bridged) = bridge.channels.get_mut(&key.1)
-                {
+                let bridge = self.bridge_mut(key);
+                if let Some(bridged) = bridge.channels.get_mut(&key.1) {
                     let longest = bridged.longest_in_doubt().filter(|it| *it > 0);
                     if let (End::Refused { code: 1009 }, Some(longest)) = (end, longest) {
                         bridge.rejected_length = bridge.rejected_length.min(longest); // B1.10
                     }
-                    bridged.retry_at(now.mono + REFUSED_RETRY, bridge.rejected_length);
+                    bridged.retry_at(cx.now.mono + REFUSED_RETRY, bridge.rejected_length);
                 }
                 if let End::Refused { code } = end {
-                    self.report_bridge_trouble(key, BridgeTrouble::Refused(code));
+                    self.report(cx, key, BridgeTrouble::Refused(code));
                 }
             }
             ClientNotice::Connected
@@ -120,35 +118,17 @@ impl Node {
         }
     }
 
-    pub(crate) fn handle_bridge_frame(&mut self, now: Now, key: BridgedChannelId, frame: Frame) {
-        let conn = self.bridges.channel_mut(key).and_then(|it| it.conn);
-        if let Some((_, conn)) = conn {
-            self.record_bridge_message(now, key);
-            self.drive_bridge_client(now, key, ClientEvent::Frame { conn, frame });
-        }
-    }
-
-    /// The socket of a bridge accepted all frames.
-    pub(crate) fn handle_bridge_written(&mut self, now: Now, key: BridgedChannelId) {
-        let conn = self.bridges.channel_mut(key).and_then(|it| it.conn);
-        if let Some((_, conn)) = conn {
-            self.drive_bridge_client(now, key, ClientEvent::Written { conn });
-        }
-    }
-
     /// Sends an accepted message over all bridges, except the one that it came from (B1.4).
-    pub(crate) fn send_to_bridges(
+    pub(crate) fn send(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         group: GroupId,
         entry: &Entry,
         from: Option<BridgeId>,
     ) {
-        for id in self.bridges.ids() {
+        for id in self.ids() {
             let key = (id, group);
-            let Some(bridge) = self.bridges.bridge_mut(key) else {
-                continue;
-            };
+            let bridge = self.bridge_mut(key);
             // B1.4, B1.5: nothing is sent back to the server that it came from.
             if from == Some(key.0) || bridge.name == entry.uid {
                 continue;
@@ -157,60 +137,70 @@ impl Node {
                 continue;
             };
             match bridged.defer(&entry.frame) {
-                Deferral::SendNow => self.bridge_send(now, key, entry.frame.clone()),
+                Deferral::SendNow => self.queue_frame(cx, key, entry.frame.clone()),
                 Deferral::Deferred => {}
-                Deferral::Dropped => self.stats.bridge_dropped += 1,
+                Deferral::Dropped => cx.out.stats.bridge_dropped += 1,
             }
         }
     }
 
     /// Queues a message, unless it is too long for the server.
-    pub(super) fn bridge_send(&mut self, now: Now, key: BridgedChannelId, frame: Frame) {
-        match self.bridges.bridge_mut(key) {
-            Some(bridge) if frame.payload.len() < bridge.rejected_length => {
-                self.drive_bridge_client(now, key, ClientEvent::Send { frame });
-            }
-            Some(_) | None => self.stats.bridge_dropped += 1,
+    pub(super) fn queue_frame(&mut self, cx: &mut Context, key: BridgedChannelId, frame: Frame) {
+        match frame.payload.len() < self.bridge_mut(key).rejected_length {
+            true => self.drive_client(cx, key, ClientEvent::Send { frame }),
+            false => cx.out.stats.bridge_dropped += 1,
         }
     }
 
-    /// Accepts a message that is new to the client, unless the node knows it otherwise (B1.5, B1.6,
-    /// B1.9).
-    pub(super) fn accept_from_bridge(
-        &mut self,
-        now: Now,
-        key: BridgedChannelId,
-        delivery: Delivery,
-    ) {
-        let group = key.1;
-        let digest_key = self.bridges.digest_key;
-        let Some(bridge) = self.bridges.bridges.get_mut(key.0.0 as usize) else {
-            return;
-        };
-        let Some(bridged) = bridge.channels.get_mut(&group) else {
-            return;
-        };
-        let name = bridge.name.clone();
-        let Some(channel) = self.channels.get(group) else {
+    /// Keeps a message that is new to the client for the node, unless the node had it before (B1.5).
+    fn receive(&mut self, cx: &mut Context, from: BridgedChannelId, delivery: Delivery) {
+        let digest_key = self.digest_key;
+        let bridge = self.bridge_mut(from);
+        let Some((bridged, channel)) = bridge
+            .channels
+            .get_mut(&from.1)
+            .zip(cx.channels.get(from.1))
+        else {
             return;
         };
         let (uid, frame) = match &delivery.joined {
             Some(uid) => (uid.clone(), header::announcement(uid, &channel.name)), // A3, J3.1
-            None => (name, delivery.frame),
+            None => (bridge.name.clone(), delivery.frame),
         };
-        self.stats.bridge_messages += 1;
-        let announced = delivery.joined.is_some() && channel.history.has_announcement(&uid);
+        cx.out.stats.bridge_messages += 1;
         let digest = digest(&digest_key, &frame);
         // B1.6: what both histories had at the first connection is not new.
-        if bridged.is_in_both_histories(digest) || announced || bridged.is_own(&uid) {
-            self.stats.bridge_known += 1;
+        if bridged.is_in_both_histories(digest) || bridged.is_own(&uid) {
+            cx.out.stats.bridge_known += 1;
             return;
         }
-        if delivery.age == Age::Live && bridged.loop_guard.is_loop(now.mono, digest) {
-            self.stats.bridge_repeats += 1;
-            return self.report_bridge_trouble(key, BridgeTrouble::Loop);
+        self.arrived.push_back(Message {
+            from,
+            uid,
+            frame,
+            digest,
+            is_announcement: delivery.joined.is_some(),
+            is_live: delivery.age == Age::Live,
+        });
+    }
+
+    /// The next message to accept. The one before it has to be in the history by now, so that
+    /// repeated announcements are noticed.
+    pub(crate) fn next_message(&mut self, cx: &mut Context) -> Option<Message> {
+        loop {
+            let message = self.arrived.pop_front()?;
+            let history = &cx.channels.get(message.from.1)?.history;
+            let loop_guard = &mut self.channel_mut(message.from)?.loop_guard;
+            // B1.6: the channel knows this member already.
+            if message.is_announcement && history.has_announcement(&message.uid) {
+                cx.out.stats.bridge_known += 1;
+            } else if message.is_live && loop_guard.is_loop(cx.now.mono, message.digest) {
+                cx.out.stats.bridge_repeats += 1;
+                self.report(cx, message.from, BridgeTrouble::Loop); // B1.9
+            } else {
+                return Some(message);
+            }
         }
-        self.accept_message(now, group, uid, frame, Sender::Bridge(key.0));
     }
 }
 

@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::ops::Bound;
 
+use super::dates::DateCorrection;
 use crate::api::{ConnId, Entry, Frame, Instant, Name, NodeId};
-use crate::channel::DateCorrection;
 
 /// Overhead of a stored entry, in bytes, besides its payload and uid (M3.5).
 const ENTRY_COST: u64 = 64;

@@ -2,7 +2,7 @@
 
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
 use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Timer};
-use crate::channel::Eviction;
+use crate::channel::channels::Eviction;
 use crate::node::Node;
 
 /// The place of an entry among those of all channels, for [`Node::stored_after`].
@@ -21,7 +21,8 @@ impl Node {
         last: Option<StoredAt>,
     ) -> impl Iterator<Item = (StoredAt, &Name, &Entry)> {
         let from = last.map_or(GroupId(0), |last| last.group);
-        self.channels
+        self.cx
+            .channels
             .iter_from(from)
             .flat_map(move |(group, channel)| {
                 let last = last.filter(|last| last.group == group);
@@ -37,21 +38,21 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(crate) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Entry) {
+    pub(super) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Entry) {
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
-            return self.notice(Notice::NotRestored {
+            return self.cx.out.notice(Notice::NotRestored {
                 reason: "a name is empty, or a number not between 1 and 2^53 - 1",
             });
         }
         // S2.3: an entry may be ahead of the wall clock by any time. The clock of a machine without a
         // battery starts in the past.
-        let is_wrong =
-            entry.ts > now.unix.saturating_add(AHEAD_MAX) && self.wall_clock.trusted_in(now) == 0;
-        let (config, uid) = (&self.config, self.node_id);
-        let group = self.channels.get_or_create(channel);
-        let most = self.channels.origin_limit(group, config);
-        let restored = self.channels.update(group, |channel| {
+        let is_wrong = entry.ts > now.unix.saturating_add(AHEAD_MAX)
+            && self.cx.wall_clock.trusted_in(now) == 0;
+        let (config, uid) = (&self.cx.config, self.cx.node_id);
+        let group = self.cx.channels.get_or_create(channel);
+        let most = self.cx.channels.origin_limit(group, config);
+        let restored = self.cx.channels.update(group, |channel| {
             if is_wrong && channel.has_accepted(uid, &entry) {
                 return None; // S2.5: the node has corrected its date, or evicted it.
             }
@@ -67,34 +68,40 @@ impl Node {
             Some((for_links, channel.store(entry, config)))
         });
         if let Some((Some(entry), dropped)) = restored.flatten() {
-            self.send_to_links(group, &entry, None, &dropped); // S1.3
+            let (links, cx) = (&mut self.peering.links, &mut self.cx);
+            links.send(cx, group, &entry, None, &dropped); // S1.3
         }
-        self.arm_expiry(now);
+        self.cx.arm_expiry();
     }
 
     /// Evicts history until it fits into the byte budget, within the limit on work per event (M3.7,
     /// L3.9).
-    pub(crate) fn enforce_budget(&mut self, now: Now) {
+    pub(super) fn enforce_budget(&mut self, now: Now) {
         for _ in 0..BATCH {
-            if self.channels.cost() <= self.config.history_bytes {
+            if self.cx.channels.cost() <= self.cx.config.history_bytes {
                 return;
             }
-            match self.channels.evict_one() {
+            match self.cx.channels.evict_one() {
                 Eviction::Progress(None) => {}
                 Eviction::Progress(Some((group, dropped))) => {
-                    self.retain_for_links(group, &dropped.into())
+                    self.peering
+                        .links
+                        .retain(&mut self.cx, group, &dropped.into())
                 }
-                Eviction::PinnedBy(conn) if self.replays_begun.contains(&conn) => break, // J3.5
-                Eviction::PinnedBy(conn) => self.mark_lagging(conn, LagCause::HistoryBudget),
-                Eviction::NothingLeft => match self.channels.awaiting_history(1).first() {
+                Eviction::PinnedBy(conn) if self.sessions.is_replay_new(conn) => break, // J3.5
+                Eviction::PinnedBy(conn) => {
+                    self.sessions
+                        .mark_lagging(&mut self.cx, conn, LagCause::HistoryBudget)
+                }
+                Eviction::NothingLeft => match self.cx.channels.awaiting_history(1).first() {
                     Some(&group) => {
-                        self.end_waiting(now, group); // W1.5
+                        self.sessions.end_waiting(&mut self.cx, &[group]); // W1.5
                         break;
                     }
                     None => return,
                 },
             }
         }
-        self.timers.arm(now.mono, Timer::Relief);
+        self.cx.out.timers.arm(now.mono, Timer::Relief);
     }
 }

@@ -1,19 +1,19 @@
 //! Lagging sessions: members that read too slowly (spec: L2, L3).
 
+use super::{DeliveryState, Sessions};
 use crate::api::{Action, ConnId, LagCause, Notice};
-use crate::node::Node;
-use crate::session::DeliveryState;
+use crate::context::Context;
 
-impl Node {
-    pub(crate) fn is_lagging(&self, conn: ConnId) -> bool {
+impl Sessions {
+    pub(super) fn is_lagging(&self, conn: ConnId) -> bool {
         self.session(conn)
             .is_some_and(|session| matches!(session.delivery, DeliveryState::Lagging))
     }
 
     /// Marks a session as lagging. It gets nothing more (L2.4).
-    pub(crate) fn mark_lagging(&mut self, conn: ConnId, cause: LagCause) {
-        self.stop_waiting(conn);
-        self.end_replay(conn);
+    pub(crate) fn mark_lagging(&mut self, cx: &mut Context, conn: ConnId, cause: LagCause) {
+        self.stop_waiting(cx, conn);
+        self.end_replay(cx, conn);
         let Some(session) = self.session_mut(conn) else {
             return;
         };
@@ -22,10 +22,10 @@ impl Node {
         }
         session.delivery = DeliveryState::Lagging;
         let group = session.group;
-        self.stats.lagging += 1;
-        self.stats.lagged += 1;
-        self.emit(Action::Leave { conn, group });
-        self.emit(Action::Discard { conn });
-        self.notice(Notice::Lagging { conn, cause });
+        cx.out.stats.lagging += 1;
+        cx.out.stats.lagged += 1;
+        cx.out.emit(Action::Leave { conn, group });
+        cx.out.emit(Action::Discard { conn });
+        cx.out.notice(Notice::Lagging { conn, cause });
     }
 }

@@ -1,15 +1,17 @@
 //! The replay of the history to a joiner, and the wait for it (spec: J2, L3, W1).
 
-use crate::api::limits::REPLAY_BATCH;
-use crate::api::{Action, ConnId, Entry, Frames, GroupId, Now, Timer};
-use crate::node::Node;
-use crate::session::{DeliveryState, EndMark};
+use alloc::vec::Vec;
 
-impl Node {
+use super::{DeliveryState, EndMark, Sessions};
+use crate::api::limits::REPLAY_BATCH;
+use crate::api::{Action, ConnId, Entry, Frames, GroupId, Timer};
+use crate::context::Context;
+
+impl Sessions {
     /// Sends a session its replay. From then on it also gets live messages (J2.3, W1.3).
-    pub(crate) fn start_replay(&mut self, now: Now, conn: ConnId, mut mark: EndMark) {
-        let deadline = now.mono + self.config.replay_timeout;
-        let node = self.node_id;
+    pub(crate) fn start_replay(&mut self, cx: &mut Context, conn: ConnId, mut mark: EndMark) {
+        let deadline = cx.now.mono + cx.config.replay_timeout;
+        let node = cx.node_id;
         let Some(session) = self.session_mut(conn) else {
             return;
         };
@@ -24,20 +26,20 @@ impl Node {
             seq_at_join = *at_join;
             mark = waiting.take();
             let deadline = *deadline;
-            self.timers.disarm(deadline, Timer::History(conn));
+            cx.out.timers.disarm(deadline, Timer::History(conn));
         }
         // W1.4: a joiner does not get its own announcement.
         let its_own = |it: &Entry| it.origin == node && it.seq > seq_at_join && it.uid == uid;
-        let limit = self.config.history_limit;
-        let replay = self.channels.update(group, |channel| {
+        let limit = cx.config.history_limit;
+        let replay = cx.channels.update(group, |channel| {
             channel.start_replay(conn, deadline, limit, its_own) // W1.4
         });
         let delivery = match replay.flatten() {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);
-                self.timers.arm(deadline, Timer::Replay(conn)); // L3.7
-                self.emit(Action::Replay { conn, frames }); // J2.1
+                cx.out.timers.arm(deadline, Timer::Replay(conn)); // L3.7
+                cx.out.emit(Action::Replay { conn, frames }); // J2.1
                 DeliveryState::Replaying { id, deadline }
             }
             None => DeliveryState::Live,
@@ -47,13 +49,13 @@ impl Node {
         }
         if let Some(mark) = mark {
             let frames = Frames::One(*mark);
-            self.emit(Action::Send { conn, frames }); // J2.7
+            cx.out.emit(Action::Send { conn, frames }); // J2.7
         }
-        self.emit(Action::Join { conn, group }); // J2.3
+        cx.out.emit(Action::Join { conn, group }); // J2.3
     }
 
     /// Ends the wait of a session for history, without a replay.
-    pub(crate) fn stop_waiting(&mut self, conn: ConnId) {
+    pub(super) fn stop_waiting(&mut self, cx: &mut Context, conn: ConnId) {
         let Some(session) = self.session_mut(conn) else {
             return;
         };
@@ -62,13 +64,13 @@ impl Node {
         };
         session.delivery = DeliveryState::Live;
         let group = session.group;
-        self.timers.disarm(deadline, Timer::History(conn));
-        self.channels
+        cx.out.timers.disarm(deadline, Timer::History(conn));
+        cx.channels
             .update(group, |channel| channel.stop_waiting(conn));
     }
 
     /// Ends the replay of a session, completed or not (L3.7).
-    pub(crate) fn end_replay(&mut self, conn: ConnId) {
+    pub(super) fn end_replay(&mut self, cx: &mut Context, conn: ConnId) {
         let Some(session) = self.session_mut(conn) else {
             return;
         };
@@ -77,32 +79,59 @@ impl Node {
         };
         session.delivery = DeliveryState::Live;
         let group = session.group;
-        self.timers.disarm(deadline, Timer::Replay(conn));
-        self.channels
+        cx.out.timers.disarm(deadline, Timer::Replay(conn));
+        cx.channels
             .update(group, |channel| channel.history.end_replay(id));
     }
 
-    /// Starts the replays of all members that wait for a channel's history, within the limit on
-    /// work per event.
-    pub(crate) fn end_waiting(&mut self, now: Now, group: GroupId) {
-        self.released_channels.insert(group);
-        self.start_released_replays(now);
+    /// Starts the replays of all members that wait for the history of these channels, within the
+    /// limit on work per event.
+    pub(crate) fn end_waiting(&mut self, cx: &mut Context, groups: &[GroupId]) {
+        self.released_channels.extend(groups);
+        self.start_released_replays(cx);
     }
 
     /// Starts replays of released members, within the limit on work per event.
-    pub(crate) fn start_released_replays(&mut self, now: Now) {
+    pub(crate) fn start_released_replays(&mut self, cx: &mut Context) {
         while let Some(group) = self.released_channels.first().copied() {
-            let channel = self.channels.get(group);
+            let channel = cx.channels.get(group);
             let Some(conn) =
                 channel.and_then(|channel| channel.awaiting_history.keys().next().copied())
             else {
                 self.released_channels.pop_first();
                 continue;
             };
-            if self.frames_replayed >= REPLAY_BATCH {
-                return self.timers.arm(now.mono, Timer::Relief);
+            if self.has_replayed_enough() {
+                return cx.out.timers.arm(cx.now.mono, Timer::Relief);
             }
-            self.start_replay(now, conn, None);
+            self.start_replay(cx, conn, None);
         }
+    }
+
+    /// Starts the replays of all members that wait, whatever that costs.
+    pub(crate) fn end_all_waiting(&mut self, cx: &mut Context) {
+        for conn in self.connections().collect::<Vec<_>>() {
+            if let Some(DeliveryState::AwaitHistory { .. }) =
+                self.session(conn).map(|it| &it.delivery)
+            {
+                self.start_replay(cx, conn, None);
+            }
+        }
+    }
+
+    /// Renews the limit on work.
+    pub(crate) fn begin_event(&mut self) {
+        self.frames_replayed = 0;
+        self.replays_begun.clear();
+    }
+
+    /// Whether the current event has reached its limit on replayed frames.
+    pub(crate) fn has_replayed_enough(&self) -> bool {
+        self.frames_replayed >= REPLAY_BATCH
+    }
+
+    /// Whether the current event started the replay, so that the socket had no chance to accept it.
+    pub(crate) fn is_replay_new(&self, conn: ConnId) -> bool {
+        self.replays_begun.contains(&conn)
     }
 }

@@ -2,36 +2,39 @@
 
 use super::channel_sync::{ChannelSync, SyncState};
 use super::link::{Control, JoinScan, LinkEnd};
+use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Now, Timer, Violation};
+use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Timer, Violation};
 use crate::channel::Channel;
-use crate::node::Node;
+use crate::context::Context;
 
-impl Node {
+impl Links {
     /// Whether the channel has members here or below, or had some lately (C1.1, C1.2).
-    pub(super) fn is_wanted(&self, now: Now, group: GroupId) -> bool {
-        self.channels.get(group).is_some_and(|channel| {
+    pub(super) fn is_wanted(&self, cx: &Context, group: GroupId) -> bool {
+        cx.channels.get(group).is_some_and(|channel| {
             !channel.members.is_empty()
-                || channel.wanted_until.is_some_and(|until| until > now.mono)
+                || channel
+                    .wanted_until
+                    .is_some_and(|until| until > cx.now.mono)
                 || self.is_wanted_below(group, channel)
         })
     }
 
     pub(crate) fn is_wanted_below(&self, group: GroupId, channel: &Channel) -> bool {
         channel.links.iter().any(|conn| {
-            let link = self.peering.links.get(conn);
+            let link = self.by_conn.get(conn);
             link.is_some_and(|link| link.channels.contains_key(&group))
-                && self.peering.link_end(*conn) == Some(LinkEnd::Upper)
+                && self.link_end(*conn) == Some(LinkEnd::Upper)
         })
     }
 
     /// Joins a channel on the upstream link, unless it is joined there (C1.1).
-    pub(crate) fn join_upstream(&mut self, group: GroupId) {
-        self.bridges.recheck(group);
-        let Some(conn) = self.peering.upstream else {
+    pub(crate) fn join_upstream(&mut self, cx: &mut Context, group: GroupId) {
+        self.effects.push_back(Effect::UseChanged(group));
+        let Some(conn) = self.upstream else {
             return;
         };
-        let Some(link) = self.peering.links.get_mut(&conn) else {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
         match link.channels.get_mut(&group) {
@@ -44,15 +47,15 @@ impl Node {
                 link.channels
                     .insert(group, ChannelSync::new(SyncState::JoinPending)); // C1.1
                 link.queue_channel(group);
-                self.peering.pending_links.insert(conn);
-                self.add_link(conn, group);
+                self.pending.insert(conn);
+                Self::add_link(cx, conn, group);
             }
         }
     }
 
     /// Whether the channel has the upstream's history, or can't get it (W1.1).
     pub(crate) fn is_synced(&self, group: GroupId) -> bool {
-        let Some(link) = self.peering.upstream_link() else {
+        let Some(link) = self.upstream_link() else {
             return true;
         };
         link.channels
@@ -68,53 +71,53 @@ impl Node {
 
     /// Starts the scan for channels to join on a new upstream link (C1.3).
     pub(crate) fn schedule_joins(&mut self, conn: ConnId) {
-        if let Some(link) = self.peering.links.get_mut(&conn) {
+        if let Some(link) = self.by_conn.get_mut(&conn) {
             link.scan = Some((JoinScan::Wanted, GroupId(0)));
-            self.peering.pending_links.insert(conn);
+            self.pending.insert(conn);
         }
     }
 
     /// Handles a join: a request of the lower end, or the reply of the upper end.
-    pub(super) fn handle_join(
+    pub(crate) fn handle_join(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         conn: ConnId,
         channel: &Name,
         have: &[(NodeId, u64)],
-    ) {
-        match self.peering.link_end(conn) {
-            Some(LinkEnd::Lower) => self.handle_join_reply(now, conn, channel, have),
-            Some(LinkEnd::Upper) => self.handle_join_request(now, conn, channel, have),
-            Some(LinkEnd::Turning) | None => {}
+    ) -> Result<(), Violation> {
+        match self.link_end(conn) {
+            Some(LinkEnd::Lower) => self.handle_join_reply(cx, conn, channel, have),
+            Some(LinkEnd::Upper) => self.handle_join_request(cx, conn, channel, have),
+            Some(LinkEnd::Turning) | None => Ok(()),
         }
     }
 
     /// Handles a request of the lower end (C1.4).
-    pub(super) fn handle_join_request(
+    fn handle_join_request(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         conn: ConnId,
         name: &Name,
         have: &[(NodeId, u64)],
-    ) {
-        let known = self.channels.id(name);
-        let Some(link) = self.peering.links.get_mut(&conn) else {
-            return;
+    ) -> Result<(), Violation> {
+        let known = cx.channels.id(name);
+        let Some(link) = self.by_conn.get_mut(&conn) else {
+            return Ok(());
         };
         let joined = known.is_some_and(|group| link.channels.contains_key(&group));
-        let full = link.channels.len() >= self.config.peering.channels
-            || known.is_none() && self.channels.is_full(&self.config);
+        let full = link.channels.len() >= cx.config.peering.channels
+            || known.is_none() && cx.channels.is_full(&cx.config);
         if !joined && full {
             // C1.8
             if link.is_control_queue_full() {
-                return self.close_for_violation(now, conn, Violation::LinkFlood);
+                return Err(Violation::LinkFlood);
             }
             link.queue_control(Control::Refuse(name.clone()));
-            self.peering.pending_links.insert(conn);
-            return;
+            self.pending.insert(conn);
+            return Ok(());
         }
-        let group = self.channels.get_or_create(name);
-        let due = now.mono + self.config.peering.history_wait;
+        let group = cx.channels.get_or_create(name);
+        let due = cx.now.mono + cx.config.peering.history_wait;
         let sync = link
             .channels
             .entry(group)
@@ -133,14 +136,15 @@ impl Node {
             }
         }
         sync.state = serving(due, owed.saturating_add(1));
-        self.add_link(conn, group);
-        self.set_peer_versions(conn, group, have);
-        self.peering.rechecks.add(due, group); // S3.2
-        self.join_upstream(group);
+        Self::add_link(cx, conn, group);
+        self.set_peer_versions(cx, conn, group, have);
+        self.rechecks.add(due, group); // S3.2
+        self.join_upstream(cx, group);
+        Ok(())
     }
 
-    pub(super) fn add_link(&mut self, conn: ConnId, group: GroupId) {
-        self.channels.update(group, |channel| {
+    fn add_link(cx: &mut Context, conn: ConnId, group: GroupId) {
+        cx.channels.update(group, |channel| {
             if !channel.links.contains(&conn) {
                 channel.links.push(conn);
             }
@@ -148,20 +152,21 @@ impl Node {
     }
 
     /// The other end stated what it has of a channel. It gets everything newer (S1.5).
-    pub(super) fn set_peer_versions(
+    fn set_peer_versions(
         &mut self,
+        cx: &mut Context,
         conn: ConnId,
         group: GroupId,
         have: &[(NodeId, u64)],
     ) {
-        let own = self.node_id;
-        let Some(link) = self.peering.links.get_mut(&conn) else {
+        let own = cx.node_id;
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
         let Some(sync) = link.channels.get_mut(&group) else {
             return;
         };
-        self.channels.update(group, |channel| {
+        cx.channels.update(group, |channel| {
             // The history has no entries of an origin that the channel does not know.
             let known = |(origin, _): &&(NodeId, u64)| {
                 *origin == own || channel.versions.highest(*origin).is_some()
@@ -170,87 +175,100 @@ impl Node {
             raise_own_seq(channel, own, have);
         });
         link.queue_channel(group);
-        self.peering.pending_links.insert(conn);
+        self.pending.insert(conn);
     }
 
     /// Handles the reply of the upper end (C1.5).
-    pub(super) fn handle_join_reply(
+    fn handle_join_reply(
         &mut self,
-        now: Now,
+        cx: &mut Context,
         conn: ConnId,
         name: &Name,
         have: &[(NodeId, u64)],
-    ) {
-        let group = self.channels.id(name);
-        let sync = group.and_then(|group| Some((group, self.peering.channel_mut(conn, group)?)));
+    ) -> Result<(), Violation> {
+        let group = cx.channels.id(name);
+        let sync = group.and_then(|group| Some((group, self.channel_mut(conn, group)?)));
         // C1.5: a reply needs a request.
         let Some((group, sync)) = sync.filter(|(_, sync)| sync.state == SyncState::AwaitJoinReply)
         else {
-            return self.close_for_violation(now, conn, Violation::LinkFrame);
+            return Err(Violation::LinkFrame);
         };
         let (done, leaving) = (false, false);
         sync.state = SyncState::Joined { done, leaving };
-        self.set_peer_versions(conn, group, have);
+        self.set_peer_versions(cx, conn, group, have);
+        Ok(())
     }
 
     /// The upper end has sent everything that this node lacked (S3.1).
-    pub(super) fn handle_done(&mut self, now: Now, conn: ConnId, name: &Name) {
-        if self.peering.upstream != Some(conn) {
-            return self.close_for_violation(now, conn, Violation::LinkFrame);
+    pub(crate) fn handle_done(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        name: &Name,
+    ) -> Result<(), Violation> {
+        if self.upstream != Some(conn) {
+            return Err(Violation::LinkFrame);
         }
-        let group = self.channels.id(name);
-        let Some(group) = group else { return };
-        let sync = self.peering.channel_mut(conn, group);
+        let group = cx.channels.id(name);
+        let Some(group) = group else { return Ok(()) };
+        let sync = self.channel_mut(conn, group);
         let Some(SyncState::Joined { done, .. }) = sync.map(|sync| &mut sync.state) else {
-            return; // The channel was left meanwhile.
+            return Ok(()); // The channel was left meanwhile.
         };
-        self.stats.link_resyncs += u64::from(!*done);
+        cx.out.stats.link_resyncs += u64::from(!*done);
         *done = true;
-        self.channel_synced(now, group);
+        self.channel_synced(cx, group);
+        Ok(())
     }
 
     /// The lower end leaves a channel, or the upper end refuses a join.
-    pub(super) fn handle_leave(&mut self, now: Now, conn: ConnId, name: &Name) {
-        let Some(group) = self.channels.id(name) else {
-            return;
+    pub(crate) fn handle_leave(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        name: &Name,
+    ) -> Result<(), Violation> {
+        let Some(group) = cx.channels.id(name) else {
+            return Ok(());
         };
-        match self.peering.link_end(conn) {
-            Some(LinkEnd::Upper) => self.leave_link(now, conn, group),
+        match self.link_end(conn) {
+            Some(LinkEnd::Upper) => self.leave_link(cx, conn, group),
             Some(LinkEnd::Lower) => {
-                let Some(sync) = self.peering.channel_mut(conn, group) else {
-                    return;
+                let Some(sync) = self.channel_mut(conn, group) else {
+                    return Ok(());
                 };
                 if sync.state != SyncState::AwaitJoinReply {
-                    return self.close_for_violation(now, conn, Violation::LinkFrame);
+                    return Err(Violation::LinkFrame);
                 }
-                let retry = now.mono + self.config.peering.backoff_max;
+                let retry = cx.now.mono + cx.config.peering.backoff_max;
                 sync.state = SyncState::Refused { retry }; // C1.8
-                self.stats.link_refusals += 1;
-                self.peering.rechecks.add(retry, group);
-                self.channel_synced(now, group);
+                cx.out.stats.link_refusals += 1;
+                self.rechecks.add(retry, group);
+                self.channel_synced(cx, group);
             }
             Some(LinkEnd::Turning) | None => {}
         }
+        Ok(())
     }
 
-    pub(super) fn leave_link(&mut self, now: Now, conn: ConnId, group: GroupId) {
-        let link = self.peering.links.get_mut(&conn);
+    pub(super) fn leave_link(&mut self, cx: &mut Context, conn: ConnId, group: GroupId) {
+        let link = self.by_conn.get_mut(&conn);
         if link.is_some_and(|link| link.remove_channel(group)) {
-            self.remove_link_from_channel(now, conn, group);
+            self.remove_link_from_channel(cx, conn, group);
         }
     }
 
-    pub(super) fn remove_link_from_channel(&mut self, now: Now, conn: ConnId, group: GroupId) {
-        self.channels.update(group, |channel| {
+    fn remove_link_from_channel(&mut self, cx: &mut Context, conn: ConnId, group: GroupId) {
+        cx.channels.update(group, |channel| {
             channel.links.retain(|link| *link != conn);
         });
-        self.check_interest(now, group);
-        self.arm_expiry(now); // L1.3, S2.1
+        self.check_interest(cx, group);
+        cx.arm_expiry(); // L1.3, S2.1
     }
 
     /// Removes all channels from a link, a limited number per event.
-    pub(crate) fn remove_link_channels(&mut self, now: Now, conn: ConnId) {
-        let Some(link) = self.peering.links.get_mut(&conn) else {
+    pub(crate) fn remove_channels(&mut self, cx: &mut Context, conn: ConnId) {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
         let channels = core::mem::take(&mut link.channels);
@@ -258,27 +276,27 @@ impl Node {
         link.scan = None;
         link.retained_bytes = 0;
         if !channels.is_empty() {
-            self.peering.stale_channels.push((conn, channels));
-            self.timers.arm(now.mono, Timer::Relief);
+            self.stale_channels.push((conn, channels));
+            cx.out.timers.arm(cx.now.mono, Timer::Relief);
         }
     }
 
     /// Removes some channels of links that were closed or turned.
-    pub(crate) fn detach_stale_channels(&mut self, now: Now) {
+    pub(crate) fn detach_stale_channels(&mut self, cx: &mut Context) {
         let mut left = BATCH;
-        while let Some((conn, channels)) = self.peering.stale_channels.last_mut() {
+        while let Some((conn, channels)) = self.stale_channels.last_mut() {
             let Some((group, _)) = channels.pop_first() else {
-                self.peering.stale_channels.pop();
+                self.stale_channels.pop();
                 continue;
             };
             let conn = *conn;
-            let again = self.peering.channel_mut(conn, group).is_some();
+            let again = self.channel_mut(conn, group).is_some();
             if !again {
-                self.remove_link_from_channel(now, conn, group);
+                self.remove_link_from_channel(cx, conn, group);
             }
             left -= 1;
             if left == 0 {
-                return self.timers.arm(now.mono, Timer::Relief);
+                return cx.out.timers.arm(cx.now.mono, Timer::Relief);
             }
         }
     }

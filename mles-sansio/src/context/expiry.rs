@@ -2,31 +2,24 @@
 
 use core::time::Duration;
 
-use crate::api::{Instant, Notice, Now, Timer, micros};
-use crate::node::Node;
+use super::Context;
+use crate::api::{Instant, Notice, Timer, micros};
 
-/// The expiry timer.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Expiry {
-    /// When the timer is due, if it is armed.
-    pub(crate) armed: Option<Instant>,
-}
-
-impl Node {
+impl Context {
     /// Deletes the channel that was unused longest, if its history has expired (L1.3), and arms the
     /// timer again: at once if more may be due, and after an hour at most, because the wall clock
     /// can jump.
-    pub(crate) fn expire_history(&mut self, now: Now) {
-        self.expiry.armed = None;
+    pub(crate) fn expire_history(&mut self) {
+        self.expiry_at = None;
         let after = micros(self.config.history_expiry);
         if let Some((last, group)) = self.channels.oldest_idle()
-            && last.saturating_add(after) <= now.unix
-            && self.expiry_paused_until() <= now.mono
+            && last.saturating_add(after) <= self.now.unix
+            && self.expiry_paused_until() <= self.now.mono
             && let Some(channel) = self.channels.forget(group)
         {
-            self.notice(Notice::Expired { channel });
+            self.out.notice(Notice::Expired { channel });
         }
-        self.arm_expiry(now);
+        self.arm_expiry();
     }
 
     fn expiry_paused_until(&self) -> Instant {
@@ -35,24 +28,24 @@ impl Node {
     }
 
     /// Arms the timer for the channel that was unused longest, if there is one.
-    pub(crate) fn arm_expiry(&mut self, now: Now) {
+    pub(crate) fn arm_expiry(&mut self) {
         let Some((last, _)) = self.channels.oldest_idle() else {
             return;
         };
         let due = last.saturating_add(micros(self.config.history_expiry));
-        let paused = self.expiry_paused_until().micros_since(now.mono);
+        let paused = self.expiry_paused_until().micros_since(self.now.mono);
         let wait = due
-            .saturating_sub(now.unix)
+            .saturating_sub(self.now.unix)
             .max(paused)
             .min(EXPIRY_CHECK_INTERVAL);
-        let at = now.mono + Duration::from_micros(wait);
-        match self.expiry.armed {
+        let at = self.now.mono + Duration::from_micros(wait);
+        match self.expiry_at {
             Some(armed) if armed <= at => return,
-            Some(armed) => self.timers.disarm(armed, Timer::Expiry),
+            Some(armed) => self.out.timers.disarm(armed, Timer::Expiry),
             None => {}
         }
-        self.timers.arm(at, Timer::Expiry);
-        self.expiry.armed = Some(at);
+        self.out.timers.arm(at, Timer::Expiry);
+        self.expiry_at = Some(at);
     }
 }
 

@@ -1,15 +1,15 @@
 //! Frames that are sent on links. Old, new and delayed messages follow the same rule (spec: C1, S1,
 //! S3).
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::Links;
 use super::channel_sync::SyncState;
-use super::link::{Control, JoinScan, Link};
+use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Action, Closing, ConnId, Frame, GroupId, NodeId, Now, Timer};
+use crate::api::{ConnId, Frame, GroupId, NodeId, Timer};
 use crate::channel::Channel;
-use crate::node::Node;
+use crate::context::Context;
 use crate::wire::link_frame::{Label, LinkFrame};
 
 /// Limits on a batch: frames, and bytes besides the last message.
@@ -19,102 +19,73 @@ const BATCH_BYTES: usize = 256 * 1024;
 /// Limit on the channels that are checked for a batch. Most have nothing to send.
 const BATCH_CHANNELS: usize = 1024;
 
-impl Node {
-    /// Sends one batch on each link whose socket is ready.
-    pub(crate) fn write_to_links(&mut self, now: Now) {
-        let mut later = Vec::new();
-        while let Some(conn) = self.peering.pending_links.pop_first() {
-            let Some(link) = self.peering.links.get(&conn) else {
-                continue;
-            };
-            if link.writing || !link.has_work() {
-                continue;
-            }
-            // O1.7: nothing leaves with a date that the other end has not checked.
-            if link.was_clock_set(now) {
-                self.close(now, conn, Closing::Restarting);
-                continue;
-            }
-            let frames = self.next_batch(now, conn);
-            if frames.is_empty() {
-                later.push(conn);
-                continue;
-            }
-            if let Some(link) = self.peering.links.get_mut(&conn) {
-                link.writing = true;
-            }
-            let frames: Arc<[Frame]> = frames.into();
-            self.emit(Action::Replay { conn, frames });
-        }
-        for conn in later {
-            let link = self.peering.links.get(&conn);
-            if link.is_some_and(Link::has_work) {
-                // None of the checked channels had anything to send, and others are left.
-                self.peering.pending_links.insert(conn);
-                self.timers.arm(now.mono, Timer::Relief);
-            }
-        }
-        self.arm_recheck();
-    }
-
-    fn arm_recheck(&mut self) {
-        let first = self.peering.rechecks.first();
-        if first == self.peering.recheck_armed {
+impl Links {
+    pub(crate) fn arm_recheck(&mut self, cx: &mut Context) {
+        let first = self.rechecks.first();
+        if first == self.recheck_armed {
             return;
         }
-        if let Some(armed) = self.peering.recheck_armed {
-            self.timers.disarm(armed, Timer::Review);
+        if let Some(armed) = self.recheck_armed {
+            cx.out.timers.disarm(armed, Timer::Review);
         }
         if let Some(at) = first {
-            self.timers.arm(at, Timer::Review);
+            cx.out.timers.arm(at, Timer::Review);
         }
-        self.peering.recheck_armed = first;
+        self.recheck_armed = first;
     }
 
-    /// Composes the next batch for a link.
-    fn next_batch(&mut self, now: Now, conn: ConnId) -> Vec<Frame> {
+    /// Composes the next batch for a link. `path` has the nodes above this one.
+    pub(crate) fn next_batch(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        path: &[NodeId],
+    ) -> Vec<Frame> {
+        let uid = cx.node_id;
+        let path_frame = |turn| LinkFrame::Path {
+            uid,
+            path: path.to_vec(),
+            turn,
+        };
         let mut batch = Batch::default();
         while !batch.is_full()
-            && let Some(link) = self.peering.links.get_mut(&conn)
+            && let Some(link) = self.by_conn.get_mut(&conn)
             && let Some(control) = link.next_control()
         {
             let frame = match control {
-                Control::Path => self.path_frame(false),
-                Control::Turn | Control::ConfirmTurn => self.path_frame(true),
-                Control::Refuse(channel) => {
-                    let uid = self.node_id;
-                    LinkFrame::Leave { uid, channel }
-                }
+                Control::Path => path_frame(false),
+                Control::Turn | Control::ConfirmTurn => path_frame(true),
+                Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
             };
             batch.put(frame.compose());
         }
         for _ in 0..BATCH_FRAMES {
-            if batch.is_full() || !self.scan_channels(now, conn) {
+            if batch.is_full() || !self.scan_channels(cx, conn) {
                 break;
             }
         }
         let mut channels = 0;
         while !batch.is_full()
             && channels < BATCH_CHANNELS
-            && let Some(link) = self.peering.links.get_mut(&conn)
+            && let Some(link) = self.by_conn.get_mut(&conn)
             && let Some(group) = link.next_ready_channel()
         {
             channels += 1;
-            self.write_channel(now, conn, group, &mut batch);
+            self.write_channel(cx, conn, group, &mut batch);
         }
         batch.frames
     }
 
     /// Checks the next channel in the scan for channels to join on a new upstream link. Returns
     /// whether the scan continues (C1.3).
-    fn scan_channels(&mut self, now: Now, conn: ConnId) -> bool {
-        let Some(link) = self.peering.links.get(&conn) else {
+    fn scan_channels(&mut self, cx: &mut Context, conn: ConnId) -> bool {
+        let Some(link) = self.by_conn.get(&conn) else {
             return false;
         };
         let Some((pass, from)) = link.scan else {
             return false;
         };
-        let next = self.channels.iter_from(from).next();
+        let next = cx.channels.iter_from(from).next();
         let next = next.map(|(group, channel)| (group, !channel.history.is_empty()));
         let scan = match (next, pass) {
             (Some((group, _)), _) => Some((pass, GroupId(group.0 + 1))),
@@ -122,17 +93,17 @@ impl Node {
             (None, JoinScan::HistoryOnly) => None,
         };
         let joined = next.is_some_and(|(group, _)| link.channels.contains_key(&group));
-        if let Some(link) = self.peering.links.get_mut(&conn) {
+        if let Some(link) = self.by_conn.get_mut(&conn) {
             link.scan = scan;
         }
         if let Some((group, has_history)) = next {
             let due = match pass {
-                JoinScan::Wanted => self.is_wanted(now, group),
+                JoinScan::Wanted => self.is_wanted(cx, group),
                 JoinScan::HistoryOnly => has_history,
             };
             // Channels in use come first, then those that only have history.
             if due && !joined {
-                self.join_upstream(group); // C1.3
+                self.join_upstream(cx, group); // C1.3
             }
         }
         scan.is_some()
@@ -140,13 +111,13 @@ impl Node {
 
     /// Adds the frames of one channel to the batch. They fill at most half of it, so that other
     /// channels get their share.
-    fn write_channel(&mut self, now: Now, conn: ConnId, group: GroupId, batch: &mut Batch) {
-        let uid = self.node_id;
+    fn write_channel(&mut self, cx: &mut Context, conn: ConnId, group: GroupId, batch: &mut Batch) {
+        let uid = cx.node_id;
         let synchronised = self.is_synced(group);
-        let Some(link) = self.peering.links.get_mut(&conn) else {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
-        let (Some(sync), Some(channel)) = (link.channels.get_mut(&group), self.channels.get(group))
+        let (Some(sync), Some(channel)) = (link.channels.get_mut(&group), cx.channels.get(group))
         else {
             return;
         };
@@ -179,14 +150,14 @@ impl Node {
             if more {
                 break;
             }
-            if entry.ts > now.unix.saturating_add(AHEAD_MAX) {
+            if entry.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
                 ahead = true; // F1.6: the wall clock was set back. Later entries are even further ahead.
                 break;
             }
             let fits = entry.frame.payload.len() as u64 <= link.max_payload; // F1.5
             sync.mark_handled(&entry, fits);
             if !fits {
-                self.stats.link_too_big += 1; // F1.5
+                cx.out.stats.link_too_big += 1; // F1.5
                 continue;
             }
             let label = Label {
@@ -198,7 +169,7 @@ impl Node {
             };
             batch.put(LinkFrame::Message(label).compose());
             batch.put(entry.frame);
-            self.stats.link_sent += 1;
+            cx.out.stats.link_sent += 1;
             link.sent += 1;
         }
         link.retained_bytes = link.retained_bytes - before + sync.retained();
@@ -207,17 +178,17 @@ impl Node {
         if more {
             return link.queue_channel(group);
         }
-        if ahead && self.wall_clock.trusted_in(now) == 0 {
-            return self.correct_dates(now, group); // S2.5
+        if ahead && cx.wall_clock.trusted_in(cx.now) == 0 {
+            return self.correct_dates(cx, group); // S2.5
         }
         if ahead {
-            let later = now.mono + self.config.peering.backoff_max;
-            self.peering.rechecks.add(later, group);
+            let later = cx.now.mono + cx.config.peering.backoff_max;
+            self.rechecks.add(later, group);
         }
         match &mut sync.state {
             SyncState::Serving { done, due, .. } => {
                 // S3.2: after this node's own upstream, or at the deadline.
-                if !*done && (synchronised || *due <= now.mono) {
+                if !*done && (synchronised || *due <= cx.now.mono) {
                     *done = true; // S3.1, S3.2
                     let channel = name();
                     batch.put(LinkFrame::Done { uid, channel }.compose());
@@ -226,7 +197,7 @@ impl Node {
             SyncState::Joined { leaving: true, .. } if !ahead => {
                 let channel = name();
                 batch.put(LinkFrame::Leave { uid, channel }.compose()); // C1.7
-                self.leave_link(now, conn, group);
+                self.leave_link(cx, conn, group);
             }
             SyncState::Joined { .. }
             | SyncState::JoinPending
@@ -237,24 +208,24 @@ impl Node {
 
     /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
     /// (S2.5).
-    fn correct_dates(&mut self, now: Now, group: GroupId) {
-        let Some(correction) = self.channels.correct_dates(group, now) else {
+    fn correct_dates(&mut self, cx: &mut Context, group: GroupId) {
+        let Some(correction) = cx.channels.correct_dates(group, cx.now) else {
             return;
         };
-        let Some(channel) = self.channels.get(group) else {
+        let Some(channel) = cx.channels.get(group) else {
             return;
         };
         for conn in &channel.links {
-            let Some(link) = self.peering.links.get_mut(conn) else {
+            let Some(link) = self.by_conn.get_mut(conn) else {
                 continue;
             };
             if let Some(sync) = link.channels.get_mut(&group) {
                 sync.correct_dates(&correction);
                 link.queue_channel(group);
-                self.peering.pending_links.insert(*conn);
+                self.pending.insert(*conn);
             }
         }
-        self.date_corrections.push(correction);
+        cx.out.date_corrections.push(correction);
     }
 }
 

@@ -1,0 +1,99 @@
+//! Accepting messages: numbers, time stamps and duplicates (spec: M1, M3, S1).
+
+use super::{Channel, Dropped};
+use crate::api::limits::NUMBER_MAX;
+use crate::api::{Action, Config, Entry, Frame, Frames, Name, NodeId, Now};
+
+/// An accepted message with all that its distribution needs.
+pub(crate) struct Accepted {
+    pub(crate) frames: Frames,
+    pub(crate) members: usize,
+    pub(crate) stored: Option<Action>,
+    /// A copy for links and bridges, if the channel has any.
+    pub(crate) for_peers: Option<Entry>,
+    pub(crate) dropped: Dropped,
+    /// Whether the wait for history has to end (W1.5).
+    pub(crate) waiting_costs_too_much: bool,
+}
+
+impl Channel {
+    /// Accepts a message that has no sequence number yet (M1.4). Returns uid and frame if the
+    /// numbers of this node are used up.
+    pub(crate) fn accept_own(
+        &mut self,
+        now: Now,
+        origin: NodeId,
+        uid: Name,
+        frame: Frame,
+        config: &Config,
+    ) -> Result<Accepted, (Name, Frame)> {
+        // S1.4: the node has to take a new id.
+        if self.seq + 1 >= NUMBER_MAX {
+            return Err((uid, frame)); // S1.4
+        }
+        self.seq += 1; // M3.11
+        self.last_ts = next_timestamp(now, self.last_timestamp(now));
+        self.own_ts = self.last_ts;
+        let entry = Entry {
+            origin,
+            seq: self.seq,
+            ts: self.last_ts,
+            uid,
+            frame,
+        };
+        Ok(self.accept(entry, config))
+    }
+
+    /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
+    /// `origins` the limit on the version vector.
+    pub(crate) fn accept_numbered(
+        &mut self,
+        own: NodeId,
+        mut entry: Entry,
+        origins: usize,
+        config: &Config,
+    ) -> Option<Accepted> {
+        if self.has_accepted(own, &entry) {
+            return None;
+        }
+        let (origin, seq, ts) = (entry.origin, entry.seq, entry.ts);
+        if origin == own {
+            self.seq = seq; // S1.4
+            self.own_ts = self.own_ts.max(ts);
+        } else {
+            // S2.5: the other end may have corrected its dates before this node does.
+            entry.ts = self.versions.record(origin, seq, ts, origins);
+        }
+        self.last_ts = self.last_ts.max(entry.ts);
+        Some(self.accept(entry, config))
+    }
+
+    /// Stores a new message in the history.
+    fn accept(&mut self, entry: Entry, config: &Config) -> Accepted {
+        let stored = config.store_history.then(|| Action::StoreHistory {
+            channel: self.name.clone(),
+            entry: entry.clone(),
+        });
+        let frame = entry.frame.clone();
+        let frames = match self.take_left_out(&entry.uid) {
+            Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
+            Some(_) | None => frame.into(),
+        };
+        let leaves = !self.links.is_empty() || self.bridges > 0;
+        Accepted {
+            frames,
+            members: self.members.len(),
+            stored,
+            for_peers: leaves.then(|| entry.clone()),
+            dropped: self.store(entry, config),
+            waiting_costs_too_much: self.waiting_costs_too_much(config),
+        }
+    }
+}
+
+/// The next time stamp of a channel: the wall clock, or `last + 1` if that is later (M3.1).
+fn next_timestamp(now: Now, last: u64) -> u64 {
+    // A wall clock beyond 2^53 is broken and ignored.
+    let date = if now.unix < NUMBER_MAX { now.unix } else { 0 };
+    date.max(last + 1) // M3.1
+}

@@ -1,0 +1,47 @@
+//! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
+//! nothing of each other.
+
+use crate::api::{Config, Instant, NodeId, Now};
+use crate::channel::channels::Channels;
+
+mod expiry;
+mod input;
+mod output;
+#[cfg(test)]
+mod testing;
+mod timers;
+mod wall_clock;
+
+pub(crate) use input::Input;
+pub(crate) use output::Output;
+use wall_clock::WallClock;
+
+/// A part changes `channels` and `out`, and reads the rest.
+#[derive(Clone, Debug)]
+pub(crate) struct Context {
+    /// The time of the current event.
+    pub(crate) now: Now,
+    pub(crate) wall_clock: WallClock,
+    pub(crate) config: Config,
+    pub(crate) node_id: NodeId,
+    pub(crate) shutting_down: bool,
+    pub(crate) channels: Channels,
+    /// When the expiry timer is due, if it is armed.
+    pub(crate) expiry_at: Option<Instant>,
+    pub(crate) out: Output,
+}
+
+impl Context {
+    pub(crate) fn new(config: Config, node_id: NodeId) -> Self {
+        Self {
+            now: Now::default(),
+            wall_clock: WallClock::default(),
+            config,
+            node_id,
+            shutting_down: false,
+            channels: Channels::default(),
+            expiry_at: None,
+            out: Output::default(),
+        }
+    }
+}

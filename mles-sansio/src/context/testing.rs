@@ -1,0 +1,35 @@
+//! What tests of a part need in place of a node.
+
+use alloc::vec::Vec;
+
+use super::{Context, Output};
+use crate::api::{Action, Config, GroupId, NodeId, Timer};
+
+impl Context {
+    /// The context of node 1, in which alice is a member of the channel `room`.
+    pub(crate) fn with_member(config: Config) -> (Self, GroupId) {
+        let mut cx = Self::new(config, NodeId(1));
+        cx.now.unix = 1_700_000_000_000_000;
+        let room = cx.channels.get_or_create(&"room".into());
+        cx.channels.update(room, |channel| {
+            channel.members.insert("alice".into(), crate::ConnId(100))
+        });
+        (cx, room)
+    }
+
+    /// Lets time pass until the next timer is due.
+    pub(crate) fn wait(&mut self) -> Timer {
+        self.now.mono = self.out.timers.next().unwrap().0;
+        self.out.timers.due(self.now.mono).unwrap()
+    }
+}
+
+impl Output {
+    /// The actions since the last call, without notices.
+    pub(crate) fn take(&mut self) -> Vec<Action> {
+        let actions = self.actions.drain(..);
+        actions
+            .filter(|it| !matches!(it, Action::Notice(_)))
+            .collect()
+    }
+}

@@ -1,0 +1,161 @@
+//! What an effect of one part means for the others (spec: J2, M1, S1.2, B1.4, W1).
+
+use alloc::collections::BTreeSet;
+
+use super::Node;
+use crate::api::limits::BATCH;
+use crate::api::{Action, BridgeId, Closing, ConnId, Frame, GroupId, Name, NodeId, Notice};
+use crate::channel::accept::Accepted;
+use crate::context::Input;
+use crate::session::Joiner;
+use crate::wire::header;
+use crate::{peering, session};
+
+/// Where a message came from. It is not sent back there.
+#[derive(Clone, Copy, Debug)]
+enum Sender {
+    Session(ConnId),
+    Link(ConnId),
+    Bridge(BridgeId),
+}
+
+impl Node {
+    /// Passes an event of a connection to the part that owns it.
+    pub(super) fn route(&mut self, conn: ConnId, input: Input) {
+        if self.peering.owns(conn) {
+            if let Some((group, accepted)) = self.peering.handle(&mut self.cx, conn, input) {
+                self.distribute(group, accepted, Sender::Link(conn)); // S1.2
+            }
+        } else if self.bridges.owns(conn) {
+            self.bridges.handle(&mut self.cx, conn, input);
+        } else if let Some(effect) = self.sessions.handle(&mut self.cx, conn, input) {
+            self.apply(effect);
+        }
+    }
+
+    /// Applies the effect of a session.
+    pub(super) fn apply(&mut self, effect: session::Effect) {
+        use session::Effect::{Handshake, Join, Left, Message};
+        let cx = &mut self.cx;
+        match effect {
+            Join(joiner) => self.join(joiner),
+            Message {
+                conn,
+                group,
+                uid,
+                frame,
+            } => {
+                self.accept(group, uid, frame, Sender::Session(conn)); // M1.1
+            }
+            Left(group) => {
+                self.peering.links.check_interest(cx, group);
+                cx.arm_expiry();
+            }
+            Handshake {
+                conn,
+                upgrade,
+                frame,
+            } => self.peering.accept_handshake(cx, conn, upgrade, &frame),
+        }
+    }
+
+    /// Applies the effects that bridges and peering have collected.
+    pub(super) fn settle(&mut self) {
+        while let Some(message) = self.bridges.next_message(&mut self.cx) {
+            let (bridge, group) = message.from;
+            self.accept(group, message.uid, message.frame, Sender::Bridge(bridge));
+        }
+        while let Some(effect) = self.peering.next_effect() {
+            match effect {
+                peering::Effect::UseChanged(group) => self.bridges.recheck(group),
+                peering::Effect::Synced(group) => {
+                    self.bridges.recheck(group);
+                    self.sessions.end_waiting(&mut self.cx, &[group]); // W1.2
+                }
+                peering::Effect::UpstreamLost => {
+                    self.bridges.recheck_all();
+                    // With more channels, the timers of their members end the other waits.
+                    let waiting = self.cx.channels.awaiting_history(BATCH);
+                    self.sessions.end_waiting(&mut self.cx, &waiting); // W1.2
+                }
+            }
+        }
+    }
+
+    /// Joins a channel: replay, membership, announcement, in this order. Thus nothing is lost,
+    /// repeated or reordered between history and live messages (J2.3).
+    fn join(&mut self, joiner: Joiner) {
+        let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
+        let group = self.cx.channels.get_or_create(&channel);
+        let waits = !self.peering.links.is_synced(group); // W1.1
+        self.sessions.join(&mut self.cx, group, joiner, waits);
+        self.peering.links.join_upstream(&mut self.cx, group); // C1.1
+        let announcement = header::announcement(&uid, &channel);
+        self.accept(group, uid.clone(), announcement, Sender::Session(conn)); // J3.3, J3.5
+        self.cx.out.emit(Action::Resume { conn, link: false });
+        self.cx.out.notice(Notice::Joined { conn, uid, channel });
+    }
+
+    /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
+    fn accept(&mut self, group: GroupId, uid: Name, frame: Frame, sender: Sender) {
+        let cx = &mut self.cx;
+        let accepted = cx.channels.update(group, |channel| {
+            channel.accept_own(cx.now, cx.node_id, uid, frame, &cx.config)
+        });
+        match accepted {
+            Some(Ok(accepted)) => self.distribute(group, accepted, sender),
+            Some(Err((uid, frame))) => {
+                self.take_new_node_id();
+                self.accept(group, uid, frame, sender);
+            }
+            None => panic!("a sender's channel exists as long as the sender does"),
+        }
+    }
+
+    /// Distributes an accepted message to everybody except its sender.
+    fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
+        let (cx, links) = (&mut self.cx, &mut self.peering.links);
+        let (member, link, bridge) = match sender {
+            Sender::Session(conn) => (Some(conn), None, None),
+            Sender::Link(conn) => (None, Some(conn), None),
+            Sender::Bridge(bridge) => (None, None, Some(bridge)),
+        };
+        if accepted.members > usize::from(member.is_some()) {
+            cx.out.emit(Action::Broadcast {
+                group,
+                except: member, // M1.2
+                frames: accepted.frames,
+            });
+        }
+        if let Some(stored) = accepted.stored {
+            cx.out.emit(stored);
+        }
+        if let Some(entry) = accepted.for_peers {
+            links.send(cx, group, &entry, link, &accepted.dropped); // S1.2
+            self.bridges.send(cx, group, &entry, bridge);
+        }
+        if accepted.waiting_costs_too_much {
+            self.sessions.end_waiting(cx, &[group]); // W1.5
+        }
+    }
+
+    /// Replaces the node id, because the next sequence number on a channel would be invalid. In
+    /// practice this happens only when a peer claims such a number for this node. The node closes
+    /// its links, which know it by the former id, and dials again.
+    ///
+    /// This visits every connection and every channel, and costs the peer its link.
+    fn take_new_node_id(&mut self) {
+        let cx = &mut self.cx;
+        // The messages of waiting sessions are recognised by the former id (W1.4).
+        self.sessions.end_all_waiting(cx);
+        for conn in self.peering.connections().collect::<BTreeSet<_>>() {
+            self.peering.close(cx, conn, Closing::Restarting);
+        }
+        let origins = cx.config.peering.origins;
+        cx.channels.start_new_origin(cx.node_id, origins);
+        self.node_id_changes += 1;
+        cx.node_id = NodeId::nth(&self.seed, self.node_id_changes);
+        let (root, hops) = (cx.node_id, 0);
+        cx.out.notice(Notice::Root { root, hops });
+    }
+}

@@ -1,0 +1,81 @@
+use alloc::vec;
+
+use super::*;
+
+const A: PeerId = PeerId(1);
+const B: PeerId = PeerId(2);
+
+/// Runs a test with a dialer without jitter, which has just got the peers A and B.
+fn with_dialer(test: impl FnOnce(&mut Dialer, &mut Situation)) {
+    let mut cx = Situation {
+        now: Instant::default(),
+        config: &PeeringConfig {
+            jitter_percent: 0,
+            ..PeeringConfig::default()
+        },
+        has_upstream: false,
+        upstream_peer: None,
+        paused: false,
+        out: &mut Output::default(),
+    };
+    let mut dialer = Dialer::new(&Seed([1; 32]));
+    dialer.set_peers(vec![A, B]);
+    dialer.restart(&mut cx);
+    test(&mut dialer, &mut cx);
+}
+
+/// Waits for the next dial, which has to go to this peer. Returns the wait in milliseconds.
+fn expect_dial(dialer: &mut Dialer, cx: &mut Situation, peer: PeerId) -> u128 {
+    let before = cx.now;
+    cx.now = cx.out.timers.next().unwrap().0;
+    assert_eq!(cx.out.timers.due(cx.now), Some(Timer::Dial));
+    dialer.dial_next_peer(cx);
+    assert_eq!(cx.out.take(), [Action::Dial { peer }]);
+    cx.now.since(before).as_millis()
+}
+
+/// U1.1, U1.3
+#[test]
+fn the_delay_between_passes_doubles_up_to_30_s() {
+    with_dialer(|dialer, cx| {
+        for delay in [0, 250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000] {
+            for (peer, delay) in [(A, delay), (B, 250)] {
+                assert_eq!(expect_dial(dialer, cx, peer), delay);
+                dialer.handle_dial_failure(cx, peer, DialFault::Unreachable);
+            }
+        }
+    });
+}
+
+/// U1.2
+#[test]
+fn the_peer_after_a_lost_upstream_is_next() {
+    with_dialer(|dialer, cx| {
+        dialer.upstream_lost(cx, Some(A), cx.now);
+        expect_dial(dialer, cx, B);
+    });
+}
+
+/// G1.1
+#[test]
+fn with_an_upstream_other_peers_are_only_probed() {
+    with_dialer(|dialer, cx| {
+        (cx.has_upstream, cx.upstream_peer) = (true, Some(A));
+        dialer.root_changed(cx);
+        assert!((100..=1000).contains(&expect_dial(dialer, cx, B)));
+        assert_eq!(dialer.dial_opened(B), Some(true));
+    });
+}
+
+/// U1.5
+#[test]
+fn a_dial_to_a_removed_peer_is_abandoned() {
+    with_dialer(|dialer, cx| {
+        expect_dial(dialer, cx, A);
+        dialer.set_peers(vec![B]);
+        dialer.restart(cx);
+        assert_eq!(expect_dial(dialer, cx, B), 0);
+        assert_eq!(dialer.dial_opened(A), None);
+        assert_eq!(dialer.dial_opened(B), Some(false));
+    });
+}

@@ -1,0 +1,148 @@
+//! The links of a node, and the channels that are synchronised over them (spec: C1, F1, S1, S3).
+//!
+//! This layer does not open, turn or close links. If the other end breaks a rule, it returns an
+//! error.
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
+
+use crate::api::{ConnId, GroupId, Instant, NodeId};
+
+mod channel_sync;
+mod incoming;
+mod interest;
+mod join;
+pub(super) mod link;
+mod outgoing;
+mod recheck;
+
+use channel_sync::ChannelSync;
+use link::{Link, LinkEnd};
+use recheck::RecheckQueue;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Links {
+    pub(super) by_conn: BTreeMap<ConnId, Link>,
+    /// The link to the upstream node, if there is one.
+    pub(super) upstream: Option<ConnId>,
+    /// Links that may have something to send.
+    pub(super) pending: BTreeSet<ConnId>,
+    /// Channels still to be removed from links that were closed or turned. Each event removes a
+    /// limited number.
+    stale_channels: Vec<(ConnId, BTreeMap<GroupId, ChannelSync>)>,
+    rechecks: RecheckQueue,
+    /// When the recheck timer is due, if it is armed.
+    recheck_armed: Option<Instant>,
+    pub(super) effects: VecDeque<Effect>,
+}
+
+/// What the other parts of the node have to know.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Effect {
+    /// The channel may have got its first user, here or below, or lost its last one.
+    UseChanged(GroupId),
+    /// The channel has the upstream's history, or can't get it.
+    Synced(GroupId),
+    /// No channel can get history from an upstream any more.
+    UpstreamLost,
+}
+
+impl Links {
+    /// For each link, the node at the other end and whether it is downstream.
+    pub(crate) fn nodes(&self) -> impl ExactSizeIterator<Item = (NodeId, bool)> {
+        let links = self.by_conn.iter();
+        links.map(|(conn, link)| (link.node_id, self.upstream != Some(*conn)))
+    }
+
+    /// The node at the other end of a link.
+    pub(crate) fn node(&self, conn: ConnId) -> Option<NodeId> {
+        self.by_conn.get(&conn).map(|link| link.node_id)
+    }
+
+    pub(crate) fn has_upstream(&self) -> bool {
+        self.upstream.is_some()
+    }
+
+    /// Whether a turn is unanswered.
+    pub(super) fn is_turning(&self) -> bool {
+        self.by_conn.values().any(Link::is_turning)
+    }
+
+    /// This node's end of a link.
+    fn link_end(&self, conn: ConnId) -> Option<LinkEnd> {
+        let link = self.by_conn.get(&conn)?;
+        Some(match link.is_turning() {
+            true => LinkEnd::Turning,
+            false if self.upstream == Some(conn) => LinkEnd::Lower,
+            false => LinkEnd::Upper,
+        })
+    }
+
+    fn channel_mut(&mut self, conn: ConnId, group: GroupId) -> Option<&mut ChannelSync> {
+        self.by_conn.get_mut(&conn)?.channels.get_mut(&group)
+    }
+
+    pub(super) fn upstream_link(&self) -> Option<&Link> {
+        self.by_conn.get(&self.upstream?)
+    }
+
+    /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
+    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
+        (self.upstream, &self.pending).hash(state);
+        self.by_conn.len().hash(state);
+        for (conn, link) in &self.by_conn {
+            conn.hash(state);
+            link.hash(now, state);
+        }
+        self.stale_channels.len().hash(state);
+        for (conn, channels) in &self.stale_channels {
+            conn.hash(state);
+            channels.keys().for_each(|group| group.hash(state));
+        }
+        for (at, group) in self.rechecks.iter() {
+            (at.micros_since(now), group).hash(state);
+        }
+    }
+
+    /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
+    #[cfg(debug_assertions)]
+    pub(super) fn check(&self, config: &crate::api::PeeringConfig) -> usize {
+        assert!(self.effects.is_empty(), "invariant 13: peering");
+        let mut timers = usize::from(self.recheck_armed.is_some());
+        for (conn, link) in &self.by_conn {
+            timers += 1 + usize::from(link.is_turning());
+            let turning = link.is_turning() && self.upstream == Some(*conn);
+            assert!(!turning, "invariant 6: upstream");
+            let kept: u64 = link.channels.values().map(ChannelSync::retained).sum();
+            assert_eq!(kept, link.retained_bytes, "invariant 7: retained bytes");
+            let entries: usize = link
+                .channels
+                .values()
+                .map(ChannelSync::retained_entries)
+                .sum();
+            let bounded = kept <= config.link_bytes || entries == 1;
+            assert!(bounded, "invariant 7: {kept} bytes retained");
+            let most = link.channels.values().map(ChannelSync::known_origins).max();
+            let bounded = most <= Some(2 * (config.origins + 1) + 1);
+            assert!(bounded, "invariant 9: {most:?} origins");
+            let queued = link.ready_channels.iter();
+            let same = |(ticket, group): (&u64, &GroupId)| {
+                let sync = link.channels.get(group);
+                assert!(sync.is_some_and(|sync| sync.queue_position == Some(*ticket)));
+            };
+            queued.for_each(same);
+            let queued = link
+                .channels
+                .values()
+                .filter(|sync| sync.queue_position.is_some());
+            let count = queued.count();
+            assert_eq!(
+                count,
+                link.ready_channels.len(),
+                "invariant 8: queued channels"
+            );
+        }
+        timers
+    }
+}

@@ -1,0 +1,133 @@
+//! Messages that arrive on links, and their way to other links (spec: F1, S1).
+
+use super::Links;
+use crate::api::limits::AHEAD_MAX;
+use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Violation};
+use crate::channel::Dropped;
+use crate::channel::accept::Accepted;
+use crate::context::Context;
+use crate::wire::link_frame::Label;
+
+impl Links {
+    /// Handles a message whose payload has arrived. Returns it if it is new (S1.1).
+    pub(crate) fn handle_message(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        label: Label,
+        frame: Frame,
+    ) -> Result<Option<(GroupId, Accepted)>, Closing> {
+        let Some(link) = self.by_conn.get(&conn) else {
+            return Ok(None);
+        };
+        if frame.payload.len() as u64 > cx.config.peering.max_payload {
+            return Err(Closing::Violation(Violation::LinkPayloadTooBig)); // F1.5
+        }
+        let elapsed = cx.now.mono.micros_since(link.opened_at);
+        let peer_now = link.peer_clock.saturating_add(elapsed);
+        // F1.6: a database passes on what any server gave it.
+        if label.ts > peer_now.saturating_add(2 * AHEAD_MAX) && !link.node_id.is_backbone() {
+            return Err(Closing::Violation(Violation::LinkTime)); // F1.6
+        }
+        let group = cx.channels.id(&label.channel);
+        let sync = group.and_then(|group| Some((group, link.channels.get(&group)?)));
+        // Messages before the reply are ignored (C1.5).
+        let Some((group, sync)) = sync.filter(|(_, sync)| sync.accepts_messages()) else {
+            cx.out.stats.link_ignored += 1;
+            return Ok(None);
+        };
+        let recovering = sync.is_recovering();
+        cx.out.stats.link_messages += 1;
+        if label.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
+            // O1.7: this node's clock is the wrong one. The message comes again on the next link.
+            if link.was_clock_set(cx.now) {
+                return Err(Closing::Restarting);
+            }
+            cx.out.stats.link_ahead += 1;
+            return Ok(None); // F1.6
+        }
+        let own = cx.node_id;
+        let most = cx.channels.origin_limit(group, &cx.config);
+        if let Some(link) = self.by_conn.get_mut(&conn)
+            && let Some(sync) = link.channels.get_mut(&group)
+            && let Some(channel) = cx.channels.get(group)
+        {
+            sync.trim_peer_versions(&channel.versions, &channel.history, own);
+            sync.record_peer_version(label.origin, label.seq); // S1.5
+            link.received += 1;
+        }
+        let entry = Entry {
+            origin: label.origin,
+            seq: label.seq,
+            ts: label.ts,
+            uid: label.uid,
+            frame,
+        };
+        let accepted = cx.channels.update(group, |channel| {
+            channel.accept_numbered(own, entry, most, &cx.config)
+        });
+        let Some(accepted) = accepted.flatten() else {
+            cx.out.stats.link_duplicates += 1;
+            return Ok(None);
+        };
+        cx.out.stats.link_accepted += 1;
+        cx.out.stats.link_recovered += u64::from(recovering);
+        Ok(Some((group, accepted)))
+    }
+
+    /// Queues an accepted message on all links on which its channel is joined, except the one that
+    /// it came from.
+    pub(crate) fn send(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        entry: &Entry,
+        from: Option<ConnId>,
+        dropped: &Dropped,
+    ) {
+        let Some(channel) = cx.channels.get(group) else {
+            return;
+        };
+        for conn in channel.links.iter().filter(|conn| Some(**conn) != from) {
+            let Some(link) = self.by_conn.get_mut(conn) else {
+                continue; // The link is closed, and the channel is not yet removed from it.
+            };
+            if let Some(sync) = link.channels.get_mut(&group) {
+                sync.add_accepted(entry);
+                link.queue_channel(group);
+                self.pending.insert(*conn);
+            }
+        }
+        self.retain(cx, group, dropped);
+    }
+
+    /// Retains evicted entries for the links that still have to send them, within their limits
+    /// (S1.6).
+    pub(crate) fn retain(&mut self, cx: &mut Context, group: GroupId, dropped: &Dropped) {
+        let Some(channel) = cx.channels.get(group) else {
+            return;
+        };
+        let bound = cx.config.peering.link_bytes;
+        for entry in dropped.iter() {
+            for conn in &channel.links {
+                let Some(link) = self.by_conn.get_mut(conn) else {
+                    continue;
+                };
+                let Some(sync) = link
+                    .channels
+                    .get_mut(&group)
+                    .filter(|sync| sync.needs(entry))
+                else {
+                    continue;
+                };
+                // S1.6: the bytes retained for a link are limited.
+                if link.retained_bytes > 0 && link.retained_bytes + entry.cost() > bound {
+                    cx.out.stats.link_dropped += 1;
+                } else {
+                    link.retained_bytes += entry.cost();
+                    sync.retain(entry.clone());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+use alloc::vec;
+
+use super::*;
+
+const LINK: ConnId = ConnId(1);
+
+/// Peering without sessions and bridges.
+struct End {
+    peering: Peering,
+    cx: Context,
+    room: GroupId,
+    accepted: Vec<Frame>,
+}
+
+impl End {
+    fn new(id: u128) -> Self {
+        let (mut cx, room) = Context::with_member(crate::Config::default());
+        (cx.node_id, cx.config.peering.open) = (NodeId(id), true);
+        let (peering, accepted) = (Peering::new(&Seed([1; 32])), Vec::new());
+        Self {
+            peering,
+            cx,
+            room,
+            accepted,
+        }
+    }
+
+    fn handle(&mut self, input: Input) {
+        let accepted = self.peering.handle(&mut self.cx, LINK, input);
+        self.accepted
+            .extend(accepted.map(|(_, it)| it.for_peers.unwrap().frame));
+    }
+
+    fn written(&mut self) -> Vec<Frame> {
+        self.peering.write(&mut self.cx);
+        let mut written = Vec::new();
+        for action in self.cx.out.take() {
+            if let Action::Send { frames, .. } = action {
+                written.extend(frames.iter().cloned());
+            } else if let Action::Replay { frames, .. } = action {
+                written.extend_from_slice(&frames);
+                self.handle(Input::Replayed);
+            }
+        }
+        written
+    }
+
+    fn write_to(&mut self, other: &mut Self) {
+        for frame in self.written() {
+            other.handle(Input::Frame(frame));
+        }
+    }
+
+    fn effects(&mut self) -> Vec<Effect> {
+        core::iter::from_fn(|| self.peering.next_effect()).collect()
+    }
+}
+
+/// The lower and the upper end of a new link.
+fn linked() -> (End, End) {
+    let (mut lower, mut upper) = (End::new(1), End::new(2));
+    let nonces = Nonces {
+        dialer: 3,
+        acceptor: 4,
+    };
+    let End { peering, cx, .. } = &mut lower;
+    peering.set_peers(cx, vec![PeerId(1)]);
+    assert_eq!(cx.wait(), Timer::Dial);
+    peering.dial_next_peer(cx);
+    peering.start_handshake(cx, LINK, PeerId(1), nonces, Source(2));
+    let End { peering, cx, .. } = &mut upper;
+    peering.accept_handshake(cx, LINK, Some((nonces, Source(1))), &lower.written()[0]);
+    upper.write_to(&mut lower);
+    assert_eq!(lower.peering.path(), [NodeId(2)]);
+    (lower, upper)
+}
+
+/// C1.3, S1.3, S3.1
+#[test]
+fn a_channel_is_synced_after_the_history_of_the_upstream() {
+    let (mut lower, mut upper) = linked();
+    let (cx, hello) = (&mut upper.cx, Frame::text("hello"));
+    cx.channels.update(upper.room, |it| {
+        it.accept_own(cx.now, cx.node_id, "bob".into(), hello.clone(), &cx.config)
+    });
+    lower.write_to(&mut upper);
+    assert_eq!(upper.effects(), [Effect::UseChanged(upper.room)]);
+    assert!(!lower.effects().contains(&Effect::Synced(lower.room)));
+    upper.write_to(&mut lower);
+    assert_eq!(lower.accepted, [hello]);
+    assert_eq!(lower.effects(), [Effect::Synced(lower.room)]);
+}
+
+/// F1.4, W1.2
+#[test]
+fn only_the_lower_end_loses_its_upstream_with_the_link() {
+    let (lower, upper) = linked();
+    for (mut end, effects) in [(lower, vec![Effect::UpstreamLost]), (upper, vec![])] {
+        end.cx.out.take();
+        end.handle(Input::Frame(Frame::text("not a frame of a link")));
+        let why = Closing::Violation(Violation::LinkFrame);
+        assert_eq!(end.cx.out.take(), [Action::Close { conn: LINK, why }]);
+        assert_eq!(end.effects(), effects);
+        assert!(end.peering.path().is_empty() && !end.peering.owns(LINK));
+    }
+}

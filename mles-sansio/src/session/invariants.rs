@@ -1,0 +1,79 @@
+//! Digest and invariants of the sessions. `node/invariants.rs` has the list.
+
+use core::hash::{Hash, Hasher};
+
+use super::{Conn, DeliveryState, Sessions};
+use crate::api::Instant;
+
+impl Sessions {
+    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
+        (self.conns.len(), &self.released_channels).hash(state);
+        for (id, conn) in &self.conns {
+            id.hash(state);
+            match conn {
+                Conn::AwaitHeader { deadline, upgrade } => {
+                    let nonces = upgrade.map(|(nonces, _)| nonces);
+                    (0, deadline.micros_since(now), nonces).hash(state);
+                }
+                Conn::AwaitIncumbent(waiting) => {
+                    let left = waiting.deadline.micros_since(now);
+                    (1, waiting.incumbent, left, waiting.incumbent_alive).hash(state);
+                    waiting.end_mark.hash(state);
+                }
+                Conn::Joined(session) => {
+                    let silent = now.micros_since(session.last_heard);
+                    let wake = session.keep_alive_at.micros_since(now);
+                    (2, session.group, &session.uid, session.newcomer).hash(state);
+                    (silent, session.unanswered_pings, wake).hash(state);
+                    match &session.delivery {
+                        DeliveryState::AwaitHistory {
+                            deadline,
+                            seq_at_join,
+                            mark,
+                        } => {
+                            mark.hash(state);
+                            (3, deadline.micros_since(now), *seq_at_join)
+                        }
+                        DeliveryState::Replaying { deadline, .. } => {
+                            (2, deadline.micros_since(now), 0)
+                        }
+                        DeliveryState::Live => (0, 0, 0),
+                        DeliveryState::Lagging => (1, 0, 0),
+                    }
+                    .hash(state);
+                }
+            }
+        }
+    }
+
+    /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
+    #[cfg(debug_assertions)]
+    pub(crate) fn check(&self, cx: &crate::context::Context) -> usize {
+        let mut sessions = 0;
+        let mut timers = 0;
+        for (&conn, state) in &self.conns {
+            match state {
+                Conn::AwaitHeader { .. } => timers += 1,
+                Conn::AwaitIncumbent(waiting) => {
+                    timers += 1;
+                    let incumbent = self.session(waiting.incumbent);
+                    let knows = incumbent.is_some_and(|it| it.newcomer == Some(conn));
+                    assert!(knows, "invariant 2: {conn:?} waits for nobody");
+                }
+                Conn::Joined(session) => {
+                    sessions += 1;
+                    timers += 1 + usize::from(matches!(
+                        session.delivery,
+                        DeliveryState::Replaying { .. } | DeliveryState::AwaitHistory { .. }
+                    ));
+                    let channel = cx.channels.get(session.group);
+                    let member = channel.and_then(|c| c.members.get(&session.uid));
+                    let own = member == Some(&conn);
+                    assert!(own, "invariant 1: {conn:?} is not a member");
+                }
+            }
+        }
+        assert_eq!(sessions, cx.out.stats.sessions, "invariant 1: sessions");
+        timers
+    }
+}

@@ -22,7 +22,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-PACKAGES = {"mles": "runtime-smol", "mles-std": "runtime-std"}
+SERVERS = ["mles", "mles-std"]
 
 # Seconds in which a server listens, and in which it ends.
 START_MAX = 30
@@ -36,8 +36,9 @@ class Failure(Exception):
 def build(servers):
     """Builds the echo servers and gives the folder that they are in. The usual programs take their place again."""
     target = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
-    packages = [word for name in servers for word in ("--package", PACKAGES[name])]
-    command = ["cargo", "build", "--locked", *packages]
+    programs = [word for name in servers for word in ("--bin", name)]
+    # These options select the features of `cargo test --workspace`, so that little is compiled again.
+    command = ["cargo", "build", "--locked", "--workspace", "--examples", *programs]
     folder = target / "echo"
     folder.mkdir(parents=True, exist_ok=True)
     try:
@@ -196,7 +197,7 @@ def summary(results):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--cases", nargs="+", metavar="PATTERN", help="only these, such as 6.* [default: all]")
-    parser.add_argument("--server", nargs="+", choices=PACKAGES, default=list(PACKAGES), help="[default: both]")
+    parser.add_argument("--server", nargs="+", choices=SERVERS, default=SERVERS, help="[default: both]")
     parser.add_argument("--report", type=Path, metavar="FOLDER", help="where what was seen is kept, case by case")
     parser.add_argument("--timeout", type=float, default=600, metavar="SECONDS", help="for all cases [default: 600]")
     parser.add_argument("--wstest", metavar="PROGRAM", help="the suite's own program, under Python 2")

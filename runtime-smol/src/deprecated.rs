@@ -5,10 +5,3 @@ pub use crate::host::{
     AcceptConfig as Entrance, OnDrop as AtLast, lingering_close as farewell, run_session as live,
     timeout as within,
 };
-
-pub(crate) mod turn {
-    //! Former names in [`host::turn`](crate::host::turn).
-
-    #[deprecated(note = "use the new names in host::turn")]
-    pub use crate::host::turn::{SideEffect as Aside, run_io_thread as relay};
-}

@@ -5,9 +5,10 @@
 //! The node takes no events while a thread has too many unprocessed actions. So both queues are bounded, and there is
 //! no deadlock, because both sides always process their input.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::task::Waker;
 
+use mles_common::io::thread::lock;
 use mles_connection::batch::{EVENT_COST, READ_BUDGET};
 use mles_sansio::{Action, Event};
 
@@ -22,8 +23,8 @@ struct Shared<A> {
     cost: usize,
     /// Number of connections of the thread, as last reported.
     connections: usize,
-    node: Option<Waker>,
-    thread: Option<Waker>,
+    node: Waker,
+    thread: Waker,
 }
 
 /// Input of the thread.
@@ -55,8 +56,8 @@ impl<A> Default for Handover<A> {
             input: ThreadInput::default(),
             cost: 0,
             connections: 0,
-            node: None,
-            thread: None,
+            node: Waker::noop().clone(),
+            thread: Waker::noop().clone(),
         }))
     }
 }
@@ -65,27 +66,27 @@ impl<A> Default for Handover<A> {
 impl<A> Handover<A> {
     /// Swaps the queued input with `input`, which must be empty. The waker is called for more.
     pub(crate) fn take_input(&self, input: &mut ThreadInput<A>, waker: &Waker) {
-        let mut shared = self.lock();
-        renew(&mut shared.thread, waker);
+        let mut shared = lock(&self.0);
+        shared.thread.clone_from(waker);
         if std::mem::take(&mut shared.cost) > READ_BUDGET {
-            wake(&shared.node); // The node waits for this.
+            shared.node.wake_by_ref(); // The node waits for this.
         }
         std::mem::swap(input, &mut shared.input);
     }
 
     /// Passes a batch of events to the node, in exchange for an empty buffer. The last batch must be answered.
     pub(crate) fn put_events(&self, events: &mut Vec<Event>) {
-        let mut shared = self.lock();
+        let mut shared = lock(&self.0);
         debug_assert!(shared.events.is_empty(), "one batch at a time");
         std::mem::swap(events, &mut shared.events);
-        wake(&shared.node);
+        shared.node.wake_by_ref();
     }
 
     /// Reports the number of connections.
     pub(crate) fn put_connections(&self, connections: usize) {
-        let mut shared = self.lock();
+        let mut shared = lock(&self.0);
         if connections == 0 && shared.connections > 0 {
-            wake(&shared.node); // The node may wait for the last one during shutdown.
+            shared.node.wake_by_ref(); // The node may wait for the last one during shutdown.
         }
         shared.connections = connections;
     }
@@ -95,14 +96,14 @@ impl<A> Handover<A> {
 impl<A> Handover<A> {
     /// Whether the thread has too many unprocessed actions. The waker is called when that changes.
     pub(crate) fn is_overloaded(&self, waker: &Waker) -> bool {
-        let mut shared = self.lock();
-        renew(&mut shared.node, waker);
+        let mut shared = lock(&self.0);
+        shared.node.clone_from(waker);
         shared.cost > READ_BUDGET
     }
 
     /// Takes the waiting batch, in exchange for an empty buffer.
     pub(crate) fn take_events(&self, events: &mut Vec<Event>) {
-        std::mem::swap(events, &mut self.lock().events);
+        std::mem::swap(events, &mut lock(&self.0).events);
     }
 
     /// Queues actions. `batch_handled` completes the thread's batch of events.
@@ -111,7 +112,7 @@ impl<A> Handover<A> {
             return;
         }
         let cost: usize = actions.iter().map(cost).sum();
-        let mut shared = self.lock();
+        let mut shared = lock(&self.0);
         shared.cost += cost;
         if shared.input.actions.is_empty() {
             std::mem::swap(actions, &mut shared.input.actions);
@@ -119,68 +120,37 @@ impl<A> Handover<A> {
             shared.input.actions.append(actions);
         }
         shared.input.batch_handled |= batch_handled;
-        wake(&shared.thread);
+        shared.thread.wake_by_ref();
     }
 
     /// Passes a new connection to the thread.
     pub fn put_arrival(&self, arrival: A) {
-        let mut shared = self.lock();
+        let mut shared = lock(&self.0);
         shared.input.arrivals.push(arrival);
-        wake(&shared.thread);
+        shared.thread.wake_by_ref();
     }
 
     /// Tells the thread to drop a pending connection.
     pub fn put_evicted(&self, id: u64) {
-        let mut shared = self.lock();
+        let mut shared = lock(&self.0);
         shared.input.evicted.push(id);
-        wake(&shared.thread);
+        shared.thread.wake_by_ref();
     }
 
     /// Whether the thread has no connections and nothing is queued.
     pub(crate) fn is_idle(&self) -> bool {
-        let shared = self.lock();
+        let shared = lock(&self.0);
         shared.connections == 0 && shared.input.arrivals.is_empty() && shared.events.is_empty()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Shared<A>> {
-        // No change here can be interrupted by a panic.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-fn renew(known: &mut Option<Waker>, waker: &Waker) {
-    if !known.as_ref().is_some_and(|known| known.will_wake(waker)) {
-        *known = Some(waker.clone());
-    }
-}
-
-fn wake(waker: &Option<Waker>) {
-    if let Some(waker) = waker {
-        waker.wake_by_ref();
     }
 }
 
 /// The cost of an action in bytes. Replays are references to the history.
 fn cost(action: &Action) -> usize {
-    let frames = match action {
-        Action::Send { frames, .. } | Action::Broadcast { frames, .. } => frames,
-        Action::Replay { .. }
-        | Action::Join { .. }
-        | Action::Leave { .. }
-        | Action::Resume { .. }
-        | Action::Ping { .. }
-        | Action::Discard { .. }
-        | Action::Close { .. }
-        | Action::StoreHistory { .. }
-        | Action::Dial { .. }
-        | Action::DialBridge { .. }
-        | Action::Notice(_) => return EVENT_COST,
+    let (Action::Send { frames, .. } | Action::Broadcast { frames, .. }) = action else {
+        return EVENT_COST;
     };
-    EVENT_COST
-        + frames
-            .iter()
-            .map(|frame| frame.payload.len())
-            .sum::<usize>()
+    let bytes: usize = frames.iter().map(|frame| frame.payload.len()).sum();
+    EVENT_COST + bytes
 }
 
 #[cfg(test)]

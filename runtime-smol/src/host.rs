@@ -39,7 +39,7 @@ use smol::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 pub use crate::deprecated::{AtLast, Entrance, farewell, live, within};
 pub use crate::handover::Handover;
 use crate::tasks::{Tasks, handshake};
-use crate::timers::Sleep;
+use crate::timers::sleep;
 pub use mles_connection::pending::AcceptConfig;
 pub use stream::Sniff;
 use stream::Woken;
@@ -74,14 +74,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> IoThread<S> {
         role: Role,
         source: Source,
     ) -> Rc<Session<S>> {
-        let opened = Opened {
-            role,
-            source,
-            is_live: false,
-            rest,
-        };
         Rc::new(Session {
-            conn: self.0.open(opened, stream.0),
+            conn: self.0.open(Opened::new(role, source, rest), stream.0),
             stream: PhantomData,
         })
     }
@@ -136,10 +130,10 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         let deadline = Instant::now() + config.handshake_timeout;
         let stream = Woken::new(Sniff::dialed(stream));
         let mut pending = Pending::new(stream, false, true, deadline);
-        let acknowledge = |socket: &mut Woken<Sniff<S>>| acknowledge(socket.stream.get_ref());
+        let acknowledge = |socket: &mut Woken<Sniff<S>>| acknowledge(&socket.stream.0);
         match handshake(&mut pending, config, &policy, acknowledge).await {
             Progress::Session { rest, role } => {
-                Ok((Transport(pending.into_transport()), rest, role))
+                Ok(io.open(Transport(pending.into_transport()), rest, role, source))
             }
             Progress::Closed(outcome) => Err(outcome),
             // `AcceptConfig::new` excludes the web server.
@@ -147,7 +141,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
     });
     let session = match accepted.await {
-        Ok((stream, rest, role)) => io.open(stream, rest, role, source),
+        Ok(session) => session,
         Err(outcome) => return outcome,
     };
     run_session(io, &session).await;
@@ -214,7 +208,7 @@ pub async fn lingering_close<S: AsyncWrite + Unpin, R: AsyncRead + Unpin>(
 /// Limits the duration of a future; `None` if it takes longer.
 pub async fn timeout<T>(span: Duration, future: impl Future<Output = T>) -> Option<T> {
     smol::future::or(async { Some(future.await) }, async {
-        Sleep::until(Instant::now() + span).await;
+        sleep(span).await;
         None
     })
     .await

@@ -4,7 +4,6 @@
 //! The server begins in `server.rs`. `worker.rs` has the connections of a thread, and `node_loop.rs` the main loop.
 
 pub mod client;
-mod clock;
 mod deprecated;
 mod handover;
 pub mod host;

@@ -12,10 +12,10 @@ use mles_connection::batch::Batch;
 use mles_host::NodeHost;
 use mles_sansio::{Action, Event};
 
-use crate::clock::Alarm;
 use crate::handover::{Handover, ThreadInput};
 use crate::route::Routes;
 use crate::tasks::{TaskSocket, Tasks};
+use crate::timers::Alarm;
 
 /// Runs until the node is shut down and the last connection is closed. `handovers` lead to the I/O threads from number
 /// 1 on.
@@ -43,16 +43,17 @@ pub(crate) async fn run_node<S: TaskSocket, A>(
             io.connections().take(&mut own);
             host.history.take_events(&mut own.events);
             let mut any = !own.pings.is_empty();
-            any |= threads.handle(host, clock, None, &mut own.events);
+            any |= threads.handle(host, clock, &mut own.events);
             io.connections().finish_batch(&mut own);
-            for (other, number) in handovers.iter().zip(1..) {
+            for (index, other) in handovers.iter().enumerate() {
                 other.take_events(&mut events);
-                any |= threads.handle(host, clock, Some(number), &mut events);
+                threads.out[index].1 |= !events.is_empty();
+                any |= threads.handle(host, clock, &mut events);
             }
             // Actions of this iteration must be written before timers that became due in it (J3.5).
             if host.node.next_timeout().is_some_and(|(at, _)| at < begin) {
                 events.push(Event::Timeout);
-                any |= threads.handle(host, clock, None, &mut events);
+                any |= threads.handle(host, clock, &mut events);
             }
             let lingering = io.connections().end_lingering(Instant::now());
             if any {
@@ -101,13 +102,7 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
     }
 
     /// Handles a batch of events. Returns false if it is empty.
-    fn handle(
-        &mut self,
-        host: &mut NodeHost<'_>,
-        clock: &Clock,
-        from: Option<usize>,
-        events: &mut Vec<Event>,
-    ) -> bool {
+    fn handle(&mut self, host: &mut NodeHost<'_>, clock: &Clock, events: &mut Vec<Event>) -> bool {
         if events.is_empty() {
             return false;
         }
@@ -126,9 +121,6 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
                     _ => self.out[thread - 1].0.push(action),
                 });
             });
-        }
-        if let Some(thread) = from {
-            self.out[thread - 1].1 = true;
         }
         true
     }

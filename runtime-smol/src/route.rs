@@ -77,10 +77,9 @@ impl Routes {
     }
 
     fn leave(&mut self, conn: ConnId) {
-        let Some(group) = self.members.remove(&conn) else {
-            return;
-        };
-        if let Some(counts) = self.groups.get_mut(&group) {
+        if let Some(group) = self.members.remove(&conn)
+            && let Some(counts) = self.groups.get_mut(&group)
+        {
             counts[thread(conn)] -= 1;
             if counts.iter().all(|count| *count == 0) {
                 self.groups.remove(&group);

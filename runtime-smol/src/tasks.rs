@@ -11,8 +11,8 @@ use mles_connection::socket::TcpSocket;
 use mles_connection::transport::{Socket, Transport};
 use mles_sansio::{ConnId, Event};
 
-use crate::clock::Alarm;
 use crate::host::OnDrop;
+use crate::timers::Alarm;
 
 /// A socket that wakes the task of its connection when it is ready.
 pub(crate) trait TaskSocket: Socket {

@@ -2,10 +2,11 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, Waker};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use smol::Timer;
 
@@ -17,57 +18,58 @@ thread_local! {
     static TIMERS: RefCell<Option<Timers>> = const { RefCell::new(None) };
 }
 
-/// Ready at a time. On a thread without a reactor, it is a timer of smol.
-#[derive(Debug)]
-pub(crate) struct Sleep {
-    at: Instant,
-    number: Option<u64>,
-    other: Option<Timer>,
+/// A timer that is reset only if its time changes.
+#[derive(Debug, Default)]
+pub(crate) struct Alarm {
+    key: Option<(Instant, u64)>,
+    /// For a thread without a reactor.
+    fallback: Option<Timer>,
 }
 
-impl Sleep {
-    pub(crate) fn until(at: Instant) -> Self {
-        let (number, other) = (None, None);
-        Self { at, number, other }
-    }
-}
-
-impl Future for Sleep {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        let this = &mut *self;
-        if Instant::now() >= this.at {
-            return Poll::Ready(());
-        }
+impl Alarm {
+    /// Whether the time has come. Otherwise the task is woken then.
+    pub(crate) fn is_due(&mut self, at: Option<Instant>, cx: &mut Context<'_>) -> bool {
         static NEXT: AtomicU64 = AtomicU64::new(0);
-        let number = this.number;
-        let number = number.unwrap_or_else(|| NEXT.fetch_add(1, Ordering::Relaxed));
-        let waker = cx.waker().clone();
-        // Wakers are dropped outside of the borrow, because the last one drops its task with its timers.
-        let replaced = TIMERS.with_borrow_mut(|timers| {
-            let timers = timers.as_mut()?;
-            Some(timers.insert((this.at, number), waker))
-        });
-        if replaced.is_none() {
-            let timer = this.other.get_or_insert_with(|| Timer::at(this.at));
-            return Pin::new(timer).poll(cx).map(drop);
+        if self.key.map(|(at, _)| at) != at {
+            *self = Self::default();
+            self.key = at.map(|at| (at, NEXT.fetch_add(1, Ordering::Relaxed)));
         }
-        this.number = Some(number);
-        Poll::Pending
+        let Some(key @ (at, _)) = self.key else {
+            return false;
+        };
+        if Instant::now() >= at {
+            return true;
+        }
+        if with_timers(|timers| timers.insert(key, cx.waker().clone())).is_some() {
+            return false;
+        }
+        let timer = self.fallback.get_or_insert_with(|| Timer::at(at));
+        Pin::new(timer).poll(cx).is_ready()
     }
 }
 
-impl Drop for Sleep {
+impl Drop for Alarm {
     fn drop(&mut self) {
-        if let Some(number) = self.number {
-            // An error: the thread is ending.
-            let _ = TIMERS.try_with(|timers| {
-                let mut timers = timers.borrow_mut();
-                timers.as_mut()?.remove(&(self.at, number))
-            });
+        if let Some(key) = &self.key {
+            with_timers(|timers| timers.remove(key));
         }
     }
+}
+
+pub(crate) async fn sleep(span: Duration) {
+    let (mut alarm, end) = (Alarm::default(), Instant::now() + span);
+    poll_fn(|cx| match alarm.is_due(Some(end), cx) {
+        true => Poll::Ready(()),
+        false => Poll::Pending,
+    })
+    .await;
+}
+
+/// `None` outside of a reactor, and while the thread ends. `change` must return the wakers that it removes: the last
+/// waker of a task drops the task with its timers, which needs another borrow.
+fn with_timers<T>(change: impl FnOnce(&mut Timers) -> T) -> Option<T> {
+    let changed = TIMERS.try_with(|timers| timers.borrow_mut().as_mut().map(change));
+    changed.ok().flatten()
 }
 
 /// Starts the timers of this thread.
@@ -77,22 +79,18 @@ pub(crate) fn start() {
 
 /// Wakes the tasks whose time has come. Returns the next time.
 pub(crate) fn fire() -> Option<Instant> {
-    let first = || TIMERS.with_borrow(|timers| Some(timers.as_ref()?.first_key_value()?.0.0));
-    let mut next = first()?;
-    let now = Instant::now();
-    while next <= now {
-        let due = TIMERS.with_borrow_mut(|timers| timers.as_mut()?.pop_first());
-        if let Some((_, waker)) = due {
-            waker.wake();
+    loop {
+        let (next, _) = with_timers(|timers| timers.keys().next().copied())??;
+        if next > Instant::now() {
+            return Some(next);
         }
-        next = first()?;
+        let (_, waker) = with_timers(Timers::pop_first)??;
+        waker.wake();
     }
-    Some(next)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use super::*;
     use crate::reactor::Reactor;
@@ -103,7 +101,7 @@ mod tests {
         let sleeps = pauses.map(|pause| {
             let give = give.clone();
             Box::pin(async move {
-                Sleep::until(start + Duration::from_millis(pause)).await;
+                sleep(Duration::from_millis(pause).saturating_sub(start.elapsed())).await;
                 assert!(start.elapsed() >= Duration::from_millis(pause));
                 give.try_send(pause).unwrap();
             })
@@ -127,12 +125,24 @@ mod tests {
     fn a_dropped_one_is_forgotten() {
         let reactor = Reactor::new().unwrap();
         reactor.block_on(async {
-            let mut late = Sleep::until(Instant::now() + Duration::from_secs(3600));
+            let mut late = Box::pin(sleep(Duration::from_secs(3600)));
             assert!(smol::future::poll_once(&mut late).await.is_none());
             let number = || TIMERS.with_borrow(|timers| timers.as_ref().unwrap().len());
             assert_eq!(number(), 1);
             drop(late);
             assert_eq!(number(), 0);
         });
+    }
+
+    #[test]
+    fn an_alarm_keeps_only_its_latest_time() {
+        start();
+        let (mut alarm, mut cx) = (Alarm::default(), Context::from_waker(Waker::noop()));
+        let in_hours = |hours: u64| Some(Instant::now() + Duration::from_secs(hours * 3600));
+        for at in [in_hours(1), in_hours(2), None] {
+            assert!(!alarm.is_due(at, &mut cx));
+            assert_eq!(fire(), at);
+        }
+        assert!(alarm.is_due(in_hours(0), &mut cx));
     }
 }

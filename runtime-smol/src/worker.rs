@@ -1,68 +1,66 @@
 //! The executor of an I/O thread, with a task for each connection.
 
-use std::io;
 use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Instant;
 
-use mles_connection::admission::{Accepted, Acceptor, Admission, Attempt, Place};
+use mles_connection::admission::{self, Accepted, Acceptor, Attempt, Place};
 use mles_connection::connections::Opened;
-use mles_connection::outbound::SessionLimits;
-use mles_connection::pending::{AcceptConfig, Pending, Progress};
+use mles_connection::pending::{Pending, Progress};
 use mles_connection::transport::{Tls, Transport};
-use mles_host::Web;
+use mles_host::AcceptContext;
+use mles_sansio::ConnId;
+use mles_server::config::Config;
 use mles_server::peers::dial::Dialed;
 use smol::LocalExecutor;
 
+use crate::handover::Handover;
 use crate::reactor::{Reactor, Socket};
 use crate::tasks::{Tasks, handshake};
-use crate::timers::Sleep;
-
-/// What the workers of all threads share.
-#[derive(Clone)]
-pub(crate) struct Shared {
-    pub(crate) config: Arc<AcceptConfig>,
-    pub(crate) admission: Arc<Admission>,
-    pub(crate) web: Option<Arc<Web>>,
-    pub(crate) limits: SessionLimits,
-}
+use crate::timers::sleep;
 
 pub(crate) struct Worker {
     pub(crate) io: Tasks<Socket<Option<Place>>>,
     pub(crate) executor: LocalExecutor<'static>,
     pub(crate) reactor: Rc<Reactor>,
-    shared: Shared,
+    context: AcceptContext,
 }
 
-/// A connection whose WebSocket is open.
-type Session = (Opened, Transport<Socket<Option<Place>>>);
+pub(crate) type Handovers = Vec<Arc<Handover<Accepted>>>;
 
 impl Worker {
     /// Must be created on its own thread.
     ///
     /// # Errors
     /// The system has no file descriptors left.
-    pub(crate) fn new(thread: u8, shared: Shared) -> io::Result<Rc<Self>> {
+    pub(crate) fn new(
+        thread: u8,
+        config: &Config,
+        context: AcceptContext,
+    ) -> Result<Rc<Self>, String> {
         Ok(Rc::new(Self {
-            io: Tasks::new(thread, shared.limits),
+            io: Tasks::new(thread, config),
             executor: LocalExecutor::new(),
-            reactor: Reactor::new()?,
-            shared,
+            reactor: Reactor::new().map_err(|error| format!("cannot wait for sockets: {error}"))?,
+            context,
         }))
     }
 
-    /// Accepts connections until the listening socket is closed. `take` passes each one to its thread.
-    pub(crate) async fn listen(&self, mut acceptor: Acceptor, take: impl Fn(Accepted)) {
+    /// Accepts connections until the listening socket is closed. `others` lead to the I/O threads from number 1 on.
+    pub(crate) async fn listen(self: Rc<Self>, mut acceptor: Acceptor, others: Handovers) {
+        let take = |accepted: Accepted| match admission::thread(accepted.connection.get().id) {
+            0 => self.accept(accepted),
+            other => others[other - 1].put_arrival(accepted),
+        };
         let waits = match self.reactor.watch(acceptor.as_fd()) {
             Ok(waits) => waits,
             Err(error) => return tracing::error!("cannot wait for connections: {error}"),
         };
         for count in 1_u64.. {
             match acceptor.accept() {
-                Attempt::Accepted(accepted) => accepted.into_iter().for_each(&take),
+                Attempt::Accepted(accepted) => accepted.into_iter().for_each(take),
                 Attempt::Empty => waits().await,
-                Attempt::Pause(pause) => Sleep::until(Instant::now() + pause).await,
+                Attempt::Pause(pause) => sleep(pause).await,
                 Attempt::Closed => return,
             }
             if count % ACCEPTS_BEFORE_YIELD == 0 {
@@ -75,10 +73,7 @@ impl Worker {
     pub(crate) fn accept(self: &Rc<Self>, accepted: Accepted) {
         let (worker, inner) = (self.clone(), self.clone());
         // Boxed, so that its memory is freed: a task keeps that of all its variables.
-        let handshake = Box::pin(async move {
-            let (opened, transport) = inner.handshake(accepted).await?;
-            Some(inner.io.open(opened, transport))
-        });
+        let handshake = Box::pin(async move { inner.handshake(accepted).await });
         let task = async move {
             let conn = handshake.await;
             if let Some(conn) = conn {
@@ -102,31 +97,17 @@ impl Worker {
         self.executor.spawn(task).detach();
     }
 
-    /// Handles a connection until its upgrade to Mles.
-    async fn handshake(&self, mut accepted: Accepted) -> Option<Session> {
-        let Shared {
-            config,
-            admission,
-            web,
-            ..
-        } = &self.shared;
-        let socket = self.register(&accepted)?;
-        let deadline = Instant::now() + config.handshake_timeout;
-        let from_proxy = accepted.connection.get().from_proxy;
-        let mut pending = Pending::new(socket, from_proxy, accepted.has_tls, deadline);
+    /// Handles a connection until its upgrade to Mles, and starts its session.
+    async fn handshake(&self, mut accepted: Accepted) -> Option<ConnId> {
+        let context = &self.context;
+        let mut pending = context.begin(&accepted, self.register(&accepted)?);
         loop {
-            match handshake(&mut pending, config, &accepted, |_| {}).await {
+            match handshake(&mut pending, &context.config, &accepted, |_| {}).await {
                 Progress::Session { rest, role } => {
                     let source = accepted.source();
                     let mut transport = pending.into_transport();
                     transport.socket().guard.guard = Some(accepted.place);
-                    let opened = Opened {
-                        role,
-                        source,
-                        is_live: false,
-                        rest,
-                    };
-                    return Some((opened, transport));
+                    return Some(self.io.open(Opened::new(role, source, rest), transport));
                 }
                 Progress::Web(received) => {
                     let (tls, socket) = pending.into_transport().into_parts();
@@ -136,14 +117,14 @@ impl Worker {
                         // Without a receiver, the server has ended.
                         let _ = back.send_blocking((accepted, tls, received));
                     };
-                    web.as_ref()?
-                        .serve_aside(accepted, tls, received, admission, resume);
+                    let web = context.web.as_ref()?;
+                    web.serve_aside(accepted, tls, received, &context.admission, resume);
                     let (tls, received): (Tls, Vec<u8>);
                     (accepted, tls, received) = resumed.recv().await.ok()?;
                     pending = Pending::after_web(tls, self.register(&accepted)?, received);
                 }
                 Progress::Closed(outcome) => {
-                    outcome.count(admission);
+                    outcome.count(&context.admission);
                     return None;
                 }
                 Progress::Wait(_) | Progress::Yield => {} // `handshake` waits.

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use mio::{Events, Poll, Token};
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_connection::admission::{Accepted, Acceptor, Admission, Attempt};
+use mles_connection::admission::{Accepted, Acceptor, Attempt};
 use mles_connection::connections::Opened;
-use mles_connection::pending::{AcceptConfig, Pending, Progress};
+use mles_connection::pending::{Pending, Progress};
 use mles_connection::socket::{Readiness, TcpSocket};
 use mles_connection::transport::Tls;
-use mles_host::Web;
+use mles_host::AcceptContext;
 use slab::Slab;
 
 use crate::inbox::Inbox;
@@ -24,32 +24,21 @@ pub(crate) struct Handshakes(Inboxes);
 
 type Inboxes = Arc<[Arc<Inbox<Input>>]>;
 
+/// Leads to the main loop.
+type Sessions = Arc<Inbox<main_loop::Input>>;
+
 enum Input {
     Listen(Acceptor),
-    Handshake(Box<Handshake>),
+    Handshake(Accepted, Option<AfterWeb>),
 }
 
-/// A connection on its way to a thread.
-struct Handshake {
-    accepted: Accepted,
-    /// What the web server has left: the start of the next request.
-    after_web: Option<(Tls, Vec<u8>)>,
-}
-
-/// What all threads share.
-#[derive(Clone)]
-pub(crate) struct Shared {
-    pub(crate) config: Arc<AcceptConfig>,
-    pub(crate) admission: Arc<Admission>,
-    pub(crate) web: Option<Arc<Web>>,
-    /// Leads to the main loop.
-    pub(crate) sessions: Arc<Inbox<main_loop::Input>>,
-}
+/// What the web server has left: the start of the next request.
+type AfterWeb = Box<(Tls, Vec<u8>)>;
 
 impl Handshakes {
     /// # Errors
     /// The system has no thread or file descriptor left.
-    pub(crate) fn start(shared: &Shared) -> io::Result<Self> {
+    pub(crate) fn start(context: &AcceptContext, sessions: &Sessions) -> io::Result<Self> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let (mut polls, mut inboxes) = (Vec::new(), Vec::new());
         for _ in 0..cores.min(THREADS_MAX) {
@@ -59,7 +48,7 @@ impl Handshakes {
         }
         let inboxes: Inboxes = inboxes.into();
         for (number, poll) in polls.into_iter().enumerate() {
-            let (inboxes, shared) = (inboxes.clone(), shared.clone());
+            let (inboxes, context, sessions) = (inboxes.clone(), context.clone(), sessions.clone());
             let body = move || {
                 let thread = Thread {
                     poll,
@@ -68,7 +57,8 @@ impl Handshakes {
                     next: 0,
                     listening: Vec::new(),
                     pending: Slab::new(),
-                    shared,
+                    context,
+                    sessions,
                 };
                 thread.run();
             };
@@ -91,7 +81,8 @@ struct Thread {
     next: usize,
     listening: Vec<Listening>,
     pending: Slab<(Pending<TcpSocket<()>>, Accepted)>,
-    shared: Shared,
+    context: AcceptContext,
+    sessions: Sessions,
 }
 
 struct Listening {
@@ -134,8 +125,8 @@ impl Thread {
             for input in input.drain(..) {
                 let begun = match input {
                     Input::Listen(acceptor) => self.listen(acceptor),
-                    Input::Handshake(handshake) => {
-                        self.begin(*handshake).map(|key| ready.push(key))
+                    Input::Handshake(accepted, after_web) => {
+                        self.begin(accepted, after_web).map(|key| ready.push(key))
                     }
                 };
                 if let Err(error) = begun {
@@ -176,15 +167,10 @@ impl Thread {
             match listening.acceptor.accept() {
                 Attempt::Accepted(None) => {}
                 Attempt::Accepted(Some(accepted)) => {
-                    let handshake = Handshake {
-                        accepted,
-                        after_web: None,
-                    };
                     self.next = (self.next + 1) % self.inboxes.len();
                     if self.next != self.number {
-                        let input = Input::Handshake(Box::new(handshake));
-                        self.inboxes[self.next].put(input);
-                    } else if let Ok(key) = self.begin(handshake) {
+                        self.inboxes[self.next].put(Input::Handshake(accepted, None));
+                    } else if let Ok(key) = self.begin(accepted, None) {
                         ready.push(key);
                     }
                 }
@@ -194,22 +180,14 @@ impl Thread {
         }
     }
 
-    fn begin(&mut self, handshake: Handshake) -> io::Result<usize> {
-        let Handshake {
-            accepted,
-            after_web,
-        } = handshake;
+    fn begin(&mut self, accepted: Accepted, after_web: Option<AfterWeb>) -> io::Result<usize> {
         let place = self.pending.vacant_entry();
         let key = place.key();
         let stream = accepted.stream.clone();
         let socket = TcpSocket::new(stream, self.poll.registry(), Token(key), ())?;
-        let pending = match after_web {
+        let pending = match after_web.map(|left| *left) {
             Some((tls, received)) => Pending::after_web(tls, socket, received),
-            None => {
-                let deadline = Instant::now() + self.shared.config.handshake_timeout;
-                let from_proxy = accepted.connection.get().from_proxy;
-                Pending::new(socket, from_proxy, accepted.has_tls, deadline)
-            }
+            None => self.context.begin(&accepted, socket),
         };
         place.insert((pending, accepted));
         Ok(key)
@@ -228,7 +206,7 @@ impl Thread {
         let Some((pending, accepted)) = self.pending.get_mut(key) else {
             return false;
         };
-        let progress = pending.ready(&self.shared.config, accepted);
+        let progress = pending.ready(&self.context.config, accepted);
         match progress {
             Progress::Wait(_) => return false,
             Progress::Yield => return true,
@@ -239,36 +217,25 @@ impl Thread {
         let released = socket.release(self.poll.registry());
         match (progress, released) {
             (Progress::Session { rest, role }, Ok(_)) => {
-                let (source, is_live) = (accepted.source(), false);
-                self.shared
-                    .sessions
-                    .put(main_loop::Input::Session(Box::new(Arrival {
-                        stream: accepted.stream,
-                        tls,
-                        opened: Opened {
-                            role,
-                            source,
-                            is_live,
-                            rest,
-                        },
-                        is_dialed: false,
-                        place: accepted.place,
-                    })));
+                let arrival = Box::new(Arrival {
+                    opened: Opened::new(role, accepted.source(), rest),
+                    stream: accepted.stream,
+                    tls,
+                    is_dialed: false,
+                    place: accepted.place,
+                });
+                self.sessions.put(main_loop::Input::Session(arrival));
             }
             (Progress::Web(received), Ok(_)) => {
-                if let Some(web) = &self.shared.web {
+                if let Some(web) = &self.context.web {
                     let inbox = self.inboxes[self.number].clone();
                     let resume = move |accepted, tls, received| {
-                        let after_web = Some((tls, received));
-                        inbox.put(Input::Handshake(Box::new(Handshake {
-                            accepted,
-                            after_web,
-                        })));
+                        inbox.put(Input::Handshake(accepted, Some(Box::new((tls, received)))));
                     };
-                    web.serve_aside(accepted, tls, received, &self.shared.admission, resume);
+                    web.serve_aside(accepted, tls, received, &self.context.admission, resume);
                 }
             }
-            (Progress::Closed(outcome), _) => outcome.count(&self.shared.admission),
+            (Progress::Closed(outcome), _) => outcome.count(&self.context.admission),
             (_, Err(error)) => tracing::debug!("a socket is not registered: {error}"),
             (Progress::Wait(_) | Progress::Yield, Ok(_)) => {}
         }
@@ -295,8 +262,10 @@ mod tests {
 
     use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
     use mles_connection::accept::Listener;
+    use mles_connection::admission::Admission;
     use mles_connection::admission::limits::Limits;
     use mles_connection::http::Health;
+    use mles_connection::pending::AcceptConfig;
     use rustls::crypto::ring::default_provider;
     use rustls::server::{ClientHello, ResolvesServerCert};
     use rustls::sign::CertifiedKey;
@@ -330,12 +299,13 @@ mod tests {
         };
         let admission = Arc::new(Admission::new(limits, 1, Health::default()));
         let poll = Poll::new().unwrap();
-        let handshakes = Handshakes::start(&Shared {
+        let context = AcceptContext {
             config: Arc::new(AcceptConfig::new(Arc::new(tls), timeout, Arc::default())),
             admission: admission.clone(),
             web: None,
-            sessions: Arc::new(Inbox::new(poll.registry()).unwrap()),
-        });
+        };
+        let sessions = Arc::new(Inbox::new(poll.registry()).unwrap());
+        let handshakes = Handshakes::start(&context, &sessions);
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let acceptor = Acceptor::new(Listener::Tcp(listener), true, &admission);

@@ -10,7 +10,7 @@ use mles_sansio::Event;
 use mles_server::config::Config;
 use mles_server::peers::dial::Dialed;
 
-use crate::handshakes::{Handshakes, Shared};
+use crate::handshakes::Handshakes;
 use crate::inbox::Inbox;
 use crate::main_loop::{Arrival, Input, MainLoop};
 
@@ -52,12 +52,7 @@ pub(crate) fn run(mut config: Config) -> Result<(), String> {
     let no_poll = |error| format!("cannot wait for sockets: {error}");
     let poll = Poll::new().map_err(no_poll)?;
     let main = Arc::new(Inbox::new(poll.registry()).map_err(no_poll)?);
-    let handshakes = Handshakes::start(&Shared {
-        config: server.accept_config.clone(),
-        admission: server.admission().clone(),
-        web: server.web().clone(),
-        sessions: main.clone(),
-    });
+    let handshakes = Handshakes::start(&server.accept_context(), &main);
     let handshakes = handshakes.map_err(|error| format!("cannot start a thread: {error}"))?;
     let main_loop = MainLoop {
         poll,

@@ -60,6 +60,18 @@ pub struct Opened {
     pub rest: Vec<u8>,
 }
 
+impl Opened {
+    /// A connection whose other end is not known to answer pings.
+    pub fn new(role: Role, source: Source, rest: Vec<u8>) -> Self {
+        Self {
+            role,
+            source,
+            is_live: false,
+            rest,
+        }
+    }
+}
+
 impl<S: Socket> Connections<S> {
     /// `thread` is the number of the I/O thread.
     pub fn new(thread: u8, limits: impl Into<SessionLimits>) -> Self {

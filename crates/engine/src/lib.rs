@@ -93,12 +93,7 @@ impl Backbone {
             // A local socket, in the type of all connections: only what is special to TCP fails.
             stream: OwnedFd::from(stream).into(),
             tls: Tls::None,
-            opened: Opened {
-                role: Role::Dialed { peer, nonces },
-                source: Source::default(),
-                is_live: false,
-                rest: Vec::new(),
-            },
+            opened: Opened::new(Role::Dialed { peer, nonces }, Source::default(), Vec::new()),
         })
     }
 

@@ -12,4 +12,4 @@ mod server;
 pub use mles_history::Recorder;
 pub use mles_web::{SENDING_INTERVAL, Web};
 pub use node::{NodeHost, SideEffect};
-pub use server::{Running, Runtime, Server};
+pub use server::{AcceptContext, Running, Runtime, Server};

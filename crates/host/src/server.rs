@@ -4,8 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use mles_common::io::thread::{SERVICE, lock, spawn};
-use mles_connection::admission::{Acceptor, AcceptorHandle, Admission, Place};
-use mles_connection::pending::AcceptConfig;
+use mles_connection::admission::{Accepted, Acceptor, AcceptorHandle, Admission, Place};
+use mles_connection::pending::{AcceptConfig, Pending};
+use mles_connection::transport::Socket;
 use mles_engine::Backbone;
 use mles_engine::dial::Dialer;
 use mles_history::Recorder;
@@ -32,6 +33,26 @@ pub trait Runtime: Send + Sync + 'static {
 
     /// Starts a session with another server.
     fn open(&self, dialed: Dialed, place: Place);
+}
+
+/// What a thread needs to take new connections through their handshakes.
+#[derive(Clone, Debug)]
+pub struct AcceptContext {
+    /// TLS settings and timeout.
+    pub config: Arc<AcceptConfig>,
+    /// Counts how connections end.
+    pub admission: Arc<Admission>,
+    /// Answers requests that are not upgrades to Mles.
+    pub web: Option<Arc<Web>>,
+}
+
+impl AcceptContext {
+    /// Begins the handshakes of a connection. Its timeout starts now.
+    pub fn begin<S: Socket>(&self, accepted: &Accepted, socket: S) -> Pending<S> {
+        let deadline = Instant::now() + self.config.handshake_timeout;
+        let from_proxy = accepted.connection.get().from_proxy;
+        Pending::new(socket, from_proxy, accepted.has_tls, deadline)
+    }
 }
 
 /// A server that is ready to start.
@@ -82,6 +103,15 @@ impl Server {
     /// Answers requests that are not upgrades to Mles.
     pub fn web(&self) -> &Option<Arc<Web>> {
         &self.web
+    }
+
+    /// For the threads that run handshakes.
+    pub fn accept_context(&self) -> AcceptContext {
+        AcceptContext {
+            config: self.accept_config.clone(),
+            admission: self.admission().clone(),
+            web: self.web().clone(),
+        }
     }
 
     /// Begins to serve.

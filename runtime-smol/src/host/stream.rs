@@ -15,14 +15,12 @@ pub(crate) struct Woken<S> {
     waker: Waker,
 }
 
-impl<S> Woken<S> {
+impl<S: Unpin> Woken<S> {
     pub(super) fn new(stream: S) -> Self {
         let waker = Waker::noop().clone();
         Self { stream, waker }
     }
-}
 
-impl<S: Unpin> Woken<S> {
     fn poll<T>(
         &mut self,
         poll: impl FnOnce(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<T>>,
@@ -72,16 +70,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TaskSocket for Woken<S> {
 }
 
 /// The stream below TLS.
-pub struct Sniff<S>(S);
+pub struct Sniff<S>(pub(super) S);
 
 impl<S> Sniff<S> {
     /// Wraps a stream.
     pub fn dialed(stream: S) -> Self {
         Self(stream)
-    }
-
-    pub(super) fn get_ref(&self) -> &S {
-        &self.0
     }
 }
 

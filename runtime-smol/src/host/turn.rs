@@ -11,9 +11,11 @@ use mles_server::observe::metrics::Meter;
 use smol::io::{AsyncRead, AsyncWrite};
 
 use super::{Handover, IoThread};
-pub use crate::deprecated::turn::{Aside, relay};
 use crate::node_loop;
 pub use mles_host::SideEffect;
+
+#[deprecated(note = "use the new names in host::turn")]
+pub use self::{SideEffect as Aside, run_io_thread as relay};
 
 /// Runs until the node is shut down and the last connection is closed. `handovers` lead to the I/O threads from number
 /// 1 on. `run_side_effect` executes what does not concern connections.

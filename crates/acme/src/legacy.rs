@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64URL_NOPAD;
 use instant_acme::LetsEncrypt;
+use mles_common::tls::client_trust::contains;
 use ring::digest::{Context, SHA256};
 
 /// Contents of the certificate files, in PEM format: key first. Those for other lists of domains come last, without
@@ -58,7 +59,7 @@ fn is_of_staging(pem: &[u8]) -> bool {
     use rustls::pki_types::{CertificateDer, pem::PemObject};
     CertificateDer::pem_slice_iter(pem)
         .flatten()
-        .any(|one| one.windows(STAGING.len()).any(|part| part == STAGING))
+        .any(|one| contains(&one, STAGING))
 }
 
 const CERTIFICATE: &str = "cached_cert_";

@@ -10,6 +10,7 @@ use mles_common::client::LINGER;
 use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::http::{UpgradeRequest, UpgradeResponse};
 use mles_common::io::address::Address;
+use mles_common::io::socket::interest;
 use mles_common::tls::client_trust::TrustHints;
 use mles_common::websocket::{
     ControlPayload, Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping, put_pong,
@@ -213,10 +214,7 @@ impl Socket {
 
     /// What to wait for.
     pub(crate) fn interest(&self, reads: bool) -> PollFlags {
-        let mut events = PollFlags::empty();
-        events.set(PollFlags::IN, reads);
-        events.set(PollFlags::OUT, self.wants_write());
-        events
+        interest(reads, self.wants_write())
     }
 
     /// Writes what the socket takes. Returns true when that was the rest of the queue.

@@ -104,10 +104,7 @@ impl UpgradeRequest {
             Some(code) => return Err(UpgradeError::Status(code)),
             None => return Err(other("it does not speak HTTP")),
         }
-        let value = |name: &str| {
-            let mut values = values(response.headers, name);
-            values.next().filter(|_| values.next().is_none())
-        };
+        let value = |name: &str| single(response.headers, name);
         let accept = websocket::accept_key(self.key.as_bytes());
         let is_websocket = |value: &[u8]| value.eq_ignore_ascii_case(b"websocket");
         let mut extensions = values(response.headers, "sec-websocket-extensions");
@@ -188,6 +185,13 @@ impl fmt::Display for UpgradeError {
 pub fn values<'b>(fields: &[Header<'b>], name: &str) -> impl Iterator<Item = &'b [u8]> {
     let named = move |field: &&Header<'b>| field.name.eq_ignore_ascii_case(name);
     fields.iter().filter(named).map(|field| field.value)
+}
+
+/// The value of a header that occurs exactly once.
+#[must_use]
+pub fn single<'b>(fields: &[Header<'b>], name: &str) -> Option<&'b [u8]> {
+    let mut values = values(fields, name);
+    values.next().filter(|_| values.next().is_none())
 }
 
 /// The elements of comma-separated values (RFC 9110 section 5.6.1).

@@ -1,4 +1,4 @@
-//! What the operating system gives: addresses, files, time, random numbers and threads.
+//! What the operating system gives: addresses, files, sockets, time, random numbers and threads.
 
 pub mod address;
 pub mod clock;
@@ -6,6 +6,7 @@ pub mod deadline;
 pub mod file;
 pub mod network;
 pub mod random;
+pub mod socket;
 #[cfg(test)]
 mod test_dir;
 pub mod text;

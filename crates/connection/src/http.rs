@@ -5,7 +5,7 @@
 //! pipelining and no connection reuse, hence no request smuggling. Ambiguous requests are rejected.
 
 use httparse::{Error, Header, Status};
-use mles_common::http::{elements, parse_nonce};
+use mles_common::http::{elements, parse_nonce, single};
 use mles_common::websocket::{self, SUBPROTOCOL};
 
 mod body;
@@ -302,20 +302,13 @@ fn check_upgrade<'b>(head: &Head<'b>, availability: Availability) -> Result<&'b 
         return Err(Refusal::NotConnectionUpgrade);
     }
     // T1.5, X1.17
-    let mut versions = head.values("sec-websocket-version");
-    if (versions.next(), versions.next()) != (Some(b"13"), None) {
+    if single(&head.fields, "sec-websocket-version") != Some(b"13") {
         return Err(Refusal::WebSocketVersion);
     }
-    let mut keys = head.values("sec-websocket-key");
-    let (Some(key), None) = (keys.next(), keys.next()) else {
-        return Err(Refusal::WebSocketKey);
-    };
-    if !is_key(key) {
-        return Err(Refusal::WebSocketKey);
-    }
+    let key = single(&head.fields, "sec-websocket-key").filter(|key| is_key(key));
+    let key = key.ok_or(Refusal::WebSocketKey)?;
     // T2.2: case-sensitive.
-    let mut offered = head.elements("sec-websocket-protocol");
-    if !offered.any(|token| token == SUBPROTOCOL.as_bytes()) {
+    if !head.is_upgrade_to_mles() {
         return Err(Refusal::Subprotocol);
     }
     if head.has_body() {
@@ -327,9 +320,7 @@ fn check_upgrade<'b>(head: &Head<'b>, availability: Availability) -> Result<&'b 
 /// The nonce of a request. Only nodes send one.
 #[must_use]
 pub fn nonce(head: &Head<'_>) -> Option<u128> {
-    let mut values = head.values(NONCE);
-    let value = values.next().filter(|_| values.next().is_none());
-    value.and_then(parse_nonce)
+    single(&head.fields, NONCE).and_then(parse_nonce)
 }
 
 /// Adds this server's nonce to the response of an [`Answer::Upgrade`].

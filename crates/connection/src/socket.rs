@@ -11,6 +11,7 @@ use std::task::Waker;
 use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
+use mles_common::io::socket::retry;
 use socket2::SockRef;
 
 use crate::accept;
@@ -119,7 +120,7 @@ impl<G> TcpSocket<G> {
         if !self.readiness.is_writable.get() {
             return Err(ErrorKind::WouldBlock.into());
         }
-        let written = again(|| write(&mut &*self.stream));
+        let written = retry(|| write(&mut &*self.stream));
         self.readiness.is_writable.set(!is_blocked(&written));
         written
     }
@@ -142,7 +143,7 @@ impl<G> Read for TcpSocket<G> {
         if !self.readiness.is_readable.get() {
             return Err(ErrorKind::WouldBlock.into());
         }
-        let read = again(|| (&*self.stream).read(buffer));
+        let read = retry(|| (&*self.stream).read(buffer));
         // After a short read it is empty. To ask the system would cost as much as the read.
         let is_empty = is_blocked(&read) || read.as_ref().is_ok_and(|count| *count < buffer.len());
         let has_ended = self.readiness.has_ended.get();
@@ -167,14 +168,4 @@ impl<G> Write for TcpSocket<G> {
 
 fn is_blocked(result: &io::Result<usize>) -> bool {
     matches!(result, Err(error) if error.kind() == ErrorKind::WouldBlock)
-}
-
-/// Repeats an operation after signals.
-fn again(mut attempt: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
-    loop {
-        match attempt() {
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            result => return result,
-        }
-    }
 }

@@ -2,10 +2,12 @@
 //! [`Connection::answer`].
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::BytesMut;
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use mles_common::client::dial::wait;
+use mles_common::io::socket::interest;
+use rustix::event::PollFd;
 use rustls::{ClientConnection, Stream};
 use socket2::Socket;
 
@@ -87,13 +89,11 @@ impl Connection {
                 return Ok(value);
             }
             self.write()?;
-            let left = deadline.saturating_duration_since(Instant::now());
-            if left.is_zero() {
+            if Instant::now() >= deadline {
                 return Err(ErrorKind::TimedOut.into());
             }
-            let mut events = PollFlags::IN;
-            events.set(PollFlags::OUT, self.wants_write());
-            wait(&mut [PollFd::new(&self.socket, events)], left)?;
+            let events = interest(true, self.wants_write());
+            wait(&mut [PollFd::new(&self.socket, events)], Some(deadline))?;
             self.read()?;
         }
     }
@@ -127,19 +127,6 @@ pub(crate) fn write(stream: &mut impl Write, bytes: &mut Vec<u8>) -> io::Result<
     }
     bytes.drain(..written);
     Ok(())
-}
-
-/// Waits for sockets, at most for this time.
-///
-/// # Errors
-/// The operating system has no memory for it.
-pub(crate) fn wait(sockets: &mut [PollFd<'_>], most: Duration) -> io::Result<()> {
-    // Rounded up, or the last millisecond would be spent in a loop.
-    let most = Timespec::try_from(most + Duration::from_millis(1)).map_err(io::Error::other)?;
-    match poll(sockets, Some(&most)) {
-        Ok(_) | Err(rustix::io::Errno::INTR) => Ok(()),
-        Err(error) => Err(error.into()),
-    }
 }
 
 /// Bytes for one read.

@@ -5,12 +5,14 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use mles_backbone::{Action, Adapter, Event};
+use mles_common::client::dial::wait;
+use mles_common::io::socket::interest;
 use mles_common::websocket::Incoming;
 use mles_sansio::{Closing, Name};
-use rustix::event::{PollFd, PollFlags};
+use rustix::event::PollFd;
 
 use crate::advice::{ahead, lost};
-use crate::connection::{Connection, wait};
+use crate::connection::Connection;
 use crate::node_stream::NodeStream;
 use crate::requests::Requests;
 use crate::resp::Value;
@@ -69,15 +71,13 @@ impl Link {
         if !reads_engine {
             self.heard = Instant::now();
         }
-        let left = self.requests.oldest().map_or(ANSWER_TIMEOUT, |oldest| {
-            let deadline = self.heard.max(oldest) + ANSWER_TIMEOUT;
-            deadline.saturating_duration_since(Instant::now())
-        });
-        if left.is_zero() {
+        let oldest = self.requests.oldest().unwrap_or_else(Instant::now);
+        let deadline = self.heard.max(oldest) + ANSWER_TIMEOUT;
+        if Instant::now() >= deadline {
             return Err(broken(io::ErrorKind::TimedOut.into()));
         }
-        let engine = events(reads_engine, self.engine.wants_write());
-        let node = events(reads_node, !self.node.frames.is_empty());
+        let engine = interest(reads_engine, self.engine.wants_write());
+        let node = interest(reads_node, !self.node.frames.is_empty());
         let mut sockets = [
             PollFd::new(&self.engine.socket, engine),
             PollFd::new(&self.node.socket, node),
@@ -89,7 +89,7 @@ impl Link {
         } else if node.is_empty() {
             sockets[1] = PollFd::new(&self.engine.socket, engine);
         }
-        wait(&mut sockets, left).map_err(broken)?;
+        wait(&mut sockets, Some(deadline)).map_err(broken)?;
         let [engine, node] = sockets.map(|socket| !socket.revents().is_empty());
 
         if engine && reads_engine {
@@ -207,13 +207,12 @@ impl Link {
     /// Sends the last frames, and waits until the node closes the stream.
     fn finish(&mut self) {
         let deadline = Instant::now() + CLOSE_TIMEOUT;
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            if left.is_zero() || self.node.write().is_err() {
-                return;
-            }
-            let events = events(true, !self.node.frames.is_empty());
-            let waited = wait(&mut [PollFd::new(&self.node.socket, events)], left);
+        while Instant::now() < deadline && self.node.write().is_ok() {
+            let events = interest(true, !self.node.frames.is_empty());
+            let waited = wait(
+                &mut [PollFd::new(&self.node.socket, events)],
+                Some(deadline),
+            );
             if waited.is_err() || self.node.read().is_err() {
                 return;
             }
@@ -224,13 +223,6 @@ impl Link {
 /// The engine's connection failed.
 fn broken(error: io::Error) -> End {
     End::Engine(lost(&error))
-}
-
-fn events(reads: bool, writes: bool) -> PollFlags {
-    let mut events = PollFlags::empty();
-    events.set(PollFlags::IN, reads);
-    events.set(PollFlags::OUT, writes);
-    events
 }
 
 const MISSING: &str = "this server and the database do not have the same messages, for example after FLUSHALL: reconnecting to synchronise them";

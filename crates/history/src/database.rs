@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use mles_common::io::file::with_suffix;
 use mles_sansio::{DateCorrection, Entry, Kind, Name};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
@@ -122,7 +123,7 @@ impl Database {
             connection,
             lock,
             path: path.to_owned(),
-            log: identity(&side_file(path, "-wal")),
+            log: identity(&with_suffix(path, "-wal")),
             channels: HashMap::new(),
             forgotten: HashMap::new(),
             last_id,
@@ -140,7 +141,7 @@ impl Database {
     /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
     pub(crate) fn is_in_place(&self) -> bool {
         identity(&self.path) == self.lock.identity()
-            && identity(&side_file(&self.path, "-wal")) == self.log
+            && identity(&with_suffix(&self.path, "-wal")) == self.log
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
@@ -154,7 +155,7 @@ impl Database {
     /// Bytes of the file, and of its write-ahead log.
     pub(crate) fn sizes(&self) -> [u64; 2] {
         ["", "-wal"].map(|end| {
-            let file = std::fs::metadata(side_file(&self.path, end));
+            let file = std::fs::metadata(with_suffix(&self.path, end));
             file.map_or(0, |file| file.len())
         })
     }
@@ -364,24 +365,17 @@ pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
     }
 }
 
-/// A file that belongs to a database: `-wal` or `-shm`.
-pub(crate) fn side_file(path: &Path, end: &str) -> PathBuf {
-    let mut path = path.as_os_str().to_owned();
-    path.push(end);
-    path.into()
-}
-
 /// Renames a damaged file and its write-ahead log to the first free name, and returns that.
 pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
-    let first = side_file(path, ".damaged");
-    let names = (2..=ASIDE_MAX).map(|number| side_file(&first, &format!("-{number}")));
+    let first = with_suffix(path, ".damaged");
+    let names = (2..=ASIDE_MAX).map(|number| with_suffix(&first, &format!("-{number}")));
     // Without a free name, the first file is replaced: a disk that keeps failing must not be filled.
     let mut names = std::iter::once(first.clone()).chain(names);
     let to = names.find(|name| !name.exists()).unwrap_or(first);
     std::fs::rename(path, &to)?;
     // Neither needs to be there.
-    let _ = std::fs::rename(side_file(path, "-wal"), side_file(&to, "-wal"));
-    let _ = std::fs::remove_file(side_file(path, "-shm"));
+    let _ = std::fs::rename(with_suffix(path, "-wal"), with_suffix(&to, "-wal"));
+    let _ = std::fs::remove_file(with_suffix(path, "-shm"));
     Ok(to)
 }
 

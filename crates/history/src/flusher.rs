@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
+use mles_common::io::file::with_suffix;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use rusqlite::Connection;
 
-use crate::database::{PAGE_SIZE, Trouble, connect, side_file};
+use crate::database::{PAGE_SIZE, Trouble, connect};
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]
@@ -23,7 +24,7 @@ impl Flusher {
     pub(crate) fn new(path: &Path) -> Result<Self, Trouble> {
         Ok(Self {
             connection: Arc::new(Mutex::new(connect(path)?)),
-            log: side_file(path, "-wal"),
+            log: with_suffix(path, "-wal"),
             thread: None,
         })
     }

@@ -4,10 +4,11 @@ use std::fs::File;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
+use mles_common::io::file::with_suffix;
 use rustix::fs::{FlockOperation, fcntl_lock, flock};
 use rustix::io::Errno;
 
-use crate::database::{Trouble, side_file};
+use crate::database::Trouble;
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
@@ -23,7 +24,7 @@ impl Lock {
     /// Takes the lock, and creates the files that are missing. No connection of this process may have the database open:
     /// closing any descriptor of a file releases the locks of SQLite, too.
     pub(crate) fn take(path: &Path) -> Result<Self, Trouble> {
-        let own = open(&side_file(path, "-lock"))?;
+        let own = open(&with_suffix(path, "-lock"))?;
         let unsupported = lock(&own, FlockOperation::NonBlockingLockExclusive)?;
         // Servers without the other file lock the database itself, exclusively.
         let database = open(path)?;
@@ -42,7 +43,7 @@ impl Lock {
 
     /// Whether a server has the lock.
     pub(crate) fn is_taken(path: &Path) -> bool {
-        [&side_file(path, "-lock"), path].into_iter().any(|file| {
+        [&with_suffix(path, "-lock"), path].into_iter().any(|file| {
             let file = File::open(file).map_err(Trouble::from);
             let lock = file.and_then(|file| lock(&file, FlockOperation::NonBlockingLockShared));
             matches!(lock, Err(Trouble::InUse))

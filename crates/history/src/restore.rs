@@ -6,10 +6,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use mles_common::io::clock::Clock;
+use mles_common::io::file::with_suffix;
 use mles_sansio::{Action, Entry, Event, Name, Notice, Now};
 use mles_server::Node;
 
-use crate::database::{Database, Trouble, set_aside, side_file};
+use crate::database::{Database, Trouble, set_aside};
 use crate::read::read_only;
 use crate::recorder::HOUR;
 
@@ -37,7 +38,7 @@ pub(crate) fn open(
 /// Which of the files can't be opened, and why: SQLite does not say that.
 fn inaccessible(path: &Path) -> Option<String> {
     ["", "-wal", "-shm", "-lock"].into_iter().find_map(|end| {
-        let file = side_file(path, end);
+        let file = with_suffix(path, end);
         let error = File::options().read(true).write(true).open(&file).err()?;
         let is_there = error.kind() != ErrorKind::NotFound;
         let why = match end {

@@ -1,6 +1,8 @@
 //! A reader whose received bytes can be parsed in place.
 
-use std::io::{self, BufRead, ErrorKind, Read};
+use std::io::{self, BufRead, Read};
+
+use mles_common::io::socket::retry_blocking;
 
 /// Received bytes, and where more come from.
 #[derive(Debug)]
@@ -31,7 +33,7 @@ impl<R: Read> Buffered<R> {
         self.position = 0;
         let before = self.received.len();
         self.received.resize(before + READ_SIZE, 0);
-        let read = receive(&mut self.inner, &mut self.received[before..]);
+        let read = retry_blocking(|| self.inner.read(&mut self.received[before..]));
         let count = *read.as_ref().unwrap_or(&0);
         self.received.truncate(before + count);
         read
@@ -42,11 +44,9 @@ impl<R: Read> Read for Buffered<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         // A large buffer needs no other one before it.
         if self.rest().is_empty() && buffer.len() >= READ_SIZE {
-            return receive(&mut self.inner, buffer);
+            return retry_blocking(|| self.inner.read(buffer));
         }
-        let available = self.fill_buf()?;
-        let count = available.len().min(buffer.len());
-        buffer[..count].copy_from_slice(&available[..count]);
+        let count = self.fill_buf()?.read(buffer)?;
         self.consume(count);
         Ok(count)
     }
@@ -62,19 +62,6 @@ impl<R: Read> BufRead for Buffered<R> {
 
     fn consume(&mut self, count: usize) {
         self.position += count;
-    }
-}
-
-/// Reads again after a signal, and unifies the two errors for a timeout.
-fn receive(input: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
-    loop {
-        match input.read(buffer) {
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                return Err(ErrorKind::TimedOut.into());
-            }
-            read => return read,
-        }
     }
 }
 

@@ -5,9 +5,9 @@ use std::net::TcpStream;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::Duration;
 
+use mles_common::io::socket::retry;
 use mles_connection::transport::Tls;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::Errno;
 use socket2::{SockRef, Socket, TcpKeepalive};
 
 /// The connection to a client.
@@ -81,11 +81,6 @@ pub(crate) fn wait<const N: usize>(
 ) -> io::Result<[PollFlags; N]> {
     let mut polled = sockets.map(|(socket, events)| PollFd::from_borrowed_fd(socket, events));
     let timeout = timeout.and_then(|timeout| Timespec::try_from(timeout).ok());
-    loop {
-        match poll(&mut polled, timeout.as_ref()) {
-            Err(Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-            Ok(_) => return Ok(polled.map(|socket| socket.revents())),
-        }
-    }
+    retry(|| Ok(poll(&mut polled, timeout.as_ref())?))?;
+    Ok(polled.map(|socket| socket.revents()))
 }

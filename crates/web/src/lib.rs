@@ -18,6 +18,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mles_common::io::deadline::DeadlineStream;
 use mles_common::io::thread::SERVICE;
 use mles_connection::admission::proxies::Proxies as TrustedProxies;
 use mles_connection::admission::{Accepted, Admission, AdmittedConnection};
@@ -150,8 +151,7 @@ impl Web {
             // Errors are those of a closed connection.
             let _ = close(connection);
         } else {
-            connection.socket.set_read_timeout(None)?;
-            connection.socket.set_write_timeout(None)?;
+            DeadlineStream::end(connection.socket)?;
         }
         Ok(received)
     }

@@ -1,6 +1,8 @@
 //! A buffer for bytes on their way out: a head, and pieces of a body after it.
 
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, Read};
+
+use mles_common::io::socket::retry;
 
 /// Bytes to send. The buffer is allocated once, and written before it is full.
 pub(crate) struct Outgoing {
@@ -48,12 +50,7 @@ impl Outgoing {
         };
         let start = self.end + before;
         let most = self.buffer.len() - after;
-        let count = loop {
-            match body.read(&mut self.buffer[start..most]) {
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                read => break read?,
-            }
-        };
+        let count = retry(|| body.read(&mut self.buffer[start..most]))?;
         if !self.is_chunked {
             self.end += count;
         } else if count > 0 {

@@ -22,8 +22,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use coding::Variant;
-use files::{Files, is_missing, regular, with_suffix};
+use files::{Files, is_missing, regular};
 use headers::{Headers, METHODS};
+use mles_common::io::file::with_suffix;
 use mles_common::io::thread::lock;
 use mles_server::config::WebConfig;
 use root::{Folder, Root};

@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::time::Duration;
 
+use mles_common::io::socket;
 use rustix::event::PollFlags;
 
 use crate::buffered::Buffered;
@@ -107,10 +108,7 @@ pub(crate) fn run(
 
 /// What to wait for at the side that `pipe` reads from.
 fn interest(pipe: &Pipe, has_output: bool) -> PollFlags {
-    let mut interest = PollFlags::empty();
-    interest.set(PollFlags::IN, pipe.is_empty() && !pipe.has_ended);
-    interest.set(PollFlags::OUT, has_output);
-    interest
+    socket::interest(pipe.is_empty() && !pipe.has_ended, has_output)
 }
 
 /// Bytes in each direction.

@@ -9,6 +9,7 @@ use rustls::{ClientConfig, ClientConnection};
 
 use crate::client::dial::DialError;
 use crate::io::address::Address;
+use crate::io::socket::retry_blocking;
 use crate::tls::client_trust::TrustHints;
 
 /// Performs the TLS handshake with the server at this address before `deadline`. It may leave timeouts on the socket,
@@ -53,7 +54,7 @@ impl<'a> DeadlineStream<'a> {
     pub fn first(&self) -> io::Result<Option<u8>> {
         self.socket.set_read_timeout(Some(left(self.deadline)?))?;
         let mut first = [0];
-        let count = again(|| self.socket.peek(&mut first))?;
+        let count = retry_blocking(|| self.socket.peek(&mut first))?;
         Ok((count > 0).then_some(first[0]))
     }
 
@@ -70,19 +71,19 @@ impl<'a> DeadlineStream<'a> {
 impl Read for DeadlineStream<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.socket.set_read_timeout(Some(left(self.deadline)?))?;
-        again(|| self.socket.read(buffer))
+        retry_blocking(|| self.socket.read(buffer))
     }
 }
 
 impl Write for DeadlineStream<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.socket.set_write_timeout(Some(left(self.deadline)?))?;
-        again(|| self.socket.write(bytes))
+        retry_blocking(|| self.socket.write(bytes))
     }
 
     fn write_vectored(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         self.socket.set_write_timeout(Some(left(self.deadline)?))?;
-        again(|| self.socket.write_vectored(pieces))
+        retry_blocking(|| self.socket.write_vectored(pieces))
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -94,16 +95,4 @@ fn left(deadline: Instant) -> io::Result<Duration> {
     let left = deadline.checked_duration_since(Instant::now());
     let left = left.filter(|left| !left.is_zero());
     left.ok_or_else(|| ErrorKind::TimedOut.into())
-}
-
-/// Repeats an operation after signals, because the system does not if there is a timeout. Unifies the two errors for a
-/// timeout.
-fn again<T>(mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
-    loop {
-        return match attempt() {
-            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-            Err(error) if error.kind() == ErrorKind::WouldBlock => Err(ErrorKind::TimedOut.into()),
-            result => result,
-        };
-    }
 }

@@ -78,9 +78,8 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
         .recursive(true)
         .mode(0o700)
         .create(directory)?;
-    let mut temporary = path.as_os_str().to_owned();
     let next = NEXT.fetch_add(1, Ordering::Relaxed);
-    temporary.push(format!(".{}.{next}", std::process::id()));
+    let temporary = with_suffix(path, &format!(".{}.{next}", std::process::id()));
     // A leftover of a crash has the same name at most after a restart in a container.
     drop(fs::remove_file(&temporary));
     let written = OpenOptions::new()
@@ -99,6 +98,13 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
         drop(fs::remove_file(&temporary));
     }
     written
+}
+
+/// The path with text appended to its last component.
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut path = path.as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
 }
 
 fn hint(path: &Path, error: &io::Error) -> &'static str {

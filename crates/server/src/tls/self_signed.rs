@@ -7,7 +7,7 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -141,15 +141,8 @@ pub fn host_name() -> Option<String> {
 
 /// The names that the certificate is valid for. A host name that is not a DNS name is omitted.
 fn names(host: Option<&str>) -> Vec<ServerName<'static>> {
-    let localhost = DnsName::try_from("localhost").map(ServerName::DnsName).ok();
-    let addresses = [
-        IpAddr::V4(Ipv4Addr::LOCALHOST),
-        IpAddr::V6(Ipv6Addr::LOCALHOST),
-    ];
-    let mut names: Vec<_> = localhost
-        .into_iter()
-        .chain(addresses.map(ServerName::from))
-        .collect();
+    let own = ["localhost", "127.0.0.1", "::1"];
+    let mut names: Vec<_> = own.into_iter().filter_map(name).collect();
     if let Some(host @ ServerName::DnsName(_)) = host.and_then(name)
         && !names.contains(&host)
     {

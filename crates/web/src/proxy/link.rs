@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use mles_common::io::socket::interest;
 use mles_common::io::thread::lock;
 use mles_connection::transport::Tls;
 use mles_server::config::Place;
@@ -85,9 +86,7 @@ impl Link {
 
     /// Waits until a write has room, or until there is something to read if `reads` is set.
     pub(super) fn wait_writable(&self, reads: bool) -> io::Result<()> {
-        let mut interest = PollFlags::OUT;
-        interest.set(PollFlags::IN, reads);
-        let [events] = wait([(self.socket.as_fd(), interest)], self.timeout)?;
+        let [events] = wait([(self.socket.as_fd(), interest(reads, true))], self.timeout)?;
         match events.is_empty() {
             true => Err(ErrorKind::TimedOut.into()),
             false => Ok(()),

@@ -2,9 +2,10 @@
 
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bytes::Bytes;
+use mles_common::io::file::with_suffix;
 use rustix::io::Errno;
 
 use super::cache::{Cache, Form, Key};
@@ -165,12 +166,6 @@ pub(super) fn is_missing(error: &io::Error) -> bool {
         Errno::NXIO,
     ];
     Errno::from_io_error(error).is_some_and(|errno| missing.contains(&errno))
-}
-
-pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut path = path.as_os_str().to_owned();
-    path.push(suffix);
-    path.into()
 }
 
 /// Whether the first [`TEXT_MAX`] bytes of a text are in UTF-8.

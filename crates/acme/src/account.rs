@@ -20,11 +20,11 @@ pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Ac
     }
     let (account, key, contacts) = match take_over(settings, http)? {
         // Which contacts it has is unknown.
-        Some((account, key)) => (account, key, None),
+        Some((account, key)) => (account, key, Vec::new()),
         None => {
             let (account, key) = create(settings, http)?;
             tracing::info!("created an account at {}", settings.directory);
-            (account, key, Some(settings.contacts.clone()))
+            (account, key, settings.contacts.clone())
         }
     };
     let kept = KeptAccount {
@@ -32,7 +32,7 @@ pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Ac
         directory: settings.directory.clone(),
         account: account.id().to_owned(),
         key: BASE64URL_NOPAD.encode(&key),
-        contacts: contacts.unwrap_or_default(),
+        contacts,
     };
     store.save_account(&kept).map_err(Failure::authority)?;
     Ok(account)

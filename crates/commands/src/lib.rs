@@ -157,7 +157,7 @@ fn after_write(written: io::Result<()>) -> Step {
 }
 
 /// Reports changes of the connection.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct ConnectionStatus {
     url: String,
     /// Printed at the first connection.
@@ -172,9 +172,7 @@ impl ConnectionStatus {
     fn new(url: &str) -> Self {
         Self {
             url: url.to_owned(),
-            greeting: None,
-            lost: None,
-            met: false,
+            ..Self::default()
         }
     }
 

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use mles_common::io::network::ipv6_bits;
 use mles_common::io::thread::lock;
 
 pub use self::accepted::{Accepted, Place};
@@ -71,10 +72,7 @@ pub struct AdmittedConnection {
 impl AdmittedConnection {
     /// The address as the core wants it: an IPv6 number, IPv4 mapped.
     pub fn key(&self) -> u128 {
-        match self.address {
-            IpAddr::V4(v4) => v4.to_ipv6_mapped().to_bits(),
-            IpAddr::V6(v6) => v6.to_bits(),
-        }
+        ipv6_bits(self.address)
     }
 }
 

@@ -63,6 +63,9 @@ pub trait Policy {
 pub struct Pending<S> {
     transport: Transport<S>,
     stage: Stage,
+    /// A PROXY header may still come.
+    from_proxy: bool,
+    has_tls: bool,
     deadline: Instant,
     /// Bytes to process before the next read: the start of a request.
     received: Vec<u8>,
@@ -75,10 +78,7 @@ pub struct Pending<S> {
 #[derive(Debug)]
 enum Stage {
     /// The first bytes: a PROXY header may come before TLS.
-    Start {
-        from_proxy: bool,
-        has_tls: bool,
-    },
+    Start,
     Handshake,
     Request,
     /// The response to an upgrade is being sent.
@@ -86,10 +86,10 @@ enum Stage {
         rest: Vec<u8>,
         role: Role,
     },
-    /// The last response is being sent.
-    Farewell(ConnectionOutcome),
+    /// The last response, which has this status, is being sent.
+    Farewell(u16),
     /// Unread bytes could destroy the last response: this many are read and dropped.
-    Linger(ConnectionOutcome, usize),
+    Linger(u16, usize),
 }
 
 /// What a connection has come to.
@@ -115,28 +115,25 @@ pub enum Progress {
 impl<S: Socket> Pending<S> {
     /// A new connection. A trusted proxy may send a PROXY header first, and one on this machine may leave out TLS.
     pub fn new(socket: S, from_proxy: bool, has_tls: bool, deadline: Instant) -> Self {
-        let stage = Stage::Start {
+        Self {
+            transport: Transport::accepted(Tls::None, socket),
+            stage: Stage::Start,
             from_proxy,
             has_tls,
-        };
-        Self::at(stage, Tls::None, socket, Vec::new(), deadline)
+            deadline,
+            received: Vec::new(),
+            head: Vec::new(),
+            response: Vec::new(),
+        }
     }
 
     /// A connection that the web server has given back, with the start of the next request.
     pub fn after_web(tls: Tls, socket: S, received: Vec<u8>) -> Self {
-        let deadline = Instant::now() + HEAD_TIMEOUT;
-        Self::at(Stage::Request, tls, socket, received, deadline)
-    }
-
-    fn at(stage: Stage, tls: Tls, socket: S, received: Vec<u8>, deadline: Instant) -> Self {
-        Self {
-            transport: Transport::accepted(tls, socket),
-            stage,
-            deadline,
-            received,
-            head: Vec::new(),
-            response: Vec::new(),
-        }
+        let mut pending = Self::new(socket, false, false, Instant::now() + HEAD_TIMEOUT);
+        pending.transport.set_tls(tls);
+        pending.stage = Stage::Request;
+        pending.received = received;
+        pending
     }
 
     /// The connection itself, for a session or the web server.
@@ -176,10 +173,7 @@ impl<S: Socket> Pending<S> {
         policy: &impl Policy,
     ) -> io::Result<Option<Progress>> {
         match &mut self.stage {
-            &mut Stage::Start {
-                from_proxy,
-                has_tls,
-            } => return self.start(from_proxy, has_tls, config, policy),
+            Stage::Start => return self.start(config, policy),
             Stage::Handshake => {
                 self.transport.handshake(&mut [])?;
                 self.begin_request();
@@ -191,11 +185,10 @@ impl<S: Socket> Pending<S> {
                 let (rest, role) = (std::mem::take(rest), *role);
                 return Ok(Some(Progress::Session { rest, role }));
             }
-            Stage::Farewell(outcome) => {
+            Stage::Farewell(status) => {
                 send(&mut self.transport, &mut self.response)?;
                 self.transport.shut()?;
-                let outcome = std::mem::replace(outcome, ConnectionOutcome::Web);
-                self.stage = Stage::Linger(outcome, LINGER_BYTES);
+                self.stage = Stage::Linger(*status, LINGER_BYTES);
             }
             Stage::Linger(_, left) => {
                 let count = self.transport.read(&mut [0; 4096])?;
@@ -211,15 +204,13 @@ impl<S: Socket> Pending<S> {
     /// Processes the first bytes, which come at once.
     fn start(
         &mut self,
-        from_proxy: bool,
-        has_tls: bool,
         config: &AcceptConfig,
         policy: &impl Policy,
     ) -> io::Result<Option<Progress>> {
         let mut buffer = [0; READ_SIZE];
         let count = self.transport.read(&mut buffer)?;
         let mut received = &mut buffer[..count];
-        if from_proxy {
+        if std::mem::take(&mut self.from_proxy) {
             match ProxyHeader::parse(received) {
                 ProxyHeader::None => {}
                 ProxyHeader::Invalid => {
@@ -232,11 +223,6 @@ impl<S: Socket> Pending<S> {
                         return Ok(Some(Progress::Closed(ConnectionOutcome::Web)));
                     }
                     if received.is_empty() {
-                        let from_proxy = false;
-                        self.stage = Stage::Start {
-                            from_proxy,
-                            has_tls,
-                        };
                         return Ok(None);
                     }
                 }
@@ -244,7 +230,7 @@ impl<S: Socket> Pending<S> {
         }
         match received.first() {
             None => return Err(ErrorKind::UnexpectedEof.into()),
-            Some(_) if !has_tls => {
+            Some(_) if !self.has_tls => {
                 self.received = received.to_vec();
                 self.begin_request();
             }
@@ -252,7 +238,7 @@ impl<S: Socket> Pending<S> {
             Some(&first) if !may_be_tls(first) => return Err(io::Error::other("not TLS")),
             Some(_) => {
                 self.transport
-                    .start_tls(ServerTls::new(config.tls.clone())?);
+                    .set_tls(Tls::Accepted(ServerTls::new(config.tls.clone())?));
                 self.stage = Stage::Handshake;
                 self.transport.handshake(received)?;
             }
@@ -311,7 +297,7 @@ impl<S: Socket> Pending<S> {
     /// Sends a last response.
     fn answer(&mut self, response: Vec<u8>, status: u16) {
         self.response = response;
-        self.stage = Stage::Farewell(ConnectionOutcome::Answered(status));
+        self.stage = Stage::Farewell(status);
         self.deadline = Instant::now() + LINGER_TIMEOUT;
     }
 
@@ -322,23 +308,18 @@ impl<S: Socket> Pending<S> {
                 self.refuse(Refusal::HeadTimeout);
                 return None;
             }
-            Stage::Start { .. } | Stage::Handshake => "TLS handshake",
+            Stage::Start | Stage::Handshake => "TLS handshake",
             Stage::Upgrade { .. } | Stage::Farewell(_) | Stage::Linger(..) => "upgrade",
         };
         Some(self.end(timed_out(what)))
     }
 
     /// The connection can't go on. Errors after the last response are those of a closed connection.
-    fn end(&mut self, error: io::Error) -> Progress {
-        let failed = ConnectionOutcome::Failed(error);
-        Progress::Closed(match &mut self.stage {
-            Stage::Farewell(outcome) | Stage::Linger(outcome, _) => {
-                std::mem::replace(outcome, failed)
-            }
-            Stage::Start { .. } | Stage::Handshake | Stage::Request | Stage::Upgrade { .. } => {
-                failed
-            }
-        })
+    fn end(&self, error: io::Error) -> Progress {
+        if let Stage::Farewell(status) | Stage::Linger(status, _) = self.stage {
+            return Progress::Closed(ConnectionOutcome::Answered(status));
+        }
+        Progress::Closed(ConnectionOutcome::Failed(error))
     }
 }
 

@@ -128,7 +128,9 @@ impl ServerTls {
         self.new_bytes += bytes.len();
         let before = self.unsent.rest().len();
         let received = self.receive(bytes);
-        if received.is_err() || self.unsent.rest().len() > before && !self.is_handshaking() {
+        if received.is_err()
+            || self.unsent.rest().len() > before && !self.connection.is_handshaking()
+        {
             // A socket without room gets it later.
             let _ = self.flush(socket);
         }
@@ -316,10 +318,6 @@ impl ServerTls {
             let count = alert.unwrap_or(0);
             self.unsent.bytes.extend_from_slice(&records[..count]);
         });
-    }
-
-    fn is_handshaking(&self) -> bool {
-        self.connection.is_handshaking()
     }
 }
 

@@ -186,8 +186,8 @@ impl<S: Socket> Transport<S> {
     }
 
     /// Adds TLS to an accepted connection.
-    pub(crate) fn start_tls(&mut self, tls: ServerTls) {
-        self.tls = Tls::Accepted(tls);
+    pub(crate) fn set_tls(&mut self, tls: Tls) {
+        self.tls = tls;
     }
 
     /// Closes TLS and ends the writing side. Call it again if the socket was full.

@@ -17,10 +17,7 @@ impl Network {
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
-        let [own, other] = [self.address, address].map(|address| match address {
-            IpAddr::V4(v4) => v4.to_ipv6_mapped().to_bits(),
-            IpAddr::V6(v6) => v6.to_bits(),
-        });
+        let [own, other] = [self.address, address].map(ipv6_bits);
         let all: u32 = if address.is_ipv4() { 32 } else { 128 };
         let unused = all.saturating_sub(u32::from(self.bits));
         self.address.is_ipv4() == address.is_ipv4()
@@ -66,6 +63,15 @@ impl FromStr for Network {
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.address, self.bits)
+    }
+}
+
+/// An address as an IPv6 number. An IPv4 address is mapped.
+#[must_use]
+pub fn ipv6_bits(address: IpAddr) -> u128 {
+    match address {
+        IpAddr::V4(v4) => v4.to_ipv6_mapped().to_bits(),
+        IpAddr::V6(v6) => v6.to_bits(),
     }
 }
 

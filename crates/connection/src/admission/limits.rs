@@ -11,9 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv6Addr};
 use std::num::NonZeroU32;
 use std::time::Duration;
+
+use mles_common::io::network::ipv6_bits;
 
 mod descriptors;
 mod rate;
@@ -26,34 +28,21 @@ use rate::Rate;
 /// One source of connections: an IPv4 address, or an IPv6 /64, which is what one customer gets. An IPv4-mapped address
 /// counts as IPv4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Source(Kind);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-enum Kind {
-    V4(Ipv4Addr),
-    /// The upper half of the address.
-    V6(u64),
-    /// `::1` alone: the rest of its /64 is not loopback.
-    V6Loopback,
-}
+pub struct Source(IpAddr);
 
 impl Source {
     /// The source of this address.
     pub fn of(address: IpAddr) -> Source {
         Source(match address.to_canonical() {
-            IpAddr::V4(v4) => Kind::V4(v4),
-            IpAddr::V6(Ipv6Addr::LOCALHOST) => Kind::V6Loopback,
-            IpAddr::V6(v6) => Kind::V6((v6.to_bits() >> 64) as u64),
+            // `::1` stands alone: the rest of its /64 is not loopback.
+            single @ (IpAddr::V4(_) | IpAddr::V6(Ipv6Addr::LOCALHOST)) => single,
+            IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
         })
     }
 
     /// The source as an IPv6 number: a mapped IPv4 address, or the first address of the /64.
     pub fn key(self) -> u128 {
-        match self.0 {
-            Kind::V4(v4) => v4.to_ipv6_mapped().to_bits(),
-            Kind::V6(prefix) => u128::from(prefix) << 64,
-            Kind::V6Loopback => Ipv6Addr::LOCALHOST.to_bits(),
-        }
+        ipv6_bits(self.0)
     }
 
     /// The inverse of [`Source::key`].
@@ -63,21 +52,16 @@ impl Source {
 
     /// Whether this is a loopback address.
     pub fn is_loopback(self) -> bool {
-        match self.0 {
-            Kind::V4(v4) => v4.is_loopback(),
-            Kind::V6(_) => false,
-            Kind::V6Loopback => true,
-        }
+        self.0.is_loopback()
     }
 }
 
 /// As `192.0.2.1` or `2001:db8::/64`.
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Kind::V4(v4) => v4.fmt(f),
-            Kind::V6(prefix) => write!(f, "{}/64", Ipv6Addr::from_bits(u128::from(prefix) << 64)),
-            Kind::V6Loopback => Ipv6Addr::LOCALHOST.fmt(f),
+        match self.0.is_ipv6() && !self.is_loopback() {
+            true => write!(f, "{}/64", self.0),
+            false => self.0.fmt(f),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! It never contains data from the client. The rate limit on these lines is global, like the log.
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Display};
+use std::fmt::Display;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -110,17 +110,13 @@ fn log(address: IpAddr, reason: impl Display, code: Option<u16>, is_guess: bool)
     let is_logged = window.take(limits::Source::of(address), is_guess, now);
     drop(window);
     log_omitted_count(omitted);
-    let line = Line {
-        address,
-        reason: &reason,
-        code,
-    };
+    let line = || refusal_line(address, &reason, code);
     if !is_logged {
-        tracing::debug!("{line}");
+        tracing::debug!("{}", line());
     } else if FIELDS.load(Ordering::Relaxed) {
-        tracing::info!(%address, %reason, code, "{line}");
+        tracing::info!(%address, %reason, code, "{}", line());
     } else {
-        tracing::info!("{line}");
+        tracing::info!("{}", line());
     }
 }
 
@@ -133,19 +129,10 @@ fn log_omitted_count(count: u64) {
 }
 
 /// A stable format: fail2ban (`examples/fail2ban`) and the operators' own filters parse it.
-struct Line<'a> {
-    address: IpAddr,
-    reason: &'a dyn Display,
-    code: Option<u16>,
-}
-
-impl Display for Line<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "refused {}: {}", self.address, self.reason)?;
-        match self.code {
-            Some(code) => write!(f, " ({code})"),
-            None => Ok(()),
-        }
+fn refusal_line(address: IpAddr, reason: &dyn Display, code: Option<u16>) -> String {
+    match code {
+        Some(code) => format!("refused {address}: {reason} ({code})"),
+        None => format!("refused {address}: {reason}"),
     }
 }
 
@@ -305,13 +292,7 @@ mod tests {
     #[test]
     fn refusal_line_format() {
         let line = |address: &str, reason: &dyn Display, code| {
-            let address = address.parse().unwrap();
-            Line {
-                address,
-                reason,
-                code,
-            }
-            .to_string()
+            refusal_line(address.parse().unwrap(), reason, code)
         };
         let wrong_key = &reason(Violation::AuthMismatch).unwrap();
         assert_eq!(

@@ -1,5 +1,7 @@
 //! Limits and evictions, compared with a simple model.
 
+use std::net::Ipv4Addr;
+
 use proptest::prelude::*;
 
 use super::*;

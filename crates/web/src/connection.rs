@@ -35,6 +35,12 @@ impl<S: AsFd> Transport<S> {
         }
     }
 
+    /// Whether the connection uses TLS.
+    #[must_use]
+    pub fn is_encrypted(&self) -> bool {
+        !matches!(self.tls, Tls::None)
+    }
+
     pub(crate) fn socket(&self) -> SockRef<'_> {
         SockRef::from(&self.socket)
     }

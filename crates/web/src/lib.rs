@@ -30,6 +30,7 @@ use mles_server::config::Config;
 mod body;
 mod buffered;
 pub mod connection;
+mod deprecated;
 pub mod hosting;
 pub mod message;
 mod outgoing;
@@ -41,6 +42,8 @@ pub mod site;
 mod testing;
 mod tunnel;
 mod write;
+
+pub use deprecated::*;
 
 use connection::Connection;
 use message::{Request, Response, redirect_to_folder};

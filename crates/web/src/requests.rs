@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use mles_connection::admission::Admission;
 use mles_connection::http::{self, Availability, Framing, Head, Refusal};
-use mles_connection::transport::Tls;
 use mles_connection::upgrade::HEAD_TIMEOUT;
 
 use crate::body::RequestBody;
@@ -160,7 +159,7 @@ impl Service<'_> {
             self.admission.answered(response.status);
             return write(&mut response, head, false, input.inner);
         };
-        let encrypted = matches!(input.inner.tls, Tls::Accepted(_));
+        let encrypted = input.inner.is_encrypted();
         let expects = head.is_http11() && head.lists("expect", "100-continue");
         let mut body = RequestBody::new(input, framing, expects);
         let mut response = (self.respond)(&mut Request {

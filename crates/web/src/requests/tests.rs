@@ -4,6 +4,8 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc;
 
+use mles_connection::transport::Tls;
+
 use super::*;
 use crate::testing::{self, Peer, connect_tls, header, listen, server, tls_server};
 

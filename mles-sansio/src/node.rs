@@ -61,7 +61,7 @@ impl Node {
     /// Handles one event and returns the resulting actions.
     ///
     /// It never fails. A client's errors are not the caller's. A caller that breaks the contract
-    /// gets [`Notice::Breach`], and a panic if debug assertions are on.
+    /// gets a [`Breach`](crate::Notice::Breach), and a panic if debug assertions are on.
     ///
     /// The work per event is bounded: one pass over the history of a channel, [`BATCH`] timers, and
     /// [`BATCH`] evictions. Remaining work is due at once, as a timeout. Only `Shutdown` and a

@@ -5,11 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
-/// A server program: the package it is made from, and its name.
+/// A server program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Binary {
-    /// The package in its workspace.
-    pub package: &'static str,
     /// The name of its binary.
     pub name: &'static str,
     /// The folder of a workspace of its own, from the root of this one.
@@ -18,21 +16,18 @@ pub struct Binary {
 
 /// The server on smol.
 pub const SMOL: Binary = Binary {
-    package: "runtime-smol",
     name: "mles",
     workspace: None,
 };
 
 /// The server without async.
 pub const STD: Binary = Binary {
-    package: "runtime-std",
     name: "mles-std",
     workspace: None,
 };
 
 /// The connection driver of the server on smol, on async-std: an example, which is not shipped.
 pub const ASYNC_STD: Binary = Binary {
-    package: "async-std-host",
     name: "mles-async-std",
     workspace: Some("examples/async-std-host"),
 };

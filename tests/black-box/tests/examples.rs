@@ -72,7 +72,6 @@ fn page() {
 
 fn start(name: &'static str, args: &[&str], variables: &[(&str, &str)]) -> Tool {
     let program = Binary {
-        package: "examples",
         name,
         workspace: None,
     };

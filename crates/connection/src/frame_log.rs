@@ -101,10 +101,19 @@ impl FrameLog {
         self.end += bytes.len() as u64;
     }
 
+    fn chunk_at(&self, at: u64) -> Option<&Chunk> {
+        // Members that keep up read from the last chunk, and need no search.
+        let last = self.chunks.back()?;
+        if last.start <= at {
+            return Some(last);
+        }
+        let after = self.chunks.partition_point(|chunk| chunk.start <= at);
+        self.chunks.get(after.checked_sub(1)?)
+    }
+
     /// The contiguous bytes from `at` up to `until`.
     pub(crate) fn slice(&self, at: u64, until: u64) -> &[u8] {
-        let after = self.chunks.partition_point(|chunk| chunk.start <= at);
-        let Some(chunk) = after.checked_sub(1).and_then(|i| self.chunks.get(i)) else {
+        let Some(chunk) = self.chunk_at(at) else {
             return &[];
         };
         let data = chunk.data.bytes();
@@ -116,8 +125,7 @@ impl FrameLog {
     pub(crate) fn copy(&self, mut at: u64, until: u64) -> Vec<Bytes> {
         let mut pieces = Vec::new();
         while at < until {
-            let after = self.chunks.partition_point(|chunk| chunk.start <= at);
-            let Some(chunk) = after.checked_sub(1).and_then(|i| self.chunks.get(i)) else {
+            let Some(chunk) = self.chunk_at(at) else {
                 break;
             };
             let range =

@@ -12,7 +12,7 @@
 //! messages do not count. Above that it is *overrun*: it leaves the log, and only the rest of the frame in progress is
 //! kept (spec: L2, L3). Control frames need a fixed 512 bytes. All logs and queues share a budget.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -40,7 +40,7 @@ pub struct Groups {
     appended: u64,
     outboxes: Vec<Option<Outbox>>,
     /// Index of a group in `groups`.
-    group_indexes: HashMap<GroupId, usize>,
+    group_indexes: BTreeMap<GroupId, usize>,
     groups: Slab<Group>,
     pool: BufferPool,
     /// Encoded frames of a replay, for one write.
@@ -89,7 +89,7 @@ impl Groups {
             budget,
             appended: 0,
             outboxes: Vec::new(),
-            group_indexes: HashMap::new(),
+            group_indexes: BTreeMap::new(),
             groups: Slab::new(),
             pool: BufferPool::default(),
             scratch: Vec::new(),

@@ -232,18 +232,20 @@ SEARCHES = [
     "topology",
 ]
 PANICKING = "contract::"
-# All tests together take a third of this. A test that needs more will never end. Unlike the clock's, these seconds are
+# Tests that take this many times their CPU time without a fault will never end. Unlike the clock's, these seconds are
 # the same on a busy machine.
-CPU_SECONDS = 60
+SLOWDOWN_MAX = 2
+# Limit on the run without a fault.
+CPU_SECONDS = 600
 
 
-def run(program: Path, folder: Path, fault: int) -> str | None:
+def run(program: Path, folder: Path, fault: int, cpu_seconds: int) -> str | None:
     """What a test says of this fault; none if no test notices."""
     environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "PROPTEST_MAX_SHRINK_ITERS": "0"}
     environment.pop("TEST_PART", None)  # a part of a search may take longer than the cases of everyday
     skipped = [word for test in [PANICKING, *SEARCHES] for word in ("--skip", test)]
     for choice in (skipped, [*SEARCHES, "--skip", PANICKING]):
-        limited = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh"]
+        limited = ["sh", "-c", f'ulimit -t {cpu_seconds}; exec "$@"', "sh"]
         command = [*limited, str(program), "--test-threads", "1", "--nocapture", *choice]
         done = subprocess.run(
             command, cwd=folder / "mles-sansio", env=environment, stdout=subprocess.DEVNULL,
@@ -274,13 +276,15 @@ def main() -> None:
         print(*chosen, *(f"can't be broken: {line}" for line in solid), sep="\n")
         return
     program = build(folder)
-    if said := run(program, folder, 0):
+    before = os.times().children_user
+    if said := run(program, folder, 0, CPU_SECONDS):
         sys.exit(f"a test fails without any fault: {said}")
+    cpu_seconds = round(SLOWDOWN_MAX * (os.times().children_user - before))
     survivors = 0
 
     def attempt(fault: Fault) -> tuple[Fault, str | None, float]:
         begin = time.monotonic()
-        return fault, run(program, folder, fault.number), time.monotonic() - begin
+        return fault, run(program, folder, fault.number, cpu_seconds), time.monotonic() - begin
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for fault, said, took in pool.map(attempt, chosen):

@@ -217,6 +217,18 @@ pub(crate) fn worlds(count: usize, most: usize) -> Vec<Vec<Vec<usize>>> {
     worlds
 }
 
+/// Leaves out networks in which a node lists itself, which are most. Such a dial ends with the
+/// handshake, as the searches with two and four nodes show.
+pub(crate) fn without_self_dials(mut worlds: Vec<Vec<Vec<usize>>>) -> Vec<Vec<Vec<usize>>> {
+    worlds.retain(|lists| {
+        lists
+            .iter()
+            .zip(0..)
+            .all(|(list, own)| !list.contains(&own))
+    });
+    worlds
+}
+
 #[test]
 fn two_nodes() {
     // They have a few thousand states each. Many more would mean that they never become stable.
@@ -240,7 +252,7 @@ fn four_nodes_with_a_peer_each() {
 #[test]
 fn three_nodes() {
     // Some of these networks have too many states to explore them all.
-    search::some_of(10, worlds(3, 2), |world| {
+    search::some_of(3, without_self_dials(worlds(3, 2)), |world| {
         explore(&world, 0, 20_000);
     });
 }

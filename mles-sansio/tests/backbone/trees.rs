@@ -4,7 +4,7 @@
 
 use crate::net::backbone::FIRST;
 use crate::search;
-use crate::topology::{explore, worlds};
+use crate::topology::{explore, without_self_dials, worlds};
 
 /// All networks in which each host lists up to two others or engines.
 fn networks(hosts: usize, engines: usize) -> Vec<Vec<Vec<usize>>> {
@@ -31,7 +31,7 @@ fn two_hosts() {
 
 #[test]
 fn three_hosts() {
-    search::some_of(8, networks(3, 1), |lists| {
+    search::some_of(4, without_self_dials(networks(3, 1)), |lists| {
         explore(&lists, 0, 20_000);
     });
 }

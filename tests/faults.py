@@ -26,6 +26,7 @@ import signal
 import subprocess
 import sys
 import time
+from bisect import bisect
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
@@ -216,37 +217,24 @@ def build(folder: Path) -> Path:
     return Path(programs[-1])
 
 
-# Tests that look for trouble at random or everywhere take seconds: they are asked when the others say nothing. Tests of
-# the contract with the runtime panic when they are right.
-SEARCHES = [
-    "backbone::interleavings",
-    "backbone::trees",
-    "bounded",
-    "client_world",
-    "floods",
-    "large_networks",
-    "random_runs",
-    "network::",
-    "properties",
-    "rejoins",
-    "topology",
-]
+# Tests of the contract with the runtime panic when they are right.
 PANICKING = "contract::"
 # Tests that take this many times their CPU time without a fault will never end. Unlike the clock's, these seconds are
 # the same on a busy machine.
 SLOWDOWN_MAX = 2
 # Limit on the run without a fault.
 CPU_SECONDS = 600
+# Tests are asked in groups, the quickest first. These are the limits of the groups, in seconds for a test.
+GROUPS = [0.02, 0.2, 0.6, 2, 6]
 
 
-def run(program: Path, folder: Path, fault: int, cpu_seconds: int) -> str | None:
+def run(program: Path, folder: Path, fault: int, groups: list[list[str]], cpu_seconds: int) -> str | None:
     """What a test says of this fault; none if no test notices."""
     environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "PROPTEST_MAX_SHRINK_ITERS": "0"}
     environment.pop("TEST_PART", None)  # a part of a search may take longer than the cases of everyday
-    skipped = [word for test in [PANICKING, *SEARCHES] for word in ("--skip", test)]
-    for choice in (skipped, [*SEARCHES, "--skip", PANICKING]):
+    for group in groups:
         limited = ["sh", "-c", f'ulimit -t {cpu_seconds}; exec "$@"', "sh"]
-        command = [*limited, str(program), "--test-threads", "1", "--nocapture", *choice]
+        command = [*limited, str(program), "--test-threads", "1", "--nocapture", "--exact", *group]
         done = subprocess.run(
             command, cwd=folder / "mles-sansio", env=environment, stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE, text=True, check=False,
@@ -257,6 +245,22 @@ def run(program: Path, folder: Path, fault: int, cpu_seconds: int) -> str | None
             said = re.search(r"panicked at (\S+:\d+):\d+:", done.stderr)
             return said[1] if said else f"exit status {done.returncode}"
     return None
+
+
+def by_duration(program: Path, folder: Path) -> list[list[str]]:
+    """Runs each test without a fault. Gives their names in groups."""
+    listed = subprocess.check_output([program, "--list", "--skip", PANICKING], text=True)
+    groups: list[list[str]] = [[] for _ in range(len(GROUPS) + 1)]
+
+    def measure(test: str) -> None:
+        begin = time.monotonic()
+        if said := run(program, folder, 0, [[test]], CPU_SECONDS):
+            sys.exit(f"{test} fails without any fault: {said}")
+        groups[bisect(GROUPS, time.monotonic() - begin)].append(test)
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        list(pool.map(measure, re.findall(r"^(\S+): test$", listed, re.MULTILINE)))
+    return [group for group in groups if group]
 
 
 def main() -> None:
@@ -277,14 +281,13 @@ def main() -> None:
         return
     program = build(folder)
     before = os.times().children_user
-    if said := run(program, folder, 0, CPU_SECONDS):
-        sys.exit(f"a test fails without any fault: {said}")
+    groups = by_duration(program, folder)
     cpu_seconds = round(SLOWDOWN_MAX * (os.times().children_user - before))
     survivors = 0
 
     def attempt(fault: Fault) -> tuple[Fault, str | None, float]:
         begin = time.monotonic()
-        return fault, run(program, folder, fault.number, cpu_seconds), time.monotonic() - begin
+        return fault, run(program, folder, fault.number, groups, cpu_seconds), time.monotonic() - begin
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for fault, said, took in pool.map(attempt, chosen):

@@ -104,3 +104,24 @@ fn only_the_lower_end_loses_its_upstream_with_the_link() {
         assert!(end.peering.path().is_empty() && !end.peering.owns(LINK));
     }
 }
+
+#[test]
+fn no_dial_follows_a_shutdown() {
+    let End { peering, cx, .. } = &mut linked().0;
+    cx.shutting_down = true;
+    peering.close(cx, LINK, Closing::Restarting);
+    assert_eq!(cx.out.timers.next(), None);
+}
+
+/// G1.8: the channels of a turned link are removed over several events.
+#[test]
+fn a_channel_that_is_joined_again_before_its_removal_keeps_the_link() {
+    let End {
+        peering, cx, room, ..
+    } = &mut linked().0;
+    peering.links.join_upstream(cx, *room);
+    peering.links.remove_channels(cx, LINK);
+    peering.links.join_upstream(cx, *room);
+    peering.links.detach_stale_channels(cx);
+    assert_eq!(cx.channels.get(*room).unwrap().links, [LINK]);
+}

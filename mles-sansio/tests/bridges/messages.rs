@@ -112,6 +112,18 @@ fn one_channel_on_both_sides() {
 }
 
 #[test]
+fn a_member_named_like_the_server_does_not_hide_its_messages() {
+    // B1.5, B1.6: the address is also the uid of these messages.
+    let mut net = net();
+    let eve = net.foreign_join("eve", "room");
+    let member = net.join(0, ADDRESS, "room");
+    settle(&mut net, 5);
+    net.foreign_send(eve, Frame::text("hi"));
+    settle(&mut net, 5);
+    assert_eq!(received(&net, member), [&announcement("eve"), "hi"]);
+}
+
+#[test]
 fn the_clients_key_is_proved() {
     // B1.1
     let mut net = Net::new();

@@ -8,5 +8,6 @@ mod floods;
 mod frames;
 mod harness;
 mod joiners;
+mod middle;
 mod tree;
 mod upstream;

@@ -79,3 +79,17 @@ fn a_dial_to_a_removed_peer_is_abandoned() {
         assert_eq!(dialer.dial_opened(B), Some(false));
     });
 }
+
+/// U1.2
+#[test]
+fn the_delay_grows_while_upstreams_do_not_last() {
+    with_dialer(|dialer, cx| {
+        for (lasted, delay) in [(1, 250), (1, 500), (29, 1000), (30, 250)] {
+            let since = cx.now;
+            cx.now = since + Duration::from_secs(lasted);
+            dialer.upstream_lost(cx, Some(B), since);
+            assert_eq!(expect_dial(dialer, cx, A), delay);
+            dialer.dial_succeeded(cx, A);
+        }
+    });
+}

@@ -1,0 +1,59 @@
+//! A node between a peer below and an upstream that answers no join.
+
+use mles_sansio::peering::wire::LinkFrame;
+use mles_sansio::{Action, Config, Event};
+
+use super::harness::{A, B, Linked, SECOND, closes, config, done, join, sent_to, with};
+use crate::common::{lost, text};
+
+/// A is above on connection 1, B below on 2, and alice waits for history on 3.
+fn middle(config: Config) -> Linked {
+    let mut node = Linked::new(config);
+    node.link_above(1, A, &[]);
+    node.link_below(2, B);
+    node.world.join(3, "alice", "room");
+    node
+}
+
+/// S3.2
+#[test]
+fn a_repeated_join_does_not_postpone_done() {
+    let mut node = middle(config());
+    node.receive(2, &join(B, ""));
+    node.wait(SECOND);
+    node.receive(2, &join(B, ""));
+    assert_eq!(sent_to(&node.wait(SECOND), 2), [done(node.uid())]);
+}
+
+/// U1.5
+#[test]
+fn an_upstream_by_a_turn_does_not_depend_on_the_list() {
+    let mut node = middle(config());
+    // The first frame of A confirms the turn that B has caused.
+    for (conn, uid) in [(2, B), (1, A), (1, A)] {
+        let (path, turn) = (vec![], true);
+        let frame = LinkFrame::Path { uid, path, turn }.compose();
+        node.event(crate::common::frame(conn, frame));
+    }
+    assert_eq!(node.world.node.upstream(), Some(A));
+    assert_eq!(closes(&node.event(Event::Peers { peers: vec![] }), 1), None);
+}
+
+/// B1.2
+#[test]
+fn a_channel_is_bridged_when_the_upstream_is_lost() {
+    let mut node = middle(with(|it| it.bridges = vec!["wss://there".into()]));
+    let is_dial = |it: &Action| matches!(it, Action::DialBridge { .. });
+    assert!(node.world.event(lost(1)).iter().any(is_dial));
+}
+
+/// S1.4, W1.4
+#[test]
+fn a_joiner_gets_nothing_of_its_own_when_the_node_id_changes() {
+    let mut node = middle(config());
+    let former = node.uid();
+    node.receive(2, &join(B, &format!("\"{former}\":{}", (1_u64 << 53) - 1)));
+    let actions = node.event(text(3, "hello"));
+    assert_ne!(node.uid(), former);
+    assert_eq!(sent_to(&actions, 3), [""; 0]);
+}

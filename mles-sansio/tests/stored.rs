@@ -1,6 +1,7 @@
 //! A store lists the history in steps.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use mles_sansio::{Config, StoredAt};
 
@@ -73,4 +74,16 @@ fn changes_between_steps_hide_nothing() {
             "{kept:?}: {listed:?}"
         );
     }
+}
+
+/// S2.3, S2.5: a file may open late, when the node has later messages of the same origin.
+#[test]
+fn older_entries_are_restored_after_hours_with_a_steady_clock() {
+    let mut world = World::new(Config::default());
+    let date = world.now.unix;
+    world.advance(Duration::from_secs(2 * 60 * 60));
+    for seq in [2, 1] {
+        world.event(restored("room", "alice", seq, date + seq));
+    }
+    assert_eq!(world.kept("room").len(), 2);
 }

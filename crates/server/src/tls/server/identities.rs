@@ -1,6 +1,7 @@
 //! Selects the certificate for a connection.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -16,7 +17,6 @@ use super::Identity;
 
 /// Selects the first certificate that is valid for the SNI name; the first of all is the default. A replacement applies
 /// to new handshakes.
-#[derive(Debug)]
 pub struct CertificateResolver(Mutex<Arc<[Identity]>>);
 
 impl CertificateResolver {
@@ -108,6 +108,12 @@ pub(super) fn host_names(certificate: &X509Certificate<'_>) -> Vec<String> {
 impl ResolvesServerCert for CertificateResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         self.choose(hello.server_name())
+    }
+}
+
+impl fmt::Debug for CertificateResolver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.all().iter()).finish()
     }
 }
 

@@ -89,6 +89,8 @@ impl Authority {
         let mut pebble = Command::new("pebble")
             .env_clear()
             .env("PEBBLE_VA_NOSLEEP", "1")
+            // By default it refuses good nonces at random. Three in a row delay an order by a minute.
+            .env("PEBBLE_WFE_NONCEREJECT", "0")
             .envs(variables.iter().copied())
             .args(["-config", &config, "-dnsserver", &names])
             .stdout(Stdio::piped())

@@ -64,7 +64,11 @@ fn sessions() -> Vec<Mutant> {
             r#"MLES_BRIDGE="wss://127.0.0.1:${MLES_BRIDGE##*:}"; export MLES_BRIDGE; RIGHT"#,
             "B1.5/uid-is-the-address",
         ),
-        ("does not come again", "(RIGHT) & sleep 0.5; kill -STOP $!; wait", "B1.10/tried-again"),
+        (
+            "does not come again",
+            "(sh -c 'echo $PPID'; RIGHT) 2>&1 | { read server; grep -q 'WARN bridge'; kill -STOP $server; sleep 60; }",
+            "B1.10/tried-again",
+        ),
         (
             "comes again too often",
             "(sleep 2; while :; do bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_BRIDGE##*:}'; sleep 0.3; done) & RIGHT",

@@ -1,10 +1,10 @@
 //! Syntax of the header frame and of the announcement made from it (spec: H1, H2, H4, J3).
 
-use alloc::vec::Vec;
+use alloc::string::String;
 
 use crate::api::{Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
-use crate::wire::json::Value;
+use crate::wire::json::{Value, escape};
 use crate::wire::{auth, json};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
@@ -42,23 +42,9 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Option<Frame>), Violat
         return Err(Violation::HeaderNotText); // H1.1
     }
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
-    let (mut uid, mut channel, mut auth, mut peer, mut live) = (None, None, None, None, None);
-    json::object(text, |name, value| {
-        let known = if name.is("uid") {
-            &mut uid
-        } else if name.is("channel") {
-            &mut channel
-        } else if name.is("auth") {
-            &mut auth
-        } else if name.is("peer") {
-            &mut peer
-        } else if name.is("live") {
-            &mut live
-        } else {
-            return; // H1.6, H4.1: unknown and reserved members are ignored.
-        };
-        *known = Some(value);
-    })?;
+    // Unknown and reserved members are ignored (H1.6, H4.1).
+    let names = ["uid", "channel", "auth", "peer", "live"];
+    let [uid, channel, auth, peer, live] = json::members(text, names)?;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -117,8 +103,8 @@ pub fn compose(uid: &str, channel: &str, key: Option<&Key>) -> Frame {
 /// Adds a request for `mark`, a text of hexadecimal digits, at the end of the replay (J2.7). `None`
 /// if the header would be too long.
 pub(crate) fn with_mark(header: &Frame, mark: &Frame) -> Option<Frame> {
-    let start = header.payload.strip_suffix(CLOSE)?;
-    let text = [start, LIVE, &mark.payload, CLOSE].concat();
+    let start = header.payload.strip_suffix(CLOSE.as_bytes())?;
+    let text = [start, LIVE.as_bytes(), &mark.payload, CLOSE.as_bytes()].concat();
     (text.len() <= HEADER_MAX).then(|| Frame::text(text))
 }
 
@@ -126,22 +112,22 @@ pub(crate) fn with_mark(header: &Frame, mark: &Frame) -> Option<Frame> {
 /// `auth`, as older servers replay it. Any member can send such a text (J3.9).
 #[must_use]
 pub fn announced(frame: &Frame, channel: &str) -> Option<Name> {
-    if !frame.payload.starts_with(OPEN) {
+    if !frame.payload.starts_with(OPEN.as_bytes()) {
         return None;
     }
     let header = parse(frame).ok()?;
     let auth = header.auth.as_ref().map(Auth::reveal);
-    let same = frame.payload[..] == with_auth(&header.uid, &header.channel, auth)[..];
+    let same = frame.payload == with_auth(&header.uid, &header.channel, auth);
     (same && *header.channel == *channel).then_some(header.uid)
 }
 
-fn with_auth(uid: &str, channel: &str, auth: Option<&str>) -> Vec<u8> {
+fn with_auth(uid: &str, channel: &str, auth: Option<&str>) -> String {
     let mut text = canonical(uid, channel);
     if let Some(auth) = auth {
         text.truncate(text.len() - CLOSE.len());
-        text.extend_from_slice(AUTH);
+        text.push_str(AUTH);
         escape(auth, &mut text);
-        text.extend_from_slice(CLOSE);
+        text.push_str(CLOSE);
     }
     text
 }
@@ -153,43 +139,23 @@ pub fn announces(frame: &Frame, uid: &str, channel: &str) -> bool {
     let least = OPEN.len() + uid.len() + BETWEEN.len() + channel.len() + CLOSE.len();
     frame.kind == Kind::Text
         && frame.payload.len() >= least
-        && frame.payload.starts_with(OPEN)
-        && frame.payload[..] == canonical(uid, channel)[..]
+        && frame.payload.starts_with(OPEN.as_bytes())
+        && frame.payload == canonical(uid, channel)
 }
 
-const OPEN: &[u8] = br#"{"uid":""#;
-const BETWEEN: &[u8] = br#"","channel":""#;
-const AUTH: &[u8] = br#"","auth":""#;
-const LIVE: &[u8] = br#"","live":""#;
-const CLOSE: &[u8] = br#""}"#;
+const OPEN: &str = r#"{"uid":""#;
+const BETWEEN: &str = r#"","channel":""#;
+const AUTH: &str = r#"","auth":""#;
+const LIVE: &str = r#"","live":""#;
+const CLOSE: &str = r#""}"#;
 
-fn canonical(uid: &str, channel: &str) -> Vec<u8> {
+fn canonical(uid: &str, channel: &str) -> String {
     let names = uid.len() + channel.len();
-    let mut out = Vec::with_capacity(OPEN.len() + BETWEEN.len() + CLOSE.len() + names);
-    out.extend_from_slice(OPEN);
+    let mut out = String::with_capacity(OPEN.len() + BETWEEN.len() + CLOSE.len() + names);
+    out.push_str(OPEN);
     escape(uid, &mut out);
-    out.extend_from_slice(BETWEEN);
+    out.push_str(BETWEEN);
     escape(channel, &mut out);
-    out.extend_from_slice(CLOSE);
+    out.push_str(CLOSE);
     out
-}
-
-/// Escapes exactly what J3.2 lists.
-pub(crate) fn escape(text: &str, out: &mut Vec<u8>) {
-    const HEX: &[u8; 16] = b"0123456789abcdef";
-    for &byte in text.as_bytes() {
-        match byte {
-            b'"' | b'\\' => out.extend([b'\\', byte]),
-            0x08 => out.extend_from_slice(b"\\b"),
-            0x0c => out.extend_from_slice(b"\\f"),
-            b'\n' => out.extend_from_slice(b"\\n"),
-            b'\r' => out.extend_from_slice(b"\\r"),
-            b'\t' => out.extend_from_slice(b"\\t"),
-            0..0x20 => {
-                out.extend_from_slice(b"\\u00");
-                out.extend([HEX[usize::from(byte >> 4)], HEX[usize::from(byte & 15)]]);
-            }
-            _ => out.push(byte),
-        }
-    }
 }

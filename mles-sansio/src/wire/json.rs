@@ -1,5 +1,5 @@
-//! A strict parser for the JSON of headers (RFC 8259). It builds no tree and reports members as
-//! they come. Unlike most parsers it rejects repeated members (spec: H1).
+//! The JSON of headers (RFC 8259). The parser builds no tree and reports members as they come.
+//! Unlike most parsers it rejects repeated members (spec: H1).
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -29,10 +29,36 @@ impl Text {
     pub(crate) fn into_string(self) -> Option<String> {
         String::from_utf8(self.0).ok()
     }
+}
 
-    pub(crate) fn is(&self, name: &str) -> bool {
-        self.0 == name.as_bytes()
+/// Appends a string without its quotes, and escapes exactly what J3.2 lists.
+pub(crate) fn escape(text: &str, out: &mut String) {
+    for letter in text.chars() {
+        match letter {
+            '"' | '\\' => out.extend(['\\', letter]),
+            '\x08' => out.push_str("\\b"),
+            '\x0c' => out.push_str("\\f"),
+            '\n' => out.push_str("\\n"),
+            '\r' => out.push_str("\\r"),
+            '\t' => out.push_str("\\t"),
+            ..' ' => out.push_str(&alloc::format!("\\u{:04x}", u32::from(letter))),
+            _ => out.push(letter),
+        }
     }
+}
+
+/// Parses a text that is one JSON object. Returns the values of the members with these names.
+pub(crate) fn members<'a, const N: usize>(
+    text: &'a str,
+    names: [&str; N],
+) -> Result<[Option<Value<'a>>; N], Violation> {
+    let mut values = [const { None }; N];
+    object(text, |name, value| {
+        if let Some(at) = names.iter().position(|it| it.as_bytes() == name.0) {
+            values[at] = Some(value);
+        }
+    })?;
+    Ok(values)
 }
 
 /// Parses a text that is one JSON object, and passes each member to `member`.
@@ -57,12 +83,6 @@ pub(crate) fn array<'a>(
     scanner.expect(b'[')?;
     scanner.elements(0, &mut element)?;
     scanner.end()
-}
-
-/// A non-negative integer without fraction or exponent.
-pub(crate) fn integer(text: &str) -> Option<u64> {
-    // `parse` accepts a plus sign, but valid JSON has none.
-    text.parse().ok()
 }
 
 struct Scanner<'a> {
@@ -124,27 +144,17 @@ impl<'a> Scanner<'a> {
         self.space();
         let start = self.at;
         match self.next()? {
-            b'"' => self.string().map(Value::Text),
-            b'{' => {
-                let depth = deeper(depth)?;
-                self.members(depth, &mut |_, _| ())?;
-                Ok(self.other(start))
-            }
-            b'[' => {
-                let depth = deeper(depth)?;
-                self.elements(depth, &mut |_| ())?;
-                Ok(self.other(start))
-            }
-            b't' => self.word(b"rue").map(|()| Value::Bool(true)),
-            b'f' => self.word(b"alse").map(|()| Value::Bool(false)),
-            b'n' => self.word(b"ull").map(|()| self.other(start)),
-            first @ (b'-' | b'0'..=b'9') => self.number(first).map(|()| self.other(start)),
-            _ => Err(Violation::HeaderNotJson),
+            b'"' => return self.string().map(Value::Text),
+            b't' => return self.word(b"rue").map(|()| Value::Bool(true)),
+            b'f' => return self.word(b"alse").map(|()| Value::Bool(false)),
+            b'{' | b'[' if depth == DEPTH_MAX => return Err(Violation::HeaderTooDeep), // H1.7
+            b'{' => self.members(depth + 1, &mut |_, _| ())?,
+            b'[' => self.elements(depth + 1, &mut |_| ())?,
+            b'n' => self.word(b"ull")?,
+            first @ (b'-' | b'0'..=b'9') => self.number(first)?,
+            _ => return Err(Violation::HeaderNotJson),
         }
-    }
-
-    fn other(&self, start: usize) -> Value<'a> {
-        Value::Other(&self.text[start..self.at])
+        Ok(Value::Other(&self.text[start..self.at]))
     }
 
     /// Parses an array after its opening bracket.
@@ -286,13 +296,5 @@ impl<'a> Scanner<'a> {
         } else {
             Err(Violation::HeaderNotJson)
         }
-    }
-}
-
-fn deeper(depth: usize) -> Result<usize, Violation> {
-    if depth == DEPTH_MAX {
-        Err(Violation::HeaderTooDeep) // H1.7
-    } else {
-        Ok(depth + 1)
     }
 }

@@ -102,13 +102,9 @@ impl Bridges {
             rejected_length: usize::MAX,
             reported_trouble: None,
         };
-        let mut digest_key = [0; 16];
-        for (half, index) in digest_key.chunks_mut(8).zip(0..) {
-            half.copy_from_slice(&seed.block("bridge digest", index).to_le_bytes());
-        }
         Self {
             seed: *seed,
-            digest_key,
+            digest_key: seed.bytes("bridge digest", 0),
             bridges: names.iter().map(bridge).collect(),
             conns: BTreeMap::new(),
             arrived: VecDeque::new(),

@@ -25,7 +25,7 @@ const CHANNEL_COST: u64 = 256;
 const LINK_COST: u64 = 512;
 
 /// One channel. It exists while it has members, history, links or bridges.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
     /// The sessions on the channel, by uid.

@@ -205,15 +205,11 @@ impl Client {
     pub fn new(config: ClientConfig, seed: &Seed) -> Result<Self, Violation> {
         let header = header::compose(&config.uid, &config.channel, config.key.as_ref());
         header::parse(&header)?;
-        let mut digest_key = [0; 16];
-        for (index, half) in digest_key.chunks_mut(8).enumerate() {
-            half.copy_from_slice(&seed.block("client digest", index as u64).to_le_bytes());
-        }
         let mark = alloc::format!("{:016x}", seed.block("client mark", 0));
         Ok(Self {
             config,
             seed: *seed,
-            digest_key,
+            digest_key: seed.bytes("client digest", 0),
             header,
             end_mark: Frame::text(mark),
             server_marks_replay_end: None,
@@ -230,9 +226,9 @@ impl Client {
             has_joined: false,
             was_member: false,
             session_ended: None,
-            received_frames: RecentFrames::new(),
-            sent_frames: RecentFrames::new(),
-            queue: Queue::new(),
+            received_frames: RecentFrames::default(),
+            sent_frames: RecentFrames::default(),
+            queue: Queue::default(),
             proved_until: 0,
             assumed_accepted: 0,
             sender_waits: false,
@@ -443,10 +439,6 @@ impl Client {
             }
             State::AwaitRetry { .. } | State::Dialing { .. } | State::Ended => {}
         }
-    }
-
-    fn announced_uid(&self, frame: &Frame) -> Option<Name> {
-        header::announced(frame, &self.config.channel)
     }
 }
 

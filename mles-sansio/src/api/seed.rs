@@ -31,6 +31,11 @@ impl Seed {
         hasher.write(&index.to_le_bytes());
         hasher.finish()
     }
+
+    /// The blocks of a stream from `first` on, each little-endian.
+    pub(crate) fn bytes<const N: usize>(&self, label: &str, first: u64) -> [u8; N] {
+        core::array::from_fn(|at| self.block(label, first + at as u64 / 8).to_le_bytes()[at % 8])
+    }
 }
 
 impl fmt::Debug for Seed {

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
 use crate::api::{ConnId, DialId, Entry, Frame, Instant, Key, Name, NodeId, Now, Seed, Violation};
-use crate::client::{Client, ClientAction, ClientConfig, ClientEvent};
+use crate::client::{Client, ClientAction, ClientConfig};
 
 #[derive(Clone, Debug)]
 pub(super) struct BridgedChannel {
-    client: Client,
+    pub(super) client: Client,
     /// The connection's ids at the node and at the client.
     pub(super) conn: Option<(ConnId, ConnId)>,
     /// Whether anything has arrived on the connection.
@@ -74,10 +74,6 @@ impl BridgedChannel {
         })
     }
 
-    pub(super) fn handle(&mut self, now: Now, event: ClientEvent) -> Vec<ClientAction> {
-        self.client.handle(now, event).collect()
-    }
-
     /// Records the arrival of a message. Returns whether it is the first on this connection.
     pub(super) fn record_received(&mut self, now: Now) -> bool {
         self.client.received(now);
@@ -98,10 +94,6 @@ impl BridgedChannel {
         !self.client.is_writing() && self.client.take_ping(now).is_some()
     }
 
-    pub(super) fn handle_sign_of_life(&mut self, now: Now) {
-        self.client.seems_pinged(now);
-    }
-
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let client = self.client.next_timeout().filter(|_| !self.is_dial_queued);
         [client, self.close_at].into_iter().flatten().min()
@@ -115,16 +107,6 @@ impl BridgedChannel {
     pub(super) fn is_idle(&self) -> bool {
         let catching_up = matches!(self.sync, CatchUpStage::CatchingUp(_));
         self.conn.is_none() || !catching_up && self.client.unconfirmed() == 0
-    }
-
-    /// Length of the longest message that the server may have rejected.
-    pub(super) fn longest_in_doubt(&self) -> Option<usize> {
-        self.client.longest_unconfirmed()
-    }
-
-    /// Retries at this time, even if the server refused the client for good.
-    pub(super) fn retry_at(&mut self, at: Instant, too_long: usize) {
-        self.client.retry_at(at, too_long);
     }
 
     /// Starts the comparison with the local history when the first connection opens.

@@ -43,17 +43,8 @@ impl Bridges {
         let timer = Timer::Bridge(key.0, key.1);
         let due = bridged.next_timeout();
         // A timer that is due early does no harm: it is armed again.
-        match (bridged.timer_at, due) {
-            (Some(armed), Some(due)) if armed <= due => {}
-            (armed, due) => {
-                bridged.timer_at = due;
-                if let Some(armed) = armed {
-                    cx.out.timers.disarm(armed, timer);
-                }
-                if let Some(due) = due {
-                    cx.out.timers.arm(due, timer);
-                }
-            }
+        if !matches!((bridged.timer_at, due), (Some(armed), Some(due)) if armed <= due) {
+            cx.out.timers.reset(&mut bridged.timer_at, due, timer);
         }
     }
 
@@ -186,7 +177,7 @@ impl Bridges {
             let actions = bridged.handle_pong(cx.now);
             self.execute_client_actions(cx, key, actions, false);
         } else {
-            bridged.handle_sign_of_life(cx.now);
+            bridged.client.seems_pinged(cx.now);
             self.arm_timer(cx, key);
         }
     }

@@ -71,17 +71,13 @@ impl Bridges {
             channel.name.clone()
         });
         let Some(channel) = name else { return };
-        let block = |index| self.seed.block("bridge", 4 * self.channels_created + index);
-        let mut seed = [0; 32];
-        for (bytes, index) in seed.chunks_mut(8).zip(0..) {
-            bytes.copy_from_slice(&block(index).to_le_bytes());
-        }
+        let seed = Seed(self.seed.bytes("bridge", 4 * self.channels_created));
         self.channels_created += 1;
         let wait = cx.config.peering.history_wait;
         let (config, digest_key) = (&cx.config, self.digest_key);
         let keeps_history =
             config.history_limit > 0 && config.history_channel_bytes.min(config.history_bytes) > 0;
-        let bridged = BridgedChannel::new(cx.node_id, &channel, config.key.as_ref(), &Seed(seed));
+        let bridged = BridgedChannel::new(cx.node_id, &channel, config.key.as_ref(), &seed);
         let bridge = self.bridge_mut(key);
         match bridged {
             Ok(mut bridged) => {
@@ -91,7 +87,7 @@ impl Bridges {
                 if below {
                     // Nodes below may have messages on the way here that the other server has
                     // already.
-                    bridged.retry_at(cx.now.mono + wait, usize::MAX);
+                    bridged.client.retry_at(cx.now.mono + wait, usize::MAX);
                 }
                 bridge.channels.insert(key.1, bridged);
                 self.handle_timer(cx, key); // A client starts with a timeout.

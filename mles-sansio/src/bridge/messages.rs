@@ -25,7 +25,7 @@ impl Bridges {
             return;
         };
         let header = matches!(event, ClientEvent::Opened { .. });
-        let actions = bridged.handle(cx.now, event);
+        let actions = bridged.client.handle(cx.now, event).collect();
         self.execute_client_actions(cx, key, actions, header);
     }
 
@@ -91,22 +91,20 @@ impl Bridges {
     ) {
         match notice {
             ClientNotice::CaughtUp { .. } => {
-                let bridged = self.channel_mut(key);
-                let frames = bridged
-                    .map(BridgedChannel::end_catch_up)
-                    .unwrap_or_default();
-                for frame in frames {
+                let frames = self.channel_mut(key).map(BridgedChannel::end_catch_up);
+                for frame in frames.into_iter().flatten() {
                     self.queue_frame(cx, key, frame);
                 }
             }
             ClientNotice::Ended(end) => {
                 let bridge = self.bridge_mut(key);
                 if let Some(bridged) = bridge.channels.get_mut(&key.1) {
-                    let longest = bridged.longest_in_doubt().filter(|it| *it > 0);
+                    let longest = bridged.client.longest_unconfirmed().filter(|it| *it > 0);
                     if let (End::Refused { code: 1009 }, Some(longest)) = (end, longest) {
                         bridge.rejected_length = bridge.rejected_length.min(longest); // B1.10
                     }
-                    bridged.retry_at(cx.now.mono + REFUSED_RETRY, bridge.rejected_length);
+                    let at = cx.now.mono + REFUSED_RETRY;
+                    bridged.client.retry_at(at, bridge.rejected_length);
                 }
                 if let End::Refused { code } = end {
                     self.report(cx, key, BridgeTrouble::Refused(code));

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{Config, ConnId, Entry, GroupId, Instant, Name, NodeId, Now};
-use crate::channel::{Channel, DateCorrection, History, VersionVector};
+use crate::channel::{Channel, DateCorrection};
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
 /// (S2.4).
@@ -59,20 +59,9 @@ impl Channels {
         self.next_id += 1;
         let channel = Channel {
             name: name.clone(),
-            members: BTreeMap::new(),
-            history: History::default(),
             seq: self.seq_floor,
-            last_ts: 0,
             own_ts: self.ts_floor,
-            versions: VersionVector::default(),
-            links: Vec::new(),
-            bridges: 0,
-            wanted_until: None,
-            awaiting_history: BTreeMap::new(),
-            evicted_meanwhile: BTreeMap::new(),
-            evicted_meanwhile_cost: 0,
-            left_out: BTreeSet::new(),
-            indexed_activity: None,
+            ..Channel::default()
         };
         self.cost += channel.cost();
         self.idle.insert((0, id));
@@ -106,12 +95,10 @@ impl Channels {
         let (last_ts, pinned_until) = (channel.last_ts, channel.history.pinned_until());
         let waited = !channel.awaiting_history.is_empty();
         let result = change(channel);
-        if channel.awaiting_history.is_empty() {
-            if waited {
-                self.awaiting_history.remove(&id);
-            }
-        } else if !waited {
-            self.awaiting_history.insert(id);
+        match (waited, !channel.awaiting_history.is_empty()) {
+            (false, true) => _ = self.awaiting_history.insert(id),
+            (true, false) => _ = self.awaiting_history.remove(&id),
+            _ => {}
         }
         self.cost = self.cost - cost + channel.cost();
         self.versions_cost = self.versions_cost - versions_cost + channel.versions.cost();

@@ -286,7 +286,7 @@ impl fmt::Display for End {
                 f,
                 "{messages} messages may be lost: the connection was lost, and the server's history does not contain them"
             ),
-            Self::Refused { code } => f.write_str(super::close_codes::sentence(*code)),
+            Self::Refused { code } => f.write_str(super::close_codes::advice(*code)),
             Self::Unreachable => f.write_str("the server can't be reached: check its address"),
         }
     }

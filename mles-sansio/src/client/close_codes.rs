@@ -2,7 +2,7 @@
 
 /// Whether to reconnect after this close code. Unknown codes allow it. For 4002 the caller decides,
 /// as the other session may be the client's own.
-pub(crate) fn again(code: u16) -> bool {
+pub(crate) fn allows_reconnect(code: u16) -> bool {
     !matches!(
         code,
         1002 | 1003 | 1007 | 1008 | 1009 | 1010 | 4000 | 4001 | 4002 | 4011
@@ -10,7 +10,7 @@ pub(crate) fn again(code: u16) -> bool {
 }
 
 /// What the user can do about it.
-pub(crate) fn sentence(code: u16) -> &'static str {
+pub(crate) fn advice(code: u16) -> &'static str {
     match code {
         1002 => {
             "the server received a malformed WebSocket frame (1002): please report this bug of the client"

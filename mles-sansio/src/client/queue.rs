@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use crate::api::Frame;
 
 /// Messages in sending order, numbered from the first that the client ever sent.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
     /// The number of the oldest message. All earlier ones are confirmed.
     first: u64,
@@ -14,14 +14,6 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    pub(crate) const fn new() -> Self {
-        Self {
-            first: 0,
-            frames: VecDeque::new(),
-            bytes: 0,
-        }
-    }
-
     pub(crate) fn push(&mut self, frame: Frame) {
         self.bytes += cost(&frame);
         self.frames.push_back(frame);

@@ -11,6 +11,8 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
+use crate::api::Frame;
+
 /// What is needed to recognise a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct RecentFrame {
@@ -27,12 +29,23 @@ pub(crate) struct RecentFrame {
     pub(crate) received_before: u64,
 }
 
+impl RecentFrame {
+    pub(crate) fn new(digest: u64, frame: &Frame, may_be_missing: bool) -> Self {
+        Self {
+            digest,
+            may_be_missing,
+            is_large: frame.payload.len() > LARGE,
+            received_before: u64::MAX,
+        }
+    }
+}
+
 /// Size in bytes above which a history may lose a message before older ones. It depends on the
 /// server (M3.12).
-pub(crate) const LARGE: usize = 512;
+const LARGE: usize = 512;
 
 /// The newest frames of a stream, numbered from its beginning.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct RecentFrames {
     /// The number of the oldest remembered frame.
     first: u64,
@@ -43,14 +56,6 @@ pub(crate) struct RecentFrames {
 }
 
 impl RecentFrames {
-    pub(crate) const fn new() -> Self {
-        Self {
-            first: 0,
-            items: VecDeque::new(),
-            digests: BTreeMap::new(),
-        }
-    }
-
     /// Adds a frame, and forgets the oldest if there are more than `most`.
     pub(crate) fn push(&mut self, item: RecentFrame, most: usize) {
         self.items.push_back(item);
@@ -295,7 +300,7 @@ mod tests {
 
     /// Upper-case letters are announcements, and the others messages. `#` is a large one.
     fn frames(text: &str, most: usize) -> RecentFrames {
-        let mut frames = RecentFrames::new();
+        let mut frames = RecentFrames::default();
         for c in text.chars() {
             let may_be_missing = c.is_ascii_uppercase();
             let received_before = u64::MAX;

@@ -59,14 +59,11 @@ impl Client {
         }
         if how == Goodbye::Close(4002) {
             self.forget_refused_session();
-        }
-        if how == Goodbye::Close(4002)
-            && let Some(count) = self.next_uid()
-        {
-            return match count {
-                ..=RENAMES_WITHOUT_DELAY => self.dial(now),
-                _ => self.schedule_retry(now, Some(how)), // X2.3
-            };
+            match self.next_uid() {
+                Some(..=RENAMES_WITHOUT_DELAY) => return self.dial(now),
+                Some(_) => return self.schedule_retry(now, Some(how)), // X2.3
+                None => {}
+            }
         }
         if how == Goodbye::Close(1009)
             && self.skips_too_big
@@ -80,7 +77,7 @@ impl Client {
             let rival = |ended| now.since(ended) < self.config.rival;
             let again = match code {
                 4002 => self.session_ended.is_some_and(rival),
-                _ => close_codes::again(code),
+                _ => close_codes::allows_reconnect(code),
             };
             if !again {
                 return self.end(End::Refused { code });

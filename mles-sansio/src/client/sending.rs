@@ -1,7 +1,7 @@
 //! Queued messages on their way to the server, in batches.
 
 use super::queue::cost;
-use super::recent_frames::{LARGE, RecentFrame};
+use super::recent_frames::RecentFrame;
 use super::{Client, ClientAction, Refusal, State, digest};
 use crate::api::Instant;
 
@@ -27,12 +27,7 @@ impl Client {
             let goes = frame.payload.len() < self.rejected_length;
             let frame = frame.clone();
             if session.next_to_write == self.sent_frames.end() {
-                let item = RecentFrame {
-                    digest: digest(&self.digest_key, &frame),
-                    may_be_missing: false,
-                    is_large: frame.payload.len() > LARGE,
-                    received_before: u64::MAX,
-                };
+                let item = RecentFrame::new(digest(&self.digest_key, &frame), &frame, false);
                 self.sent_frames.push(item, most);
             }
             if goes {

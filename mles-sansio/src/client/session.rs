@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::liveness::Liveness;
-use super::recent_frames::{LARGE, RecentFrame, RecentFrames};
+use super::recent_frames::{RecentFrame, RecentFrames};
 use super::replay::{Replay, ReplayedFrame};
 use super::{
     Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, Goodbye, State, digest,
@@ -127,20 +127,14 @@ impl Client {
     }
 
     pub(super) fn handle_opened(&mut self, now: Instant, conn: ConnId) {
-        let State::Dialing {
-            conn: dialed,
-            deadline,
-        } = self.state
-        else {
-            return;
+        let deadline = match self.state {
+            State::Dialing { conn: it, deadline } if it == conn => deadline,
+            State::Dialing { .. } | State::Open(_) | State::AwaitRetry { .. } | State::Ended => {
+                return;
+            }
         };
-        if dialed != conn {
-            return;
-        }
-        let header = match self.server_marks_replay_end {
-            Some(true) => header::with_mark(&self.header, &self.end_mark),
-            Some(false) | None => None,
-        };
+        let header = header::with_mark(&self.header, &self.end_mark);
+        let header = header.filter(|_| self.server_marks_replay_end == Some(true));
         let marked = header.is_some();
         let mut replay = Replay::new(
             self.has_joined,
@@ -178,7 +172,7 @@ impl Client {
     }
 
     pub(super) fn handle_frame(&mut self, now: Instant, conn: ConnId, frame: Frame) {
-        let joined = self.announced_uid(&frame);
+        let joined = header::announced(&frame, &self.config.channel);
         let digest = digest(&self.digest_key, &frame);
         let State::Open(session) = &mut self.state else {
             return;
@@ -283,17 +277,8 @@ impl Client {
     }
 
     fn deliver(&mut self, it: ReplayedFrame, age: Age) {
-        let ReplayedFrame {
-            frame,
-            digest,
-            joined,
-        } = it;
-        let item = RecentFrame {
-            digest,
-            may_be_missing: joined.is_some(),
-            is_large: frame.payload.len() > LARGE,
-            received_before: u64::MAX,
-        };
+        let (frame, joined) = (it.frame, it.joined);
+        let item = RecentFrame::new(it.digest, &frame, joined.is_some());
         self.received_frames.push(item, self.config.remember);
         self.emit(ClientAction::Deliver(Delivery { frame, age, joined }));
     }
@@ -341,12 +326,9 @@ impl Client {
 
     /// Frames received after the replay were accepted after the messages of earlier connections.
     /// Records that.
-    fn record_acceptance_order(&mut self) {
-        let State::Open(session) = &self.state else {
-            return;
-        };
+    fn record_acceptance_order(&mut self, first_new: u64) {
         let before = self.received_frames.end();
-        let mut number = self.queue.first().min(session.first_new);
+        let mut number = self.queue.first().min(first_new);
         while let Some(earlier) = number.checked_sub(1)
             && let Some(item) = self.sent_frames.get_mut(earlier)
             && item.received_before == u64::MAX
@@ -368,17 +350,11 @@ impl Client {
     }
 
     pub(super) fn handle_session_timeout(&mut self, now: Instant) {
-        let State::Open(session) = &mut self.state else {
-            return;
-        };
-        let mut settled = None;
-        while let Some((number, at)) = session.next_settled(&self.config)
+        while let State::Open(session) = &mut self.state
+            && let Some((number, at)) = session.next_settled(&self.config)
             && at <= now
         {
             session.written.pop_front();
-            settled = Some(number);
-        }
-        if let Some(number) = settled {
             self.confirm(number);
         }
         let State::Open(session) = &mut self.state else {
@@ -409,22 +385,20 @@ impl Client {
         let Some(replay) = session.replay.take() else {
             return;
         };
+        let (next_to_write, first_new) = (session.next_to_write, session.first_new);
         if !replay.gap_reported {
             let gap_possible = replay.gap_possible();
             self.notice(ClientNotice::Resumed { gap_possible });
         }
-        let State::Open(session) = &self.state else {
-            return;
-        };
         let mut resent = 0;
         // While messages of earlier connections are unconfirmed, nothing is written.
-        if session.next_to_write < self.sent_frames.end() {
+        if next_to_write < self.sent_frames.end() {
             let accepted = replay.accepted(self.queue.first());
             self.confirm(accepted);
             resent = self.sent_frames.end().saturating_sub(self.queue.first());
         }
         self.settle_unproved(&replay);
-        self.record_acceptance_order();
+        self.record_acceptance_order(first_new);
         self.notice(ClientNotice::CaughtUp { resent });
     }
 }

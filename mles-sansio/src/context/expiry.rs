@@ -39,13 +39,10 @@ impl Context {
             .max(paused)
             .min(EXPIRY_CHECK_INTERVAL);
         let at = self.now.mono + Duration::from_micros(wait);
-        match self.expiry_at {
-            Some(armed) if armed <= at => return,
-            Some(armed) => self.out.timers.disarm(armed, Timer::Expiry),
-            None => {}
+        if self.expiry_at.is_none_or(|armed| armed > at) {
+            let timers = &mut self.out.timers;
+            timers.reset(&mut self.expiry_at, Some(at), Timer::Expiry);
         }
-        self.out.timers.arm(at, Timer::Expiry);
-        self.expiry_at = Some(at);
     }
 }
 

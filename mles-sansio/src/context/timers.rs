@@ -19,6 +19,14 @@ impl Timers {
         self.0.remove(&(at, timer));
     }
 
+    /// Moves a timer to another time, or disarms it. `armed` is where its owner keeps the time.
+    pub(crate) fn reset(&mut self, armed: &mut Option<Instant>, to: Option<Instant>, timer: Timer) {
+        if let Some(at) = core::mem::replace(armed, to) {
+            self.disarm(at, timer);
+        }
+        self.0.extend(to.map(|at| (at, timer)));
+    }
+
     pub(crate) fn next(&self) -> Option<(Instant, Timer)> {
         self.0.first().copied()
     }

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{ConnId, GroupId, Instant, NodeId};
+use crate::context::Context;
 
 mod channel_sync;
 mod incoming;
@@ -81,6 +82,27 @@ impl Links {
 
     fn channel_mut(&mut self, conn: ConnId, group: GroupId) -> Option<&mut ChannelSync> {
         self.by_conn.get_mut(&conn)?.channels.get_mut(&group)
+    }
+
+    /// Queues a channel on each link that has joined it, except one, after a change of its state there.
+    fn queue_on_links(
+        &mut self,
+        cx: &Context,
+        group: GroupId,
+        except: Option<ConnId>,
+        change: impl Fn(&mut ChannelSync),
+    ) {
+        let links = cx.channels.get(group).map_or(&[][..], |it| &it.links);
+        for conn in links.iter().filter(|conn| Some(**conn) != except) {
+            // A closed link stays in the list of the channel for a few events.
+            if let Some(link) = self.by_conn.get_mut(conn)
+                && let Some(sync) = link.channels.get_mut(&group)
+            {
+                change(sync);
+                link.queue_channel(group);
+                self.pending.insert(*conn);
+            }
+        }
     }
 
     pub(super) fn upstream_link(&self) -> Option<&Link> {

@@ -176,12 +176,8 @@ impl ChannelSync {
         }
         let late = self.next_late_entry(history);
         let stored = late.or_else(|| self.skip_known(history));
-        match (self.retained.first_key_value(), stored) {
-            (Some((order, kept)), Some(stored)) if *order < stored.order() => Some(kept.clone()),
-            (_, Some(stored)) => Some(stored.clone()),
-            (Some((_, kept)), None) => Some(kept.clone()),
-            (None, None) => None,
-        }
+        let firsts = stored.into_iter().chain(self.retained.values().next());
+        firsts.min_by_key(|entry| entry.order()).cloned()
     }
 
     /// The first entry that was accepted late, is still in the history, and is new to the other

@@ -17,7 +17,7 @@ impl Links {
         label: Label,
         frame: Frame,
     ) -> Result<Option<(GroupId, Accepted)>, Closing> {
-        let Some(link) = self.by_conn.get(&conn) else {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return Ok(None);
         };
         if frame.payload.len() as u64 > cx.config.peering.max_payload {
@@ -48,8 +48,7 @@ impl Links {
         }
         let own = cx.node_id;
         let most = cx.channels.origin_limit(group, &cx.config);
-        if let Some(link) = self.by_conn.get_mut(&conn)
-            && let Some(sync) = link.channels.get_mut(&group)
+        if let Some(sync) = link.channels.get_mut(&group)
             && let Some(channel) = cx.channels.get(group)
         {
             sync.trim_peer_versions(&channel.versions, &channel.history, own);
@@ -85,19 +84,7 @@ impl Links {
         from: Option<ConnId>,
         dropped: &Dropped,
     ) {
-        let Some(channel) = cx.channels.get(group) else {
-            return;
-        };
-        for conn in channel.links.iter().filter(|conn| Some(**conn) != from) {
-            let Some(link) = self.by_conn.get_mut(conn) else {
-                continue; // The link is closed, and the channel is not yet removed from it.
-            };
-            if let Some(sync) = link.channels.get_mut(&group) {
-                sync.add_accepted(entry);
-                link.queue_channel(group);
-                self.pending.insert(*conn);
-            }
-        }
+        self.queue_on_links(cx, group, from, |sync| sync.add_accepted(entry));
         self.retain(cx, group, dropped);
     }
 
@@ -113,11 +100,8 @@ impl Links {
                 let Some(link) = self.by_conn.get_mut(conn) else {
                     continue;
                 };
-                let Some(sync) = link
-                    .channels
-                    .get_mut(&group)
-                    .filter(|sync| sync.needs(entry))
-                else {
+                let sync = link.channels.get_mut(&group);
+                let Some(sync) = sync.filter(|sync| sync.needs(entry)) else {
                     continue;
                 };
                 // S1.6: the bytes retained for a link are limited.

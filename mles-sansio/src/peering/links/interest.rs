@@ -62,15 +62,7 @@ impl Links {
                 self.join_upstream(cx, group);
             }
         }
-        let Some(channel) = cx.channels.get(group) else {
-            return;
-        };
-        for conn in &channel.links {
-            if let Some(link) = self.by_conn.get_mut(conn) {
-                link.queue_channel(group);
-                self.pending.insert(*conn);
-            }
-        }
+        self.queue_on_links(cx, group, None, |_| ());
     }
 
     /// Schedules the next recheck of a channel, if it has a deadline.
@@ -80,11 +72,7 @@ impl Links {
         };
         let mut due_times: Vec<Instant> = channel.wanted_until.into_iter().collect();
         for conn in &channel.links {
-            let link = self.by_conn.get(conn);
-            match link
-                .and_then(|link| link.channels.get(&group))
-                .map(|sync| &sync.state)
-            {
+            match self.channel_mut(*conn, group).map(|sync| &sync.state) {
                 Some(SyncState::Refused { retry }) => due_times.push(*retry),
                 Some(SyncState::Serving { done, due, .. }) if !done => due_times.push(*due),
                 Some(_) | None => {}

@@ -58,15 +58,11 @@ impl Links {
         let Some(link) = self.upstream_link() else {
             return true;
         };
-        link.channels
-            .get(&group)
-            .is_some_and(|sync| match sync.state {
-                SyncState::Joined { done, .. } => done,
-                SyncState::Refused { .. } => true,
-                SyncState::JoinPending | SyncState::AwaitJoinReply | SyncState::Serving { .. } => {
-                    false
-                }
-            })
+        let state = link.channels.get(&group).map(|sync| &sync.state);
+        matches!(
+            state,
+            Some(SyncState::Joined { done: true, .. } | SyncState::Refused { .. })
+        )
     }
 
     /// Starts the scan for channels to join on a new upstream link (C1.3).

@@ -22,16 +22,10 @@ const BATCH_CHANNELS: usize = 1024;
 impl Links {
     pub(crate) fn arm_recheck(&mut self, cx: &mut Context) {
         let first = self.rechecks.first();
-        if first == self.recheck_armed {
-            return;
+        if first != self.recheck_armed {
+            let timers = &mut cx.out.timers;
+            timers.reset(&mut self.recheck_armed, first, Timer::Review);
         }
-        if let Some(armed) = self.recheck_armed {
-            cx.out.timers.disarm(armed, Timer::Review);
-        }
-        if let Some(at) = first {
-            cx.out.timers.arm(at, Timer::Review);
-        }
-        self.recheck_armed = first;
     }
 
     /// Composes the next batch for a link. `path` has the nodes above this one.
@@ -79,7 +73,7 @@ impl Links {
     /// Checks the next channel in the scan for channels to join on a new upstream link. Returns
     /// whether the scan continues (C1.3).
     fn scan_channels(&mut self, cx: &mut Context, conn: ConnId) -> bool {
-        let Some(link) = self.by_conn.get(&conn) else {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
             return false;
         };
         let Some((pass, from)) = link.scan else {
@@ -93,9 +87,7 @@ impl Links {
             (None, JoinScan::HistoryOnly) => None,
         };
         let joined = next.is_some_and(|(group, _)| link.channels.contains_key(&group));
-        if let Some(link) = self.by_conn.get_mut(&conn) {
-            link.scan = scan;
-        }
+        link.scan = scan;
         if let Some((group, has_history)) = next {
             let due = match pass {
                 JoinScan::Wanted => self.is_wanted(cx, group),
@@ -209,23 +201,10 @@ impl Links {
     /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
     /// (S2.5).
     fn correct_dates(&mut self, cx: &mut Context, group: GroupId) {
-        let Some(correction) = cx.channels.correct_dates(group, cx.now) else {
-            return;
-        };
-        let Some(channel) = cx.channels.get(group) else {
-            return;
-        };
-        for conn in &channel.links {
-            let Some(link) = self.by_conn.get_mut(conn) else {
-                continue;
-            };
-            if let Some(sync) = link.channels.get_mut(&group) {
-                sync.correct_dates(&correction);
-                link.queue_channel(group);
-                self.pending.insert(*conn);
-            }
+        if let Some(correction) = cx.channels.correct_dates(group, cx.now) {
+            self.queue_on_links(cx, group, None, |sync| sync.correct_dates(&correction));
+            cx.out.date_corrections.push(correction);
         }
-        cx.out.date_corrections.push(correction);
     }
 }
 

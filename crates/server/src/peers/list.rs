@@ -92,15 +92,8 @@ impl PeerList {
         let Some(index) = self.sources.iter().position(|it| it.source == source) else {
             return (false, Vec::new());
         };
-        let (preferred, rest) = self.sources.split_at_mut(index);
-        let preferred = preferred.iter().filter_map(|it| it.peers.as_ref());
-        let before: Vec<_> = self
-            .named
-            .iter()
-            .chain(preferred.flatten())
-            .cloned()
-            .collect();
-        let source = &mut rest[0];
+        let before = self.combined(index);
+        let source = &mut self.sources[index];
         let shown = source.shown.clone();
         match read.and_then(|bytes| source.parse(&bytes, &before).valid()) {
             Err(mistake) => {
@@ -132,9 +125,9 @@ impl PeerList {
         }
     }
 
-    /// Combines all sources. Returns whether the list has changed.
-    fn merge(&mut self) -> bool {
-        let sources = self.sources.iter();
+    /// The peers of the settings and of the first `count` sources, each once.
+    fn combined(&self, count: usize) -> Vec<Address> {
+        let sources = self.sources[..count].iter();
         let more = sources.filter_map(|source| source.peers.as_ref()).flatten();
         let mut peers: Vec<Address> = Vec::new();
         for peer in self.named.iter().chain(more) {
@@ -142,6 +135,12 @@ impl PeerList {
                 peers.push(peer.clone());
             }
         }
+        peers
+    }
+
+    /// Combines all sources. Returns whether the list has changed.
+    fn merge(&mut self) -> bool {
+        let mut peers = self.combined(self.sources.len());
         // The web page is the least preferred source.
         self.left_out = peers.len().saturating_sub(PEERS_MAX);
         peers.truncate(PEERS_MAX);
@@ -385,6 +384,17 @@ mod tests {
         let (last, rest) = list.peers().split_last().unwrap();
         assert_eq!((last, rest.len()), (&addresses(&["wss://d"])[0], 63));
         assert_eq!(rest[62], addresses(&["wss://p61"])[0]);
+    }
+
+    #[test]
+    fn a_peer_of_settings_and_file_counts_once() {
+        let dir = TestDir::new();
+        let file = NamedFile::new("--peers-file", dir.file("peers", "wss://a"));
+        let mut list = PeerList::load(&peering(Some(file), true)).unwrap();
+        let page: String = (1..PEERS_MAX).map(|n| format!("wss://p{n}\n")).collect();
+        let (changed, remarks) = list.update(PeerSource::Url, Ok(page.into()), false);
+        assert!(changed, "{remarks:?}");
+        assert_eq!(list.peers().len(), PEERS_MAX);
     }
 
     /// Formats that editors save and people paste.

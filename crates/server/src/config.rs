@@ -55,10 +55,8 @@ pub use session_limits::budget as session_budget;
 pub use warnings::{unknown_variables, variable_warnings};
 pub use web::WebConfig;
 
-use check::Check;
-use document::Document;
+use check::{Check, Env};
 use key::SHARED_KEY;
-use settings::{CONFIG, Setting};
 
 /// The settings of the server. Their ranges and defaults are in `docs/configuration.md`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -186,15 +184,10 @@ impl Config {
     /// The settings with the defaults in place of mistakes, what was found, and whether that is all that is wanted.
     fn read(
         args: impl Iterator<Item = OsString>,
-        env: &dyn Fn(&str) -> Option<OsString>,
+        env: Env<'_>,
     ) -> Result<(Config, Check, bool), Exit> {
         let options = cli::read(args)?;
-        let mut check = Check::default();
-        let option = |setting: &Setting| cli::texts(&options, setting.key);
-        check.merge([CONFIG], &option, env, Document::default());
-        let document = check.document();
-        check.merge(settings::all(), &option, env, document);
-
+        let mut check = Check::of_server(&options, env);
         let certificates = check.certificates();
         let self_signed = check.self_signed();
         let acme = check.acme();
@@ -205,14 +198,7 @@ impl Config {
         if !local {
             check.set_default("port", TLS_PORT.to_string());
         }
-        let port = check.number("port");
-        let listen = check.listen(
-            port,
-            match local && self_signed.is_empty() {
-                true => Listen::Loopback { port },
-                false => Listen::Everywhere { port },
-            },
-        );
+        let listen = check.listen(local && self_signed.is_empty());
         let key = check.secret(&SHARED_KEY, env);
         let limit = check.number("limit");
         let history_bytes = check.number("history-bytes");

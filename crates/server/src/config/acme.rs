@@ -86,23 +86,24 @@ impl Check {
         let is_public = [PRODUCTION, STAGING].contains(&&*directory);
         let local = domains.iter().find(|name| !name.as_ref().contains('.'));
         if let Some(name) = local.filter(|_| is_public) {
-            self.mistakes.push(format!(
-                "{}: '{}': Let's Encrypt signs only for public names, such as example.org",
-                self.name("domains"),
-                name.as_ref()
-            ));
+            let what = "Let's Encrypt signs only for public names, such as example.org";
+            self.refuse("domains", format!("'{}': {what}", name.as_ref()));
         }
         let ca = self.file("acme-ca");
         let profile = self.text("acme-profile", one_word, String::clone);
-        let id = self.text("acme-eab-kid", one_word, String::clone);
-        let external_account = match (id, self.file("acme-eab-key-file")) {
-            (Some(id), Some(file)) => Some((id, file)),
-            (Some(_), None) => self.missing("acme-eab-kid", "acme-eab-key-file"),
-            (None, Some(_)) => self.missing("acme-eab-key-file", "acme-eab-kid"),
-            (None, None) => None,
-        };
+        let (of_id, of_file) = ("acme-eab-kid", "acme-eab-key-file");
+        let id = self.text(of_id, one_word, String::clone);
+        let file = self.file(of_file);
+        if id.is_some() {
+            self.needs(of_id, of_file, &format!("--{of_file} too"));
+        }
+        if file.is_some() {
+            self.needs(of_file, of_id, &format!("--{of_id} too"));
+        }
+        for key in ["email", "cache", "acme-eab-kid"] {
+            self.needs(key, "domains", "the server's name: add --domains NAME");
+        }
         if domains.is_empty() {
-            self.needs_domains();
             return None;
         }
         if self.given("tls-self-signed").is_some() {
@@ -115,30 +116,8 @@ impl Check {
             directory,
             ca,
             profile,
-            external_account,
+            external_account: id.zip(file),
         })
-    }
-
-    /// Reports settings that mean nothing without `domains`.
-    fn needs_domains(&mut self) {
-        if self.given("domains").is_some() || self.incomplete {
-            return; // It has a mistake of its own.
-        }
-        for key in ["email", "cache", "acme-eab-kid"] {
-            if self.given(key).is_some() {
-                let name = self.name(key);
-                let mistake = format!("{name} needs the server's name: add --domains NAME");
-                self.mistakes.push(mistake);
-            }
-        }
-    }
-
-    fn missing<T>(&mut self, given: &str, other: &str) -> Option<T> {
-        if !self.incomplete && self.given(other).is_none() {
-            let mistake = format!("{} needs --{other} too", self.name(given));
-            self.mistakes.push(mistake);
-        }
-        None
     }
 }
 

@@ -11,24 +11,21 @@ impl Check {
     /// Certificates with their keys; none if it is unknown which files belong together.
     pub(super) fn certificates(&mut self) -> Vec<CertificateFiles> {
         let (certs, keys) = (self.files("tls-cert"), self.files("tls-key"));
-        let missing = |given, other, what| {
-            let (name, add) = (self.name(given), self.given(given)?.file_beside(other));
-            (!self.incomplete).then(|| format!("{name} needs the {what} too: add {add}"))
-        };
-        let mistake = match (certs.len(), keys.len()) {
-            _ if self.given("tls-key").is_none() => missing("tls-cert", "tls-key", "private key"),
-            _ if self.given("tls-cert").is_none() => missing("tls-key", "tls-cert", "certificate"),
-            (0, _) | (_, 0) => None, // A name is wrong.
-            (certs, keys) => (certs != keys).then(|| {
-                format!(
-                    "{} and {} don't match, {certs} and {keys}: give one private key for each certificate, in the same order",
-                    self.name("tls-cert"),
-                    self.name("tls-key")
-                )
-            }),
-        };
-        if let Some(mistake) = mistake {
-            self.mistakes.push(mistake);
+        for (key, other, what) in [
+            ("tls-cert", "tls-key", "private key"),
+            ("tls-key", "tls-cert", "certificate"),
+        ] {
+            if let Some(add) = self.given(key).map(|raw| raw.file_beside(other)) {
+                self.needs(key, other, &format!("the {what} too: add {add}"));
+            }
+        }
+        // Without files, a setting is missing or a name is wrong.
+        if certs.len() != keys.len() && !certs.is_empty() && !keys.is_empty() {
+            let (of_certs, of_keys) = (self.name("tls-cert"), self.name("tls-key"));
+            let (certs, keys) = (certs.len(), keys.len());
+            self.mistakes.push(format!(
+                "{of_certs} and {of_keys} don't match, {certs} and {keys}: give one private key for each certificate, in the same order"
+            ));
             return Vec::new();
         }
         let pairs = certs.into_iter().zip(keys);

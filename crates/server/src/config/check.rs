@@ -6,15 +6,18 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::ArgMatches;
 use mles_common::io::text::{OWN_LINE, trimmed};
 
 use super::document::Document;
 use super::kind::Kind;
 use super::layer::RawValue;
-use super::report::{self, DEFAULT, Value, WRONG};
-use super::settings::{self, CONFIG, Setting};
-use super::units;
-use super::{LogFormat, NamedFile};
+use super::report::{DEFAULT, Value, WRONG};
+use super::settings::{self, CONFIG};
+use super::{LogFormat, NamedFile, cli, units};
+
+/// Looks up a variable of the environment.
+pub(super) type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
 /// The settings that were given, and what was found out about them.
 #[derive(Default)]
@@ -22,15 +25,31 @@ pub(super) struct Check {
     /// By key.
     given: BTreeMap<&'static str, RawValue>,
     pub(super) mistakes: Vec<String>,
+    /// Only `--check-config` looks for them.
+    pub(super) warnings: Vec<String>,
     /// The values that apply, for `--check-config`.
     pub(super) values: Vec<Value>,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
-    pub(super) incomplete: bool,
+    incomplete: bool,
 }
 
 impl Check {
+    /// Takes each setting of the server from the first layer that has it.
+    pub(super) fn of_server(options: &ArgMatches, env: Env<'_>) -> Check {
+        let mut check = Check::default();
+        check.add(CONFIG.key, cli::texts(options, CONFIG.key), env);
+        let mut document = check.document();
+        for key in settings::all().map(|setting| setting.key) {
+            check.given.extend(document.take(key).map(|raw| (key, raw)));
+            check.add(key, cli::texts(options, key), env);
+        }
+        check.incomplete |= document.damaged;
+        check.mistakes.extend(document.mistakes());
+        check
+    }
+
     /// Reads the configuration file, if there is one.
-    pub(super) fn document(&mut self) -> Document {
+    fn document(&mut self) -> Document {
         let file = self.file(CONFIG.key);
         let read = file.map(|file| Document::read(&file)).transpose();
         let document = read.unwrap_or_else(|mistake| {
@@ -41,23 +60,14 @@ impl Check {
         document.unwrap_or_default()
     }
 
-    /// Takes these settings from the first layer that has them.
-    pub(super) fn merge(
-        &mut self,
-        settings: impl IntoIterator<Item = &'static Setting>,
-        option: &dyn Fn(&Setting) -> Vec<OsString>,
-        env: &dyn Fn(&str) -> Option<OsString>,
-        mut document: Document,
-    ) {
-        for setting in settings {
-            let in_file = document.take(setting.key);
-            let raw = RawValue::of_option(setting, option(setting));
-            let raw = raw.or_else(|| RawValue::of_variable(setting, env));
-            let raw = raw.or(in_file).map(|raw| (setting.key, raw));
-            self.given.extend(raw);
-        }
-        self.incomplete |= document.damaged;
-        self.mistakes.extend(document.mistakes());
+    /// Takes a setting from its option, which has one text for each time that it was given, or else from its variable.
+    /// Both replace the value of the file.
+    pub(super) fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
+        let raw = match texts.is_empty() {
+            false => Some(RawValue::untyped(texts, format!("--{key}"))),
+            true => RawValue::of_variable(settings::get(key), env),
+        };
+        self.given.extend(raw.map(|raw| (key, raw)));
     }
 
     /// What was written for this setting.
@@ -65,10 +75,31 @@ impl Check {
         self.given.get(key)
     }
 
-    /// What a mistake about this setting begins with; empty if it is not given.
+    /// Where this setting was written: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3`, `default`.
+    pub(super) fn origin(&self, key: &str) -> &str {
+        self.given(key).map_or(DEFAULT, |raw| &raw.origin)
+    }
+
+    /// What a line about this setting begins with: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3: limit`.
     pub(super) fn name(&self, key: &str) -> String {
-        let raw = self.given(key);
-        raw.map_or_else(String::new, |raw| report::name(key, &raw.origin))
+        match self.origin(key) {
+            DEFAULT => format!("{key} ({DEFAULT})"),
+            origin if origin.starts_with("--") || origin.starts_with("MLES_") => origin.to_owned(),
+            origin => format!("{origin}: {key}"),
+        }
+    }
+
+    /// Reports a mistake in this setting.
+    pub(super) fn refuse(&mut self, key: &str, what: impl Display) {
+        self.mistakes.push(format!("{}: {what}", self.name(key)));
+    }
+
+    /// Reports a setting that is given without `other`. `what` completes "… needs".
+    pub(super) fn needs(&mut self, key: &str, other: &str, what: &str) {
+        if self.given(key).is_some() && self.given(other).is_none() && !self.incomplete {
+            let mistake = format!("{} needs {what}", self.name(key));
+            self.mistakes.push(mistake);
+        }
     }
 
     /// Reports two settings of which only one can apply.
@@ -85,7 +116,7 @@ impl Check {
     }
 
     /// Records the value that applies.
-    pub(super) fn report(&mut self, key: &'static str, value: impl Display, origin: &str) {
+    pub(super) fn report(&mut self, key: &'static str, value: &str, origin: &str) {
         self.values.push(Value::new(key, value, origin));
     }
 
@@ -96,7 +127,7 @@ impl Check {
         convert: impl FnOnce(&RawValue) -> Result<T, Vec<String>>,
         show: impl FnOnce(&T) -> String,
     ) -> Option<T> {
-        let setting = setting(key);
+        let setting = settings::get(key);
         let Some(raw) = self.given.get(key).cloned() else {
             self.report(key, setting.default, DEFAULT);
             return None;
@@ -110,24 +141,15 @@ impl Check {
                 setting.line()
             )]),
         };
-        match value {
-            Ok(value) => {
-                self.report(key, show(&value), &raw.origin);
-                Some(value)
-            }
-            Err(mistakes) => {
-                self.report(key, WRONG, &raw.origin);
-                let name = self.name(key);
-                let mut texts = raw.texts.iter().map(|text| text.to_string_lossy());
-                let mistakes = match texts.any(|text| text.contains(" # ")) {
-                    true => vec![OWN_LINE.to_owned()],
-                    false => mistakes,
-                };
-                let mistakes = mistakes.iter().map(|mistake| format!("{name}: {mistake}"));
-                self.mistakes.extend(mistakes);
-                None
-            }
+        let shown = value.as_ref().map_or_else(|_| WRONG.to_owned(), show);
+        self.report(key, &shown, &raw.origin);
+        let has_comment = |text: &OsString| text.to_string_lossy().contains(" # ");
+        match &value {
+            Ok(_) => {}
+            Err(_) if raw.texts.iter().any(has_comment) => self.refuse(key, OWN_LINE),
+            Err(mistakes) => mistakes.iter().for_each(|what| self.refuse(key, what)),
         }
+        value.ok()
     }
 
     /// Converts a single text.
@@ -167,7 +189,7 @@ impl Check {
         mut parse: impl FnMut(&str) -> Result<T, String>,
         show: impl Fn(&T) -> String,
     ) -> Vec<T> {
-        let most = setting(key).kind.most();
+        let most = settings::get(key).kind.most();
         let convert = |raw: &RawValue| {
             let (mut values, mut mistakes) = (Vec::new(), Vec::new());
             let parts = parts(raw);
@@ -201,7 +223,7 @@ impl Check {
 
     /// The number of this setting; a duration is in milliseconds.
     pub(super) fn optional_number<T: TryFrom<u64>>(&mut self, key: &'static str) -> Option<T> {
-        let setting = setting(key);
+        let setting = settings::get(key);
         let Kind::Number(unit, range) = &setting.kind else {
             return None;
         };
@@ -214,15 +236,11 @@ impl Check {
         Duration::from_millis(self.number(key))
     }
 
-    pub(super) fn optional_duration(&mut self, key: &'static str) -> Option<Duration> {
-        self.optional_number(key).map(Duration::from_millis)
-    }
-
     /// The bytes kept per channel, at most those of all channels together. By default at most a quarter of `all`, so that
     /// the history of a channel and its replays fit (L3.9).
     pub(super) fn history_channel_bytes(&mut self, all: u64) -> u64 {
         let key = "history-channel-bytes";
-        let default = setting(key).default_number().unwrap_or(all);
+        let default = settings::get(key).default_number().unwrap_or(all);
         self.set_default(key, units::show_size(default.min(all / 4)));
         let bytes = self.number(key);
         let mut values = self.values.iter();
@@ -231,10 +249,11 @@ impl Check {
             && bytes > all
             && !self.incomplete
         {
-            let (name, bytes) = (self.name(key), units::show_size(bytes));
-            self.mistakes.push(format!(
-                "{name}: {bytes} is more than --history-bytes, which is {value} ({origin}): lower it, or raise --history-bytes"
-            ));
+            let bytes = units::show_size(bytes);
+            let what = format!(
+                "{bytes} is more than --history-bytes, which is {value} ({origin}): lower it, or raise --history-bytes"
+            );
+            self.refuse(key, what);
         }
         bytes
     }
@@ -269,7 +288,7 @@ impl Check {
 
     /// The files of this setting; none if a name is wrong.
     pub(super) fn files(&mut self, key: &'static str) -> Vec<NamedFile> {
-        let several = setting(key).kind.most() > 1;
+        let several = settings::get(key).kind.most() > 1;
         let name = self.name(key);
         let convert = |raw: &RawValue| {
             let paths = raw.paths(several).map_err(|mistake| vec![mistake])?;
@@ -290,8 +309,4 @@ pub(super) fn about_item(mistake: String, text: &str) -> String {
         true => format!("{mistake}; separate several with commas"),
         false => mistake,
     }
-}
-
-fn setting(key: &str) -> &'static Setting {
-    settings::find(key).expect("a key of the table")
 }

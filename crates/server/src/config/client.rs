@@ -9,10 +9,10 @@ use mles_common::client::chat;
 use mles_common::tls::client_trust::parse_fingerprint;
 use options::{Pub, Sub, Talk};
 
-use super::document::Document;
+use super::check::{Check, Env};
 use super::key::SHARED_KEY;
-use super::settings::{self, CLIENT_TIMEOUT};
-use super::{Check, Exit, KeySource, NamedFile, cli};
+use super::settings::CLIENT_TIMEOUT;
+use super::{Exit, KeySource, NamedFile, cli};
 
 mod link;
 mod options;
@@ -164,9 +164,10 @@ impl CommandConfig {
         let mut args = args.skip(1);
         let command = args.next();
         let mut check = Check::default();
-        let merge = |key, text: Option<OsString>, env: &dyn Fn(&str) -> _, check: &mut Check| {
-            let text = |_: &_| text.iter().cloned().collect();
-            check.merge(settings::find(key), &text, env, Document::default());
+        let mut timeout = |text: Option<OsString>, env: Env<'_>| {
+            check.add(CLIENT_TIMEOUT.key, text.into_iter().collect(), env);
+            let milliseconds = check.optional_number(CLIENT_TIMEOUT.key);
+            milliseconds.map(Duration::from_millis)
         };
         let (config, name, task) = match command.as_ref().and_then(|command| command.to_str()) {
             Some("talk") => {
@@ -183,12 +184,11 @@ impl CommandConfig {
                     (None, false, Some(file)) => PublishInput::File(file),
                     (None, false, None) => PublishInput::Stdin,
                 };
-                merge(CLIENT_TIMEOUT.key, given.timeout, env, &mut check);
                 let task = Task::Pub(Publication {
                     source,
                     binary: given.binary,
                     names: given.names,
-                    timeout: check.optional_duration(CLIENT_TIMEOUT.key),
+                    timeout: timeout(given.timeout, env),
                 });
                 (given.config, given.name, task)
             }
@@ -199,15 +199,14 @@ impl CommandConfig {
                     (false, true) => Format::Json,
                     (false, false) => Format::Lines,
                 };
-                // MLES_TIMEOUT is for `pub`.
-                merge(CLIENT_TIMEOUT.key, given.timeout, &|_| None, &mut check);
                 let task = Task::Sub(Subscription {
                     count: given.count,
                     format,
                     live: given.live,
                     history: given.history,
                     names: given.names,
-                    timeout: check.optional_duration(CLIENT_TIMEOUT.key),
+                    // MLES_TIMEOUT is for `pub`.
+                    timeout: timeout(given.timeout, &|_| None),
                 });
                 (given.config, given.name, task)
             }
@@ -239,8 +238,7 @@ impl CommandConfig {
         if let Some(fault) = uid.as_deref().filter(uses).and_then(chat::fault) {
             check.mistakes.push(format!("--name: {fault}"));
         }
-        let url = url.to_owned();
-        merge("key-file", config.key_file.clone(), env, &mut check);
+        check.add("key-file", config.key_file.iter().cloned().collect(), env);
         let key = check.secret(&SHARED_KEY, env);
         if let Some(Err(wrong)) = config.fingerprint.as_deref().map(parse_fingerprint) {
             check.mistakes.push(format!("--fingerprint: {wrong}"));
@@ -249,7 +247,7 @@ impl CommandConfig {
             return Err(Exit::mistakes(&check.mistakes));
         }
         Ok(Some(CommandConfig {
-            url,
+            url: url.to_owned(),
             channel,
             uid,
             key,

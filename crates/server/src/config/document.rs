@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use mles_common::io::file::NamedFile;
 use toml::de::{DeTable, DeValue, Error};
 
-use super::key::{PEER_KEY, SHARED_KEY, Secret};
+use super::key::refusal as secret_refusal;
 use super::layer::{RawValue, ValueKind};
 use super::settings::{self, Setting};
 use super::typos::{self, ESCAPE, NOT_UTF8};
@@ -91,13 +91,12 @@ impl Document {
         let line = line_at(text, span.start);
         let start = text[..span.start].rfind('\n').map_or(0, |end| end + 1);
         let written = text[start..].lines().next().unwrap_or_default();
-        let key = written
-            .trim_start()
-            .split(|c: char| matches!(c, '=' | ':') || c.is_whitespace());
-        let key = key.into_iter().next().unwrap_or_default();
+        let ends_key = |c: char| matches!(c, '=' | ':') || c.is_whitespace();
+        let mut words = written.trim_start().split(ends_key);
+        let key = words.next().unwrap_or_default();
         let setting = settings::all().find(|setting| setting.key == key);
         let message = error.message();
-        let mistake = if let Some(refusal) = secret(key) {
+        let mistake = if let Some(refusal) = secret_refusal(key) {
             refusal
         } else if message.starts_with("duplicate key") {
             let key = text.get(span.clone()).unwrap_or_default();
@@ -153,7 +152,7 @@ impl Document {
 
 /// Why this entry is not a setting.
 fn refusal(key: &str, kind: ValueKind) -> String {
-    if let Some(refusal) = secret(key) {
+    if let Some(refusal) = secret_refusal(key) {
         return refusal;
     }
     if key == "config" || key == "check-config" {
@@ -181,15 +180,6 @@ fn refusal(key: &str, kind: ValueKind) -> String {
             "{key}: no such setting; mles --help lists them, and the key of --limit is limit"
         ),
     }
-}
-
-/// Why this key is refused, if it is that of a secret.
-fn secret(key: &str) -> Option<String> {
-    let secrets = [SHARED_KEY, PEER_KEY];
-    secrets
-        .iter()
-        .find(|secret| secret.key == key)
-        .map(Secret::refusal)
 }
 
 /// A value as an option would give it, and its type.

@@ -3,7 +3,8 @@
 
 use mles_common::io::address::Address;
 
-use super::report::Value;
+use super::check::Check;
+use super::key::PEER_KEY;
 use super::units::show_duration;
 use super::{AcmeConfig, KeySource, Peering};
 use crate::config::engine_address::Place;
@@ -22,17 +23,11 @@ pub(super) fn acme(acme: &AcmeConfig) -> String {
 
 /// The lines for each bridge and each peer, then those about all peers, and the mistakes in the file of peers. Without
 /// peering there are only those of bridges.
-pub(super) fn peering(peering: &Peering, values: &[Value]) -> (Vec<String>, Vec<String>) {
-    let origin = |key| {
-        let value = values.iter().find(|value| value.key == key);
-        value.map_or(key, |value| &*value.origin)
-    };
+pub(super) fn peering(peering: &Peering, check: &Check) -> (Vec<String>, Vec<String>) {
+    let origin = |key| check.origin(key);
     let bridge = |bridge: &Address| {
-        let certificate = certificate(peering, bridge, true);
-        format!(
-            "bridge to wss://{bridge} ({}): {certificate}",
-            origin("bridge")
-        )
+        let (origin, certificate) = (origin("bridge"), certificate(peering, bridge, true));
+        format!("bridge to wss://{bridge} ({origin}): {certificate}")
     };
     let mut lines: Vec<String> = peering.bridges.iter().map(bridge).collect();
     if !peering.is_on() {
@@ -47,10 +42,8 @@ pub(super) fn peering(peering: &Peering, values: &[Value]) -> (Vec<String>, Vec<
             Place::Tls(address) => certificate(peering, address, false),
             Place::Loopback(_) | Place::Unix(_) => "without TLS, on this machine".to_owned(),
         };
-        lines.push(format!(
-            "backbone {backbone} ({}): {safe}",
-            origin("backbone")
-        ));
+        let origin = origin("backbone");
+        lines.push(format!("backbone {backbone} ({origin}): {safe}"));
     }
     for named in &peering.peers {
         lines.push(peer(named, origin("peer")));
@@ -84,7 +77,7 @@ pub(super) fn peering(peering: &Peering, values: &[Value]) -> (Vec<String>, Vec<
         KeySource::File(file) => {
             format!("peer key: the first line of '{}'", file.path.display())
         }
-        KeySource::Environment(_) => format!("peer key: set ({})", origin("peer-key")),
+        KeySource::Environment(_) => format!("peer key: set ({})", PEER_KEY.variable),
     });
     lines.push(match (peering.takes(), peering.open) {
         (false, _) => "peers that connect: refused, there is no peer key".to_owned(),

@@ -73,19 +73,15 @@ impl HistoryCommand {
         if args.nth(1).is_none_or(|command| command != NAME) {
             return Ok(None);
         }
-        let History {
-            file,
-            export,
-            forget,
-            backup,
-        } = cli::parse(args)?;
+        let given: History = cli::parse(args)?;
+        let (file, backup) = (given.file, given.backup);
         for path in [Some(&file), backup.as_ref()].into_iter().flatten() {
             if let Some(hint) = mistyped(path).filter(|_| !path.exists()) {
                 return Err(Exit::mistakes(&[format!("'{}': {hint}", path.display())]));
             }
         }
-        let export = export.map(HistoryTask::Export);
-        let task = export.or(forget.map(HistoryTask::Forget));
+        let export = given.export.map(HistoryTask::Export);
+        let task = export.or(given.forget.map(HistoryTask::Forget));
         let task = task.or(backup.map(HistoryTask::BackUp));
         let task = task.unwrap_or(HistoryTask::List);
         Ok(Some(Self { file, task }))

@@ -1,12 +1,10 @@
 //! The keys of the clients (A1) and of the peers (O1.4).
 
-use std::ffi::OsString;
-
 use mles_common::io::text;
 use mles_sansio::Key;
 use unicode_normalization::is_nfc;
 
-use super::check::Check;
+use super::check::{Check, Env};
 use super::report::{DEFAULT, WRONG};
 use super::{Config, NamedFile};
 
@@ -43,10 +41,7 @@ impl KeySource {
         match self {
             KeySource::None => Ok((None, Vec::new())),
             KeySource::Environment(key) => Ok((Some(key.clone()), Vec::new())),
-            KeySource::File(file) => {
-                let (key, warnings) = read_file(file)?;
-                Ok((Some(key), warnings))
-            }
+            KeySource::File(file) => read_file(file),
         }
     }
 }
@@ -54,7 +49,7 @@ impl KeySource {
 /// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
 pub(super) struct Secret {
     /// What `--check-config` calls it.
-    pub(super) key: &'static str,
+    key: &'static str,
     pub(super) variable: &'static str,
     file: &'static str,
     what: &'static str,
@@ -76,22 +71,21 @@ pub(super) const PEER_KEY: Secret = Secret {
     what: "key of the servers",
 };
 
-impl Secret {
-    /// Why the configuration file has no setting for it.
-    pub(super) fn refusal(&self) -> String {
-        let (key, variable, file) = (self.key, self.variable, self.file);
-        format!(
-            "{key}: the secret does not belong here: put it on the first line of a file of its own and name that with {file}, or set {variable}"
-        )
-    }
+/// Whether this variable holds a key.
+pub(super) fn is_variable(name: &str) -> bool {
+    name == SHARED_KEY.variable || name == PEER_KEY.variable
+}
+
+/// Why the configuration file has no setting of this name, if it is that of a secret.
+pub(super) fn refusal(key: &str) -> Option<String> {
+    let Secret { variable, file, .. } = [SHARED_KEY, PEER_KEY].iter().find(|it| it.key == key)?;
+    Some(format!(
+        "{key}: the secret does not belong here: put it on the first line of a file of its own and name that with {file}, or set {variable}"
+    ))
 }
 
 impl Check {
-    pub(super) fn secret(
-        &mut self,
-        secret: &Secret,
-        env: &dyn Fn(&str) -> Option<OsString>,
-    ) -> KeySource {
+    pub(super) fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
         let (variable, what) = (secret.variable, secret.what);
         let (source, origin) = match (env(variable), self.file(secret.file)) {
             (None, None) => (Ok(KeySource::None), DEFAULT),
@@ -120,7 +114,7 @@ impl Check {
     }
 }
 
-fn read_file(file: &NamedFile) -> Result<(Key, Vec<String>), String> {
+fn read_file(file: &NamedFile) -> Result<(Option<Key>, Vec<String>), String> {
     let (name, shown) = (&file.name, file.path.display());
     // Room for the mark and the line end, to tell a key of MAX_KEY bytes from a longer one. In UTF-16 ASCII characters have
     // two bytes.
@@ -139,7 +133,7 @@ fn read_file(file: &NamedFile) -> Result<(Key, Vec<String>), String> {
     })?;
     let warnings = warnings(line).into_iter();
     let warnings = warnings.map(|what| format!("{name}: the key in '{shown}' {what}"));
-    Ok((key, warnings.collect()))
+    Ok((Some(key), warnings.collect()))
 }
 
 /// The key in a text, without its byte-order mark and one line end. The error completes "it …".

@@ -70,15 +70,6 @@ impl Kind {
         }
     }
 
-    /// The smallest and the largest value.
-    pub(super) fn range(&self) -> Option<String> {
-        let Kind::Number(unit, range) = self else {
-            return None;
-        };
-        let [low, high] = [range.start(), range.end()].map(|bound| unit.show(*bound));
-        Some(format!("{low} to {high}"))
-    }
-
     /// Whether the configuration file can have a value of that kind for this one.
     pub(super) fn accepts(&self, written: ValueKind) -> bool {
         match written {
@@ -104,18 +95,23 @@ impl Unit {
         }
     }
 
+    /// The smallest and the largest value.
+    pub(super) fn show_range(self, range: &RangeInclusive<u64>) -> String {
+        let [low, high] = [range.start(), range.end()].map(|bound| self.show(*bound));
+        format!("{low} to {high}")
+    }
+
     /// The number that a user wrote.
     ///
     /// # Errors
     /// What is wrong with it, and what to give.
     pub(super) fn parse(self, text: &str, range: &RangeInclusive<u64>) -> Result<u64, String> {
-        let text = text.trim();
-        let [low, high] = [range.start(), range.end()].map(|bound| self.show(*bound));
+        let (text, bounds) = (text.trim(), self.show_range(range));
         let (number, wrong) = match self {
             // The unit may follow the number, as in 24MB.
             Unit::Count(name) => (
                 units::number(text.strip_suffix(name).unwrap_or(text).trim_end()),
-                format!("a whole number: give {low} to {high}"),
+                format!("a whole number: give {bounds}"),
             ),
             Unit::Bytes => (
                 units::bytes(text),
@@ -130,7 +126,7 @@ impl Unit {
             None if text.contains(',') => Err(format!("'{text}' is not {wrong}, without a comma")),
             None => Err(format!("'{text}' is not {wrong}")),
             Some(number) if range.contains(&number) => Ok(number),
-            Some(_) => Err(format!("{text} is out of range: give {low} to {high}")),
+            Some(_) => Err(format!("{text} is out of range: give {bounds}")),
         }
     }
 }

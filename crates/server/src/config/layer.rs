@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use mles_common::io::{file, text};
 
+use super::check::Env;
 use super::service_links;
 use super::settings::Setting;
 
@@ -52,17 +53,8 @@ impl ValueKind {
 }
 
 impl RawValue {
-    /// The value of an option: one text for each time that it was given.
-    pub(super) fn of_option(setting: &Setting, texts: Vec<OsString>) -> Option<RawValue> {
-        let name = format!("--{}", setting.key);
-        (!texts.is_empty()).then(|| RawValue::untyped(texts, name))
-    }
-
     /// The value of a variable. An empty one counts as not set, and so does one with the address of a service.
-    pub(super) fn of_variable(
-        setting: &Setting,
-        env: &dyn Fn(&str) -> Option<OsString>,
-    ) -> Option<RawValue> {
+    pub(super) fn of_variable(setting: &Setting, env: Env<'_>) -> Option<RawValue> {
         let name = setting.variable();
         let text = env(&name).filter(|text| !service_links::is_address(&name, text));
         let text = unquoted(text?)?;

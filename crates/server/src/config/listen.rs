@@ -37,12 +37,8 @@ impl Listen {
             Listen::Loopback { .. } => true,
             Listen::Everywhere { .. } => false,
             Listen::Addresses(all) => {
-                address.ip() != IpAddr::V6(Ipv6Addr::UNSPECIFIED)
-                    || all.iter().any(|other| {
-                        other.is_ipv4()
-                            && other.ip().is_unspecified()
-                            && other.port() == address.port()
-                    })
+                let all_of_v4 = (Ipv4Addr::UNSPECIFIED, address.port()).into();
+                address.ip() != Ipv6Addr::UNSPECIFIED || all.contains(&all_of_v4)
             }
         }
     }
@@ -106,10 +102,15 @@ impl Listen {
 }
 
 impl Check {
-    /// The addresses of `--listen`, or the default.
-    pub(super) fn listen(&mut self, port: u16, default: Listen) -> Listen {
+    /// The addresses of `--listen` and `--port`. By default, a server that `is_local` has those of loopback.
+    pub(super) fn listen(&mut self, is_local: bool) -> Listen {
+        let port = self.number("port");
+        let default = match is_local {
+            true => Listen::Loopback { port },
+            false => Listen::Everywhere { port },
+        };
         if self.given("listen").is_none() {
-            self.report("listen", &default, DEFAULT);
+            self.report("listen", &default.to_string(), DEFAULT);
             return default;
         }
         let convert = |raw: &RawValue| Listen::parse(&raw.parts(), port);

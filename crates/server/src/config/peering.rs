@@ -1,6 +1,5 @@
 //! The settings of peering and bridges.
 
-use std::ffi::OsString;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +9,7 @@ use mles_common::io::file::NamedFile;
 use mles_common::tls::client_trust;
 
 use super::KeySource;
-use super::check::Check;
+use super::check::{Check, Env};
 use super::key::PEER_KEY;
 use crate::config::engine_address::{EngineAddress, Place};
 use crate::tls;
@@ -113,7 +112,7 @@ impl Peering {
 }
 
 impl Check {
-    pub(super) fn peering(&mut self, env: &dyn Fn(&str) -> Option<OsString>) -> Peering {
+    pub(super) fn peering(&mut self, env: Env<'_>) -> Peering {
         let backbone = self.text("backbone", EngineAddress::parse, EngineAddress::to_string);
         let peers = self.servers("peer");
         let file = self.file("peers-file");
@@ -124,10 +123,8 @@ impl Check {
         let key = self.secret(&PEER_KEY, env);
         let open = self.switch("open-peering");
         if open && key != KeySource::None {
-            let name = self.name("open-peering");
-            self.mistakes.push(format!(
-                "{name}: there is a peer key, which peers have to know: leave one of them out"
-            ));
+            let what = "there is a peer key, which peers have to know: leave one of them out";
+            self.refuse("open-peering", what);
         }
         Peering {
             backbone,

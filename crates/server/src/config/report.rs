@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 use std::ffi::OsString;
-use std::fmt::{Display, Write};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -24,23 +23,12 @@ pub(super) struct Value {
 }
 
 impl Value {
-    pub(super) fn new(key: &'static str, value: impl Display, origin: &str) -> Value {
+    pub(super) fn new(key: &'static str, value: &str, origin: &str) -> Value {
         Value {
             key,
-            value: one_line(&value.to_string()),
+            value: one_line(value),
             origin: one_line(origin),
         }
-    }
-}
-
-/// What a line about a setting begins with: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3: limit`.
-pub(super) fn name(key: &str, origin: &str) -> String {
-    if origin == DEFAULT {
-        format!("{key} ({origin})")
-    } else if origin.starts_with("--") || origin.starts_with("MLES_") {
-        origin.to_owned()
-    } else {
-        format!("{origin}: {key}")
     }
 }
 
@@ -50,65 +38,51 @@ pub(super) const DEFAULT: &str = "default";
 /// The value of a setting with a mistake.
 pub(super) const WRONG: &str = "?";
 
-/// What was found, in the order of its lines.
-#[derive(Default)]
-struct Findings {
-    notes: Vec<String>,
-    warnings: Vec<String>,
-    mistakes: Vec<String>,
-}
-
 /// Checks the settings, and what they name. Nobody notices it: no connection is accepted, and no file written.
 pub(super) fn check(
     config: &Config,
-    check: Check,
+    mut check: Check,
     variables: impl Iterator<Item = (OsString, OsString)>,
     now: SystemTime,
     look: &dyn Fn(&Config) -> Vec<Obstacle>,
 ) -> Exit {
-    let values = check.values;
     let variables: Vec<_> = variables.collect();
-    let mut found = Findings {
-        mistakes: check.mistakes,
-        ..Findings::default()
-    };
     for name in unknown_variables(variables.iter().map(|(name, _)| name.clone())) {
         let line = format!("unknown environment variable {name}: see mles --help");
-        found.warnings.push(line);
+        check.warnings.push(line);
     }
     let variables = variable_warnings(variables.into_iter());
-    found.warnings.extend(variables);
+    check.warnings.extend(variables);
+    let mut notes = Vec::new();
     // With a mistake in the settings these would be about a default in place of what was meant.
-    if found.mistakes.is_empty() {
-        found.warnings.extend(config.warnings());
-        found.addresses(look(config), &values);
+    if check.mistakes.is_empty() {
+        check.warnings.extend(config.warnings());
+        for obstacle in look(config) {
+            let line = format!("{}: {}", check.name(obstacle.key), obstacle.what);
+            match obstacle.expected {
+                true => notes.push(line),
+                false => check.mistakes.push(line),
+            }
+        }
     }
-    found.keys(config);
-    let acme = config.acme.as_ref();
-    let authorities = [
-        config.peering.ca.as_ref(),
-        acme.and_then(|acme| acme.ca.as_ref()),
-    ];
-    for file in authorities.into_iter().flatten() {
-        found.mistakes.extend(tls::trusted_certificates(file).err());
+    check.read_keys(config);
+    check.read_authorities(config.peering.ca.as_ref());
+    if let Some(acme) = &config.acme {
+        check.read_acme_files(acme);
     }
-    let account = acme.map(AcmeConfig::read_account);
-    found.mistakes.extend(account.and_then(Result::err));
-    let cache = acme.and_then(|acme| acme.cache.as_deref());
-    found.addresses(cache.and_then(no_folder).into_iter().collect(), &values);
-    let (peers, mistakes) = explain::peering(&config.peering, &values);
-    let orders = acme.map(explain::acme);
-    found.mistakes.extend(mistakes);
+    let (peers, mistakes) = explain::peering(&config.peering, &check);
+    let orders = config.acme.as_ref().map(explain::acme);
+    check.mistakes.extend(mistakes);
     for files in &config.certificates {
-        found.certificate(files, now);
+        check.read_certificate(files, now);
     }
     let history = config.history_file.as_deref().map(|file| {
-        found.warnings.extend(no_directory(file));
+        check.warnings.extend(no_directory(file));
         let (file, most) = (file.display(), units::show_size(config.history_file_max()));
         format!("history: kept in '{file}', which can grow to {most}")
     });
-    let is_valid = found.mistakes.is_empty();
-    let warnings = lines("warning", &found.warnings);
+    let is_valid = check.mistakes.is_empty();
+    let warnings = lines("warning", &check.warnings);
     // What follows it is on stderr.
     let valid = match warnings.lines().count() {
         0 => "configuration is valid".to_owned(),
@@ -118,30 +92,18 @@ pub(super) fn check(
     let valid = is_valid.then_some(valid);
     Exit {
         code: if is_valid { 0 } else { 2 },
-        stdout: table(values)
+        stdout: table(check.values)
             + &paragraph(orders.as_slice())
             + &paragraph(history.as_slice())
             + &paragraph(&peers)
             + &paragraph(valid.as_slice()),
-        stderr: lines("note", &found.notes) + &warnings + &lines("error", &found.mistakes),
+        stderr: lines("note", &notes) + &warnings + &lines("error", &check.mistakes),
     }
 }
 
-impl Findings {
-    fn addresses(&mut self, obstacles: Vec<Obstacle>, values: &[Value]) {
-        for obstacle in obstacles {
-            let Obstacle { key, what, .. } = obstacle;
-            let value = values.iter().find(|value| value.key == key);
-            let name = value.map_or_else(|| key.to_owned(), |value| name(key, &value.origin));
-            match obstacle.expected {
-                true => self.notes.push(format!("{name}: {what}")),
-                false => self.mistakes.push(format!("{name}: {what}")),
-            }
-        }
-    }
-
+impl Check {
     /// Reads the keys of the clients and of the peers.
-    fn keys(&mut self, config: &Config) {
+    fn read_keys(&mut self, config: &Config) {
         for source in [&config.key, &config.peering.key] {
             if let KeySource::File(file) = source {
                 self.warnings.extend(open_to_all(file));
@@ -153,7 +115,23 @@ impl Findings {
             .extend(keys.into_iter().filter_map(Result::err));
     }
 
-    fn certificate(&mut self, files: &CertificateFiles, now: SystemTime) {
+    fn read_authorities(&mut self, file: Option<&NamedFile>) {
+        let read = file.map(tls::trusted_certificates);
+        self.mistakes.extend(read.and_then(Result::err));
+    }
+
+    fn read_acme_files(&mut self, acme: &AcmeConfig) {
+        self.read_authorities(acme.ca.as_ref());
+        self.mistakes.extend(acme.read_account().err());
+        // The server makes the directory, unless a file is in the way.
+        let mut paths = acme.cache.iter().flat_map(|cache| cache.ancestors());
+        if let Some(file) = paths.find(|path| path.exists()).filter(|it| !it.is_dir()) {
+            let what = "is not a directory: give one for the certificates";
+            self.refuse("cache", format!("'{}' {what}", file.display()));
+        }
+    }
+
+    fn read_certificate(&mut self, files: &CertificateFiles, now: SystemTime) {
         let (certificate, private_key) = (&files.certificate, &files.private_key);
         self.warnings.extend(open_to_all(private_key));
         let identity = match tls::load_identity(certificate, private_key, now) {
@@ -169,17 +147,6 @@ impl Findings {
         };
         to.extend(lines.map(|line| format!("{name}: '{path}': {line}")));
     }
-}
-
-/// What is in the way of a directory for certificates, which the server makes.
-fn no_folder(cache: &Path) -> Option<Obstacle> {
-    let existing = cache.ancestors().find(|path| path.exists());
-    let file = existing.filter(|path| !path.is_dir())?.display();
-    Some(Obstacle {
-        key: "cache",
-        what: format!("'{file}' is not a directory: give one for the certificates"),
-        expected: false,
-    })
 }
 
 /// A warning if the history can't be kept in this file.
@@ -228,16 +195,8 @@ fn table(mut values: Vec<Value>) -> String {
     let key = wide(|it| it.key).unwrap_or_default();
     // One long value must not push all origins out of the window.
     let value = wide(|it| &it.value).unwrap_or_default().min(40);
-    let mut text = String::new();
-    for it in &values {
-        // Writing to a string can't fail.
-        let _ = writeln!(
-            text,
-            "{:key$}  {:value$}  ({})",
-            it.key, it.value, it.origin
-        );
-    }
-    text
+    let row = |it: &Value| format!("{:key$}  {:value$}  ({})\n", it.key, it.value, it.origin);
+    values.iter().map(row).collect()
 }
 
 /// Lines below an empty one, if there are any.

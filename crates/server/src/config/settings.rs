@@ -309,11 +309,15 @@ pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
     SECTIONS.iter().flat_map(|(_, settings)| *settings)
 }
 
-/// The setting of this key.
-pub(super) fn find(key: &str) -> Option<&'static Setting> {
-    all()
-        .chain([CONFIG, CLIENT_TIMEOUT])
-        .find(|setting| setting.key == key)
+/// All settings that have a variable: those of the server, and two options.
+pub(super) fn with_variables() -> impl Iterator<Item = &'static Setting> {
+    all().chain([CONFIG, CLIENT_TIMEOUT])
+}
+
+/// The setting of a key that the code names.
+pub(super) fn get(key: &str) -> &'static Setting {
+    let found = with_variables().find(|setting| setting.key == key);
+    found.expect("a key of the table")
 }
 
 impl Setting {
@@ -330,23 +334,15 @@ impl Setting {
         }
     }
 
-    /// The example, or else the default.
-    fn values(&self) -> &[&'static str] {
-        match self.example {
-            [] => std::slice::from_ref(&self.default),
-            example => example,
-        }
-    }
-
-    /// A line of the configuration file that sets it.
+    /// A line of the configuration file that sets it to the example, or else to the default.
     pub(super) fn line(&self) -> String {
-        let bare = matches!(self.kind, Number(Count(_), _) | Switch);
-        let quote = |value: &&str| match bare {
-            true => (*value).to_owned(),
-            false => format!("\"{value}\""),
+        let quote = |value: &&str| match self.kind {
+            Number(Count(_), _) | Switch => (*value).to_owned(),
+            Number(Bytes | Time, _) | File(_) | Directory | Text(..) => format!("\"{value}\""),
         };
-        let values: Vec<_> = self.values().iter().map(quote).collect();
+        let values: Vec<_> = self.example.iter().map(quote).collect();
         match &values[..] {
+            [] => format!("{} = {}", self.key, quote(&self.default)),
             [value] => format!("{} = {value}", self.key),
             values => format!("{} = [{}]", self.key, values.join(", ")),
         }
@@ -354,17 +350,13 @@ impl Setting {
 
     /// What users have to know beside `help`, such as `range: 0 to 65535`.
     pub(super) fn details(&self) -> Vec<String> {
-        let repeatable = match self.kind.most() {
-            1 => None,
-            ANY => Some("repeatable".to_owned()),
-            most => Some(format!("repeatable, at most {most}")),
+        let limit = match (&self.kind, self.kind.most()) {
+            (Number(unit, range), _) => Some(format!("range: {}", unit.show_range(range))),
+            (_, 1) => None,
+            (_, ANY) => Some("repeatable".to_owned()),
+            (_, most) => Some(format!("repeatable, at most {most}")),
         };
-        let range = self.kind.range().map(|range| format!("range: {range}"));
         let default = format!("default: {}", self.default);
-        repeatable
-            .into_iter()
-            .chain(range)
-            .chain([default])
-            .collect()
+        limit.into_iter().chain([default]).collect()
     }
 }

@@ -5,6 +5,7 @@ use mles_sansio::Key;
 
 use super::*;
 use crate::config::engine_address::EngineAddress;
+use crate::config::settings::Setting;
 use crate::test_dir::TestDir;
 
 mod check_config;
@@ -265,7 +266,7 @@ fn every_setting_from_each_place() {
         .map(|(setting, values)| (setting.variable(), *values))
         .collect();
     let env: Vec<_> = env.iter().map(|(name, text)| (&name[..], *text)).collect();
-    let expected = every_setting(&|key| settings::find(key).unwrap().variable());
+    let expected = every_setting(&|key| settings::get(key).variable());
     assert_eq!(load("", &env).unwrap(), expected);
 
     let line = |(setting, values): &(&Setting, &str)| {

@@ -2,9 +2,7 @@
 
 use std::ffi::OsString;
 
-use super::key::{self, PEER_KEY, SHARED_KEY};
-use super::settings::{self, CLIENT_TIMEOUT, CONFIG, Setting};
-use super::{Config, KeySource, Listen, service_links};
+use super::{Config, KeySource, Listen, key, service_links, settings};
 
 impl Config {
     /// Settings that put the server or its users at risk, or that have no effect.
@@ -51,20 +49,14 @@ impl Config {
 pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<String> {
     let mut warnings = Vec::new();
     for (name, value) in variables {
-        if [SHARED_KEY, PEER_KEY]
-            .iter()
-            .any(|secret| name == secret.variable)
-        {
+        let name = name.to_string_lossy();
+        if key::is_variable(&name) {
             let found = key::warnings(value.as_encoded_bytes()).into_iter();
-            warnings.extend(found.map(|what| format!("{}: the key {what}", name.display())));
-        } else if name
-            .to_str()
-            .is_some_and(|name| service_links::is_address(name, &value))
-        {
+            warnings.extend(found.map(|what| format!("{name}: the key {what}")));
+        } else if service_links::is_address(&name, &value) {
             warnings.push(format!(
-                "{} is ignored: it holds the address of a service named mles, set by Kubernetes or Docker; \
-                 use --port instead, or enableServiceLinks: false in the pod",
-                name.display()
+                "{name} is ignored: it holds the address of a service named mles, set by Kubernetes or Docker; \
+                 use --port instead, or enableServiceLinks: false in the pod"
             ));
         }
     }
@@ -77,10 +69,8 @@ pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) 
 pub fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
     let names = names.filter_map(|name| name.into_string().ok());
     let all: Vec<String> = names.filter(|name| name.starts_with("MLES_")).collect();
-    let settings = settings::all().chain([CONFIG, CLIENT_TIMEOUT]);
-    let settings: Vec<_> = settings.map(Setting::variable).collect();
-    let others = [SHARED_KEY.variable, PEER_KEY.variable];
-    let is_known = |name: &String| settings.contains(name) || others.contains(&&name[..]);
+    let is_setting = |name: &str| settings::with_variables().any(|it| it.variable() == name);
+    let is_known = |name: &str| is_setting(name) || key::is_variable(name);
     let unknown = all.iter().filter(|name| !is_known(name));
     let unknown = unknown.filter(|name| !service_links::describes_a_service(name, &all));
     let mut unknown: Vec<String> = unknown.cloned().collect();

@@ -76,10 +76,7 @@ impl CertificateFiles {
         [pem, key_pem]: Content,
         now: SystemTime,
     ) -> Result<Identity, String> {
-        let Self {
-            certificate,
-            private_key,
-        } = self;
+        let (certificate, private_key) = (&self.certificate, &self.private_key);
         let (name, shown) = (&certificate.name, certificate.path.display());
         let (name_key, shown_key) = (&private_key.name, private_key.path.display());
         let (pem, key_pem) = (pem::of_der(pem?), pem::of_der(key_pem?));

@@ -11,7 +11,7 @@ use mles_common::tls::fingerprint;
 use rustls::pki_types::ServerName;
 
 use crate::tls::self_signed::{Origin, RENEWED, kept_certificates, local_certificate};
-use crate::tls::server::unix;
+use crate::tls::server::since_1970;
 use crate::tls::{CertificateResolver, Identity};
 
 mod pair;
@@ -68,7 +68,7 @@ impl Certificates {
         for files in files {
             pairs.push(CertificatePair::load(files.clone(), now, &mut lines)?);
         }
-        let identities = pairs.iter().map(|pair| pair.identity().clone()).collect();
+        let identities = pairs.iter().map(|pair| pair.identity.clone()).collect();
         let certificates = Certificates {
             shown: Arc::new(CertificateResolver::new(identities)),
             source: Source::Files(pairs),
@@ -110,15 +110,15 @@ impl Certificates {
     /// Host names of the default certificate, without wildcards.
     pub fn host_names(&self) -> Vec<String> {
         let all = self.shown.all();
-        let names = all.first().map(Identity::host_names).unwrap_or_default();
-        let exact = names.iter().filter(|name| !name.starts_with("*."));
+        let names = all.iter().take(1).flat_map(|first| &first.host_names);
+        let exact = names.filter(|name| !name.starts_with("*."));
         exact.cloned().collect()
     }
 
     /// The fingerprint of the default certificate if it is self-signed.
     pub fn self_signed_fingerprint(&self) -> Option<String> {
         let all = self.shown.all();
-        let first = all.first().filter(|identity| identity.is_self_signed())?;
+        let first = all.first().filter(|identity| identity.is_self_signed)?;
         Some(fingerprint(first.certificate()))
     }
 
@@ -139,7 +139,7 @@ impl Certificates {
             Source::Files(pairs) => {
                 for (number, pair) in pairs.iter_mut().enumerate() {
                     if pair.check(now, requested, &mut lines) {
-                        self.shown.replace(number, pair.identity().clone());
+                        self.shown.replace(number, pair.identity.clone());
                     }
                 }
                 if requested && lines.is_empty() {
@@ -188,37 +188,30 @@ impl Local {
         if !early && !requested && within_a_day(self.tried, now) {
             return false;
         }
-        match local_certificate(
-            self.directory.as_deref(),
-            now,
-            self.host.as_deref(),
-            &self.others,
-        ) {
-            Ok((identity, origin)) if identity.shows_the_same(&self.identity) => {
-                if requested {
-                    lines.push(log_line(origin));
-                }
-                false
-            }
-            Ok((identity, origin)) => {
-                lines.push(log_line(origin));
-                let shown = fingerprint(identity.certificate());
-                lines.push(LogLine::Info(format!(
-                    "new connections get this certificate: SHA-256 {shown}"
-                )));
-                self.identity = identity;
-                self.tried = None;
-                true
-            }
+        let (directory, host) = (self.directory.as_deref(), self.host.as_deref());
+        let (identity, origin) = match local_certificate(directory, now, host, &self.others) {
+            Ok(found) => found,
             Err(line) => {
                 let until = date(self.identity.ends());
                 lines.push(LogLine::Warning(format!(
                     "{line}; the current one expires on {until}: restart the server before then"
                 )));
                 self.tried = Some(now);
-                false
+                return false;
             }
+        };
+        if identity.shows_the_same(&self.identity) {
+            lines.extend(requested.then(|| log_line(origin)));
+            return false;
         }
+        lines.push(log_line(origin));
+        let shown = fingerprint(identity.certificate());
+        lines.push(LogLine::Info(format!(
+            "new connections get this certificate: SHA-256 {shown}"
+        )));
+        self.identity = identity;
+        self.tried = None;
+        true
     }
 }
 
@@ -259,24 +252,14 @@ fn notice(identity: &Identity) -> Duration {
 
 /// Whether less than a day has passed, in either direction.
 fn within_a_day(then: Option<SystemTime>, now: SystemTime) -> bool {
-    let apart = |then: SystemTime| match now.duration_since(then) {
-        Ok(apart) => apart,
-        Err(back) => back.duration(),
-    };
-    then.is_some_and(|then| apart(then) < DAY)
+    then.is_some_and(|then| since_1970(then).abs_diff(since_1970(now)) < DAY)
 }
 
 /// In UTC, such as `2026-12-18 09:30 UTC`.
 pub fn date(time: SystemTime) -> String {
     // X.509 years have four digits.
-    let since = Duration::from_secs(unix(time).as_secs());
-    let date = rcgen::date_time_ymd(1970, 1, 1) + since;
-    format!(
-        "{} {:02}:{:02} UTC",
-        date.date(),
-        date.hour(),
-        date.minute()
-    )
+    let utc = rcgen::date_time_ymd(1970, 1, 1) + since_1970(time);
+    format!("{} {:02}:{:02} UTC", utc.date(), utc.hour(), utc.minute())
 }
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

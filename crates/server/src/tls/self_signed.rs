@@ -18,7 +18,7 @@ use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, K
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName};
 
-use crate::tls::server::{Identity, unix};
+use crate::tls::server::{Identity, since_1970};
 
 /// Where the certificate comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,31 +72,30 @@ pub fn local_certificate(
     };
     let why = match load(&path, &names, now) {
         Err(why) => why,
-        Ok(kept) => {
-            if is_current(&kept.identity, now) {
-                return Ok((kept.identity, Origin::Kept(path)));
+        Ok((kept, pem)) => {
+            if is_current(&kept, now) {
+                return Ok((kept, Origin::Kept(path)));
             }
             // The clock was wrong when this certificate was created, so the previous one is valid again.
-            if unix(now).as_secs() >= RELEASED
-                && let Ok(other) = load(&before, &names, now)
-                && is_current(&other.identity, now)
+            if since_1970(now) >= RELEASED
+                && let Ok((other, other_pem)) = load(&before, &names, now)
+                && is_current(&other, now)
             {
-                let swapped = replace(&before, kept.pem.as_bytes())
-                    .and_then(|()| replace(&path, other.pem.as_bytes()));
+                let swapped = replace(&before, &pem).and_then(|()| replace(&path, &other_pem));
                 let path = if swapped.is_ok() { path } else { before };
-                return Ok((other.identity, Origin::Kept(path)));
+                return Ok((other, Origin::Kept(path)));
             }
-            let Some(why) = lateness(&kept.identity, now) else {
+            let Some(why) = lateness(&kept, now) else {
                 // The clock is slow, as on a small computer at boot.
-                return Ok((kept.identity, Origin::Kept(path)));
+                return Ok((kept, Origin::Kept(path)));
             };
             // Needed only after a wrong clock, so an error does no harm.
-            drop(replace(&before, kept.pem.as_bytes()));
+            drop(replace(&before, &pem));
             why.to_owned()
         }
     };
     let (identity, pem) = make(&names, now)?;
-    let origin = match replace(&path, pem.as_bytes()) {
+    let origin = match replace(&path, &pem) {
         Ok(()) => Origin::Made { path, why },
         Err(error) => {
             Origin::InMemory(format!("it can't be kept in '{}': {error}", path.display()))
@@ -163,16 +162,15 @@ pub(crate) fn name(text: &str) -> Option<ServerName<'static>> {
     DnsName::try_from(name).map(ServerName::DnsName).ok()
 }
 
-/// Creates a certificate, and the text of its file.
-fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<(Identity, String), String> {
+/// A certificate, and the content of its file.
+type WithPem = (Identity, Vec<u8>);
+
+fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, String> {
     let fail = |error: &dyn std::fmt::Display| {
         format!("can't make a certificate for this machine: {error}")
     };
-    let names: Vec<_> = names
-        .iter()
-        .map(|name| name.to_str().into_owned())
-        .collect();
-    let mut params = CertificateParams::new(names).map_err(|e| fail(&e))?;
+    let names = names.iter().map(|name| name.to_str().into_owned());
+    let mut params = CertificateParams::new(names.collect::<Vec<_>>()).map_err(|e| fail(&e))?;
     params
         .distinguished_name
         .push(DnType::CommonName, "Mles on this machine");
@@ -181,22 +179,15 @@ fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<(Identity, Str
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let epoch = rcgen::date_time_ymd(1970, 1, 1);
-    let now_unix = Duration::from_secs(unix(now).as_secs());
-    params.not_before = epoch + now_unix.saturating_sub(BACKDATED);
-    params.not_after = epoch + now_unix + VALID;
+    params.not_before = epoch + since_1970(now).saturating_sub(BACKDATED);
+    params.not_after = epoch + since_1970(now) + VALID;
 
     let key = KeyPair::generate().map_err(|e| fail(&e))?;
     let certificate = params.self_signed(&key).map_err(|e| fail(&e))?;
     let private_key = PrivateKeyDer::try_from(key.serialize_der()).map_err(|e| fail(&e))?;
     let identity = Identity::new(vec![certificate.der().clone()], private_key, now)
         .map_err(|error| fail(&format_args!("{error:?}")))?;
-    Ok((identity, certificate.pem() + &key.serialize_pem()))
-}
-
-/// The content of a file.
-struct Kept {
-    identity: Identity,
-    pem: String,
+    Ok((identity, (certificate.pem() + &key.serialize_pem()).into()))
 }
 
 /// Whether the certificate is valid, and need not be renewed.
@@ -216,7 +207,7 @@ fn lateness(identity: &Identity, now: SystemTime) -> Option<&'static str> {
 }
 
 /// Loads a file whose certificate is valid for all names. The error is a clause.
-fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<Kept, String> {
+fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, String> {
     let unreadable = |error: io::Error| match error.kind() == ErrorKind::NotFound {
         true => "there was none".to_owned(),
         false => format!("the one before can't be read: {error}"),
@@ -230,7 +221,7 @@ fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<K
     let damaged = "the one before is damaged";
     let certificate = CertificateDer::from_pem_slice(&pem).map_err(|_| damaged)?;
     let key = PrivateKeyDer::from_pem_slice(&pem).map_err(|_| damaged)?;
-    let pem = String::from_utf8(pem).map_err(|_| damaged)?;
+    str::from_utf8(&pem).map_err(|_| damaged)?;
     let identity = Identity::new(vec![certificate], key, now).map_err(|_| damaged)?;
     if let Some(name) = names.iter().find(|name| !identity.is_for(name)) {
         return Err(format!("the one before is not for {}", name.to_str()));
@@ -240,7 +231,7 @@ fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<K
         Some(fault) if now >= identity.validity().start => {
             Err(format!("the one before is unfit: {fault}"))
         }
-        _ => Ok(Kept { identity, pem }),
+        _ => Ok((identity, pem)),
     }
 }
 
@@ -253,7 +244,7 @@ const NAMED: &str = "named.pem";
 const NAMED_BEFORE: &str = "named-before.pem";
 
 /// 2026-01-01 in Unix time, before the first release: an earlier time means a slow clock.
-const RELEASED: u64 = 20_454 * 24 * 60 * 60;
+const RELEASED: Duration = DAY.saturating_mul(20_454);
 
 /// Ours have about a thousand bytes.
 const MAX_FILE: u64 = 64 * 1024;

@@ -30,8 +30,10 @@ pub use identities::CertificateResolver;
 pub struct Identity {
     certified: Arc<CertifiedKey>,
     validity: Range<SystemTime>,
-    host_names: Vec<String>,
-    is_self_signed: bool,
+    /// The host names that the certificate is valid for.
+    pub(crate) host_names: Vec<String>,
+    /// Whether the certificate is signed with its own key.
+    pub(crate) is_self_signed: bool,
     warnings: Vec<String>,
 }
 
@@ -85,16 +87,6 @@ impl Identity {
     /// End of the validity.
     pub fn ends(&self) -> SystemTime {
         self.validity.end
-    }
-
-    /// The host names that the certificate is valid for.
-    pub(crate) fn host_names(&self) -> &[String] {
-        &self.host_names
-    }
-
-    /// Whether the certificate is signed with its own key.
-    pub(crate) fn is_self_signed(&self) -> bool {
-        self.is_self_signed
     }
 
     /// Whether both have the same chain.
@@ -167,8 +159,8 @@ pub fn with_resumption(config: &ServerConfig) -> Result<Arc<ServerConfig>, Strin
 }
 
 /// Times before 1970 become 1970.
-pub(crate) fn unix(now: SystemTime) -> UnixTime {
-    UnixTime::since_unix_epoch(now.duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO))
+pub(crate) fn since_1970(time: SystemTime) -> Duration {
+    time.duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 /// When a certificate is valid. Times before 1970 become 1970.
@@ -196,7 +188,7 @@ fn warnings(
             remedy(own)
         )
     });
-    let found = match check(chain, unix(now)) {
+    let found = match check(chain, UnixTime::since_unix_epoch(since_1970(now))) {
         None => None,
         Some(E::Expired | E::ExpiredContext { .. }) => Some(ISSUER_EXPIRED.to_owned()),
         Some(E::NotValidYet | E::NotValidYetContext { .. }) => Some(

@@ -13,7 +13,7 @@ use crate::tls::files::{CertificateFiles, Content};
 #[derive(Debug)]
 pub(super) struct CertificatePair {
     files: CertificateFiles,
-    identity: Identity,
+    pub(super) identity: Identity,
     /// A hash of what the files contained last.
     seen: u64,
     /// Whether that can't be used, so that `identity` is older.
@@ -43,10 +43,6 @@ impl CertificatePair {
         lines.extend(pair.warnings());
         lines.extend(pair.expiry(now));
         Ok(pair)
-    }
-
-    pub(super) fn identity(&self) -> &Identity {
-        &self.identity
     }
 
     /// Reloads the files if necessary. Returns whether the certificate has changed.

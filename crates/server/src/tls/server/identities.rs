@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use rustls::client::verify_server_name;
@@ -13,7 +13,7 @@ use rustls::sign::CertifiedKey;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 
-use super::Identity;
+use super::{Identity, since_1970};
 
 /// Selects the first certificate that is valid for the SNI name; the first of all is the default. A replacement applies
 /// to new handshakes.
@@ -32,12 +32,9 @@ impl CertificateResolver {
 
     /// Replaces the identity with this index.
     pub fn replace(&self, number: usize, identity: Identity) {
-        let mut identities = lock(&self.0);
-        let mut all = identities.to_vec();
-        if let Some(before) = all.get_mut(number) {
+        if let Some(before) = Arc::make_mut(&mut lock(&self.0)).get_mut(number) {
             *before = identity;
         }
-        *identities = all.into();
     }
 
     /// Keeps the first `kept` identities, and replaces all others.
@@ -51,10 +48,9 @@ impl CertificateResolver {
     pub(crate) fn ends(&self) -> BTreeMap<String, Duration> {
         let mut ends = BTreeMap::new();
         for identity in self.all().iter() {
-            let end = identity.ends().duration_since(UNIX_EPOCH);
-            for name in identity.host_names() {
-                let name = name.clone();
-                ends.entry(name).or_insert(end.clone().unwrap_or_default());
+            let end = since_1970(identity.ends());
+            for name in &identity.host_names {
+                ends.entry(name.clone()).or_insert(end);
             }
         }
         ends
@@ -68,12 +64,10 @@ impl CertificateResolver {
 
     fn choose(&self, name: Option<&str>) -> Option<Arc<CertifiedKey>> {
         let identities = self.all();
-        let named = match (name, identities.len()) {
-            (None, _) | (_, 0 | 1) => None,
-            (Some(name), _) => ServerName::try_from(name)
-                .ok()
-                .and_then(|name| identities.iter().find(|identity| identity.is_for(&name))),
-        };
+        // With one certificate there is nothing to choose.
+        let name = name.filter(|_| identities.len() > 1);
+        let name = name.and_then(|name| ServerName::try_from(name).ok());
+        let named = name.and_then(|name| identities.iter().find(|it| it.is_for(&name)));
         let chosen = named.or(identities.first());
         chosen.map(|identity| identity.certified.clone())
     }

@@ -220,7 +220,7 @@ fn warns_of_what_clients_refuse() {
     let (certificate, key) = pair(|params| params.not_after = rcgen::date_time_ymd(2020, 1, 1));
     let expired = load(&certificate, &key).unwrap();
     assert_eq!(expired.warnings(), [] as [String; 0]);
-    assert!(expired.is_self_signed());
+    assert!(expired.is_self_signed);
     let midnight = UNIX_EPOCH + Duration::from_secs(1_577_836_800);
     assert_eq!(expired.ends(), midnight);
     assert_eq!(
@@ -256,7 +256,7 @@ fn warns_of_an_issuer_that_has_expired() {
         .signed_by(&key, &issuer)
         .unwrap();
     let signed = load(&leaf.pem(), &key.serialize_pem()).unwrap();
-    assert!(!signed.is_self_signed());
+    assert!(!signed.is_self_signed);
     let chain = leaf.pem() + &between.pem() + &authority.pem();
     assert_eq!(
         load(&chain, &key.serialize_pem()).unwrap().warnings(),

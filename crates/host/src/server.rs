@@ -60,10 +60,8 @@ impl AcceptContext {
 pub struct Server {
     signals: Signals,
     ready: Startup,
-    web: Option<Arc<Web>>,
     reload: Option<std::sync::mpsc::Sender<()>>,
-    /// For new connections.
-    pub accept_config: Arc<AcceptConfig>,
+    context: AcceptContext,
 }
 
 impl Server {
@@ -75,18 +73,22 @@ impl Server {
         let signals = receive_signals()?;
         let ready = Startup::new(config)?;
         let Hosting { tls, web, reload } = Hosting::start(&ready)?;
-        let accept_config = AcceptConfig {
+        let admission = ready.admission().clone();
+        let config = Arc::new(AcceptConfig {
             tls,
             handshake_timeout: ready.config.handshake_timeout,
-            health: ready.admission().health.clone(),
+            health: admission.health.clone(),
             has_web: web.is_some(),
-        };
+        });
         Ok(Self {
             signals,
             ready,
-            web,
             reload,
-            accept_config: Arc::new(accept_config),
+            context: AcceptContext {
+                config,
+                admission,
+                web,
+            },
         })
     }
 
@@ -100,18 +102,9 @@ impl Server {
         self.ready.admission()
     }
 
-    /// Answers requests that are not upgrades to Mles.
-    pub fn web(&self) -> &Option<Arc<Web>> {
-        &self.web
-    }
-
     /// For the threads that run handshakes.
     pub fn accept_context(&self) -> AcceptContext {
-        AcceptContext {
-            config: self.accept_config.clone(),
-            admission: self.admission().clone(),
-            web: self.web().clone(),
-        }
+        self.context.clone()
     }
 
     /// Begins to serve.
@@ -162,7 +155,7 @@ impl Server {
             node: self.ready.node,
             history,
             meter,
-            web: self.web,
+            web: self.context.web,
         })
     }
 }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use mles_common::http::{UpgradeRequest, UpgradeResponse};
+use mles_common::http::UpgradeRequest;
 use mles_common::io::address::Address;
 use mles_common::io::random;
 use mles_common::io::thread::lock;
@@ -180,11 +180,8 @@ impl PeerHandshake {
         let Some((response, rest)) = judged else {
             return Ok(None);
         };
-        let UpgradeResponse {
-            nonce, marks_live, ..
-        } = response;
-        self.live = marks_live;
-        let role = match (self.target, self.nonce, nonce) {
+        self.live = response.marks_live;
+        let role = match (self.target, self.nonce, response.nonce) {
             (DialTarget::Bridge(_, dial), _, _) => Role::Bridged { dial },
             (DialTarget::Peer(peer), Some(dialer), Some(acceptor)) => Role::Dialed {
                 peer,

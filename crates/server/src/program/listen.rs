@@ -8,12 +8,12 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 
 use mles_connection::accept::Listener;
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
 use crate::config::{Config, Listen, Obstacle, PlainAddress};
 
 /// Bound sockets.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Bound {
     /// The listening sockets.
     pub listeners: Vec<TcpListener>,
@@ -29,26 +29,19 @@ pub struct Bound {
 ///
 /// One line that says what to do.
 pub fn bind(plan: &Listen) -> Result<Bound, String> {
-    let mut sockets = Sockets::of(plan);
+    let (mut bound, mut failed) = sockets(plan);
     for _ in 0..3 {
-        if *plan == (Listen::Loopback { port: 0 }) && !sockets.failed.is_empty() {
+        if *plan == (Listen::Loopback { port: 0 }) && !failed.is_empty() {
             // The port that was free on 127.0.0.1 is taken on ::1.
-            sockets = Sockets::of(plan);
+            (bound, failed) = sockets(plan);
         }
     }
-    if let Some((address, error)) = sockets.failed.first() {
+    if let Some((address, error)) = failed.first() {
         return Err(advice(*address, error));
     }
-    let mut bound = Bound {
-        listeners: Vec::new(),
-        addresses: Vec::new(),
-        log_lines: sockets.log_lines,
-    };
-    for (address, socket) in sockets.bound {
-        let listening = socket.listen(BACKLOG);
-        listening.map_err(|error| advice(address, &error))?;
-        bound.addresses.push(address);
-        bound.listeners.push(socket.into());
+    for (listener, address) in bound.listeners.iter().zip(&bound.addresses) {
+        let listening = SockRef::from(listener).listen(BACKLOG);
+        listening.map_err(|error| advice(*address, &error))?;
     }
     Ok(bound)
 }
@@ -120,7 +113,7 @@ pub fn bind_metrics(address: SocketAddr) -> Result<TcpListener, String> {
 pub fn look(config: &Config) -> Vec<Obstacle> {
     let mut obstacles = Vec::new();
     for (key, plan) in config.places() {
-        let failed = Sockets::of(&plan).failed.into_iter();
+        let failed = sockets(&plan).1.into_iter();
         obstacles.extend(failed.map(|(address, error)| obstacle(key, address, &error)));
     }
     let plain = config.behind_proxy.plain.iter();
@@ -184,46 +177,40 @@ fn obstacle(key: &'static str, address: SocketAddr, error: &io::Error) -> Obstac
     }
 }
 
-/// Bound sockets that do not listen yet.
-#[derive(Default)]
-struct Sockets {
-    bound: Vec<(SocketAddr, Socket)>,
-    failed: Vec<(SocketAddr, io::Error)>,
-    log_lines: Vec<String>,
-}
-
-impl Sockets {
-    /// Binds these addresses, except those of IPv6 on a machine without it.
-    fn of(plan: &Listen) -> Self {
-        let mut sockets = Self::default();
-        for mut address in plan.addresses() {
-            if let (Listen::Loopback { .. }, Some((first, _))) = (plan, sockets.bound.first()) {
-                address.set_port(first.port());
-            }
-            let mut bound = socket(address, plan.only_v6(address));
-            if address.is_ipv6() && bound.as_ref().is_err_and(is_unsupported_family) {
-                match plan {
-                    Listen::Loopback { .. } => {
-                        let line = "no IPv6 on this machine: listening on 127.0.0.1 only";
-                        sockets.log_lines.push(line.to_owned());
-                        continue;
-                    }
-                    Listen::Everywhere { port } => {
-                        let line = "no IPv6 on this machine: listening on IPv4 only";
-                        sockets.log_lines.push(line.to_owned());
-                        address = (Ipv4Addr::UNSPECIFIED, *port).into();
-                        bound = socket(address, false);
-                    }
-                    Listen::Addresses(_) => {}
+/// Binds these addresses, except those of IPv6 on a machine without it. Returns sockets that do not listen yet, and the
+/// addresses that failed.
+fn sockets(plan: &Listen) -> (Bound, Vec<(SocketAddr, io::Error)>) {
+    let (mut bound, mut failed) = (Bound::default(), Vec::new());
+    for mut address in plan.addresses() {
+        if let (Listen::Loopback { .. }, Some(first)) = (plan, bound.addresses.first()) {
+            address.set_port(first.port());
+        }
+        let mut made = socket(address, plan.only_v6(address));
+        if address.is_ipv6() && made.as_ref().is_err_and(is_unsupported_family) {
+            match plan {
+                Listen::Loopback { .. } => {
+                    let line = "no IPv6 on this machine: listening on 127.0.0.1 only";
+                    bound.log_lines.push(line.to_owned());
+                    continue;
                 }
-            }
-            match bound {
-                Ok(bound) => sockets.bound.push(bound),
-                Err(error) => sockets.failed.push((address, error)),
+                Listen::Everywhere { port } => {
+                    let line = "no IPv6 on this machine: listening on IPv4 only";
+                    bound.log_lines.push(line.to_owned());
+                    address = (Ipv4Addr::UNSPECIFIED, *port).into();
+                    made = socket(address, false);
+                }
+                Listen::Addresses(_) => {}
             }
         }
-        sockets
+        match made {
+            Ok((address, socket)) => {
+                bound.addresses.push(address);
+                bound.listeners.push(socket.into());
+            }
+            Err(error) => failed.push((address, error)),
+        }
     }
+    (bound, failed)
 }
 
 /// A bound socket, and its address with the port that it got.

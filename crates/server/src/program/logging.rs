@@ -69,14 +69,8 @@ fn filter(wish: &str) -> Option<Targets> {
     if !parts.iter().all(|part| known(part)) {
         return None;
     }
-    parts
-        .iter()
-        .copied()
-        .map(of_all)
-        .collect::<Vec<_>>()
-        .join(",")
-        .parse()
-        .ok()
+    let parts: Vec<_> = parts.into_iter().map(of_all).collect();
+    parts.join(",").parse().ok()
 }
 
 /// Replaces `mles` by the names of all our packages.

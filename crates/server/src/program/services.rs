@@ -5,7 +5,7 @@
 use std::io;
 use std::net::TcpListener;
 use std::sync::Arc;
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Sender, channel};
 use std::time::{Duration, Instant, SystemTime};
 
 use mles_common::client::dial::connect;
@@ -67,25 +67,18 @@ impl Services {
     /// # Errors
     /// One line: the system has no thread, or refuses a signal.
     pub fn start(
-        self,
+        mut self,
         signals: Signals,
         report: impl Fn(Event) + Send + Sync + 'static,
     ) -> Result<(), String> {
         let report: Report = Arc::new(report);
-        let Self {
-            config,
-            mut certificates,
-            peers,
-            meter,
-            metrics,
-            reload,
-        } = self;
+        let (peering, peers) = (&self.config.peering, self.peers);
         if let Some(event) = peers.initial_peers() {
             report(event);
         }
-        let mut reloads: Vec<_> = reload.into_iter().collect();
+        let mut reloads: Vec<_> = self.reload.into_iter().collect();
         let check = move |asked| {
-            let mut check = || certificates.check(SystemTime::now(), asked);
+            let mut check = || self.certificates.check(SystemTime::now(), asked);
             reload::log(match asked {
                 true => reloading(&mut check),
                 false => check(),
@@ -102,7 +95,7 @@ impl Services {
             };
             reloads.push(service("settings", Duration::MAX, compare)?);
         }
-        if let Some(file) = config.peering.file.clone() {
+        if let Some(file) = peering.file.clone() {
             let (peers, report) = (peers.clone(), report.clone());
             let check = move |asked| {
                 let event = peers.update(PeerSource::File, list::read(&file), asked);
@@ -111,8 +104,8 @@ impl Services {
             };
             reloads.push(service("peers-file", RELOAD_INTERVAL, check)?);
         }
-        if let Some(url) = config.peering.url.clone() {
-            let interval = config.peering.url_interval;
+        if let Some(url) = peering.url.clone() {
+            let interval = peering.url_interval;
             let (peers, report) = (peers.clone(), report.clone());
             let mut failures = 0;
             let update = move |asked| {
@@ -124,12 +117,12 @@ impl Services {
             };
             reloads.push(service("peers-page", Duration::ZERO, update)?);
         }
-        if let Some(listener) = metrics {
-            let serving = scrape::serve(&meter, listener);
+        if let Some(listener) = self.metrics {
+            let serving = scrape::serve(&self.meter, listener);
             serving.map_err(|error| format!("metrics: {error}"))?;
         }
         let stats = service("report", STATS_INTERVAL, move |_| {
-            tracing::info!("{}", meter.snapshot().line());
+            tracing::info!("{}", self.meter.snapshot().line());
             STATS_INTERVAL
         })?;
         for signal in [SIGTERM, SIGINT, SIGHUP] {
@@ -151,17 +144,12 @@ fn service(
     mut work: impl FnMut(bool) -> Duration + Send + 'static,
 ) -> Result<Sender<()>, String> {
     let (ask, asked) = channel();
+    let kept = ask.clone();
     let repeat = move || {
+        // With a sender of its own, the thread pauses also when all others are gone.
+        let _kept = kept;
         loop {
-            let is_asked = match asked.recv_timeout(pause) {
-                Ok(()) => true,
-                Err(RecvTimeoutError::Timeout) => false,
-                Err(RecvTimeoutError::Disconnected) => {
-                    std::thread::sleep(pause);
-                    false
-                }
-            };
-            pause = work(is_asked);
+            pause = work(asked.recv_timeout(pause).is_ok());
         }
     };
     spawn(name, SERVICE, repeat).map_err(no_thread)?;

@@ -7,6 +7,7 @@
 //! config limit=2 key=secret …     a new node; durations in seconds
 //! open c1                         a WebSocket is open
 //! text c1 {"uid":"a",…}           a text message arrives; `header c1 a room` is short for a header
+//! join c1 a room                  `open` and `header`; the trace leaves out the usual actions of a join
 //! binary c1 bytes                 a binary message arrives; `size c1 300` is one of 300 `x`
 //! heard|pong|overrun|drained|replayed|close|lost c1
 //! fault c1 Protocol|NotUtf8|TooBig|NoRoom
@@ -27,7 +28,9 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use mles_sansio::{Action, Config, ConnId, Entry, Event, Fault, Frame, Instant, Key, NodeId};
+use mles_sansio::{
+    Action, Config, ConnId, Entry, Event, Fault, Frame, Instant, Key, NodeId, Notice,
+};
 
 use crate::common::{World, binary, close_frame, fault, header, heard, lost, open, pong, text};
 
@@ -110,6 +113,13 @@ impl World {
                 Some(back) => self.now.unix -= micros(back),
                 None => self.now.unix += micros(rest),
             },
+            "join" => {
+                let [conn, uid, channel] = words(rest);
+                let mut actions = self.join(conn[1..].parse().unwrap(), uid, channel);
+                assert!(actions.iter().any(|it| matches!(it, Action::Join { .. })));
+                actions.retain(|action| !is_usual_for_a_join(action));
+                tell(actions, trace);
+            }
             "repeat" => {
                 let (times, line) = rest.split_once(' ').unwrap();
                 for n in 1..=times.parse().unwrap() {
@@ -118,11 +128,7 @@ impl World {
                 }
             }
             "restore" => {
-                let [channel, uid, seq, age, text] = rest
-                    .splitn(5, ' ')
-                    .collect::<Vec<_>>()
-                    .try_into()
-                    .expect("five words");
+                let [channel, uid, seq, age, text] = words(rest);
                 let entry = Entry {
                     origin: NodeId(7),
                     seq: seq.parse().unwrap(),
@@ -161,6 +167,23 @@ impl World {
             _ => tell(self.event(event(verb, rest)), trace),
         }
     }
+}
+
+/// The last word is the rest of the text.
+fn words<const N: usize>(text: &str) -> [&str; N] {
+    let words: Vec<_> = text.splitn(N, ' ').collect();
+    words.try_into().expect("more words")
+}
+
+fn is_usual_for_a_join(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::Replay { .. }
+            | Action::Join { .. }
+            | Action::Broadcast { .. }
+            | Action::Resume { .. }
+            | Action::Notice(Notice::Joined { .. })
+    )
 }
 
 fn tell(actions: Vec<Action>, trace: &mut String) {

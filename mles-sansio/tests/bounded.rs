@@ -7,17 +7,7 @@ use mles_sansio::{
     Action, BATCH, Closing, Config, ConnId, Event, LagCause, Notice, Timer, Violation,
 };
 
-use crate::common::{World, binary, header, lost, restored, text};
-
-/// Handles timeouts until none is due. Returns the actions of each.
-fn settle(world: &mut World) -> Vec<Vec<Action>> {
-    let mut steps = Vec::new();
-    while world.waits().is_some_and(|(left, _)| left.is_zero()) {
-        steps.push(world.event(Event::Timeout));
-        assert!(steps.len() < 10_000, "timeouts lead to nothing");
-    }
-    steps
-}
+use crate::common::{World, binary, lags, lost, refusal, replayed, restored, text};
 
 #[test]
 fn many_header_timeouts_at_once() {
@@ -27,19 +17,11 @@ fn many_header_timeouts_at_once() {
         assert_eq!(world.open(conn), []);
     }
     world.advance(Duration::from_secs(10));
-    let steps = settle(&mut world);
+    let steps = world.settle();
     let sizes: Vec<_> = steps.iter().map(|step| step.len() / 2).collect();
     assert_eq!(sizes, [BATCH, BATCH, 3000 - 2 * BATCH]);
-    let closed: Vec<_> = steps.concat().into_iter().step_by(2).collect();
-    let expected: Vec<_> = (0..3000)
-        .map(|conn| {
-            Action::Notice(Notice::Violated {
-                conn: ConnId(conn),
-                violation: Violation::HeaderTimeout,
-            })
-        })
-        .collect();
-    assert_eq!(closed, expected);
+    let expected = (0..3000).flat_map(|conn| refusal(conn, Violation::HeaderTimeout));
+    assert_eq!(steps.concat(), expected.collect::<Vec<_>>());
     assert_eq!(world.node.next_timeout(), None);
     assert_eq!(world.node.stats().opening, 0);
 }
@@ -49,10 +31,10 @@ fn many_silent_members_at_once() {
     // K1.1: the remaining pings are sent too.
     let mut world = World::new(Config::default());
     for conn in 0..2000 {
-        let _ = world.join(conn, "a", &format!("channel {conn}"));
+        world.join(conn, "a", &format!("channel {conn}"));
     }
     world.advance(Duration::from_secs(24));
-    let steps = settle(&mut world);
+    let steps = world.settle();
     let sizes: Vec<_> = steps.iter().map(Vec::len).collect();
     assert_eq!(sizes, [BATCH, 2000 - BATCH]);
     let pings = (0..2000).map(|conn| Action::Ping { conn: ConnId(conn) });
@@ -63,12 +45,10 @@ fn many_silent_members_at_once() {
 fn a_large_message_evicts_thousands() {
     // M3.7: a hundred channels are full of small messages when one message needs nearly the whole
     // budget.
-    let config = Config {
-        history_bytes: 1 << 20,
-        history_channel_bytes: 1 << 20,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| {
+        config.history_bytes = 1 << 20;
+        config.history_channel_bytes = 1 << 20;
+    });
     for conn in 0..100 {
         world.enter(conn, "a", &format!("{conn:03}"));
         for _ in 0..100 {
@@ -103,13 +83,11 @@ fn a_large_message_evicts_thousands() {
 #[test]
 fn thousands_of_evictions_from_one_channel() {
     // M3.7: the same with a single channel of many entries.
-    let config = Config {
-        history_bytes: 1 << 20,
-        history_channel_bytes: 1 << 20,
-        history_limit: 1_000_000,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| {
+        config.history_bytes = 1 << 20;
+        config.history_channel_bytes = 1 << 20;
+        config.history_limit = 1_000_000;
+    });
     world.enter(1, "a", "c");
     for _ in 0..10_000 {
         assert_eq!(world.event(binary(1, b"")), []);
@@ -117,7 +95,7 @@ fn thousands_of_evictions_from_one_channel() {
     let large = vec![0; (1 << 20) - 257 - 65];
     assert_eq!(world.event(binary(1, &large)), []);
     let first = world.node.stats().history_bytes;
-    let steps = settle(&mut world);
+    let steps = world.settle();
     assert!(steps.iter().all(Vec::is_empty));
     assert!(first <= 1 << 20 || steps.len() > 1);
     assert_eq!(world.node.stats().history_bytes, 1 << 20);
@@ -128,11 +106,7 @@ fn thousands_of_evictions_from_one_channel() {
 fn an_outdated_activity_index_is_updated_in_batches() {
     // M3.7: five thousand channels were active since the index was updated. The first eviction has
     // to sort them, but not in a single event.
-    let config = Config {
-        history_bytes: 4 << 20,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| config.history_bytes = 4 << 20);
     for conn in 0..5000 {
         world.enter(conn, "a", &format!("{conn:04}"));
     }
@@ -144,7 +118,7 @@ fn an_outdated_activity_index_is_updated_in_batches() {
     let over = vec![0; usize::try_from(room).unwrap() - 65 + 1];
     assert_eq!(world.event(binary(4999, &over)), []);
     assert_eq!(world.waits(), Some((Duration::ZERO, Timer::Relief)));
-    let steps = settle(&mut world);
+    let steps = world.settle();
     assert!(steps.iter().all(Vec::is_empty));
     assert_eq!(steps.len(), 5000 / BATCH);
     assert_eq!(world.kept("0000").len(), 1, "the least active lost one");
@@ -158,10 +132,10 @@ fn many_histories_expire_at_once() {
     let mut world = World::new(Config::default());
     for conn in 0..5000 {
         world.enter(conn, "a", &format!("channel {conn}"));
-        let _ = world.event(lost(conn));
+        world.event(lost(conn));
     }
     world.advance(Duration::from_secs(31 * 24 * 3600));
-    let steps = settle(&mut world);
+    let steps = world.settle();
     let sizes: Vec<_> = steps.iter().map(Vec::len).collect();
     assert_eq!(sizes.iter().sum::<usize>(), 5000);
     assert!(sizes.iter().all(|&size| size <= BATCH), "{sizes:?}");
@@ -178,10 +152,6 @@ fn a_replay_is_offered_before_it_is_ended() {
         history_channel_bytes: 1000,
         ..Config::default()
     };
-    let lags = |actions: &[Action]| {
-        let lags = |a: &&Action| matches!(a, Action::Notice(Notice::Lagging { .. }));
-        actions.iter().filter(lags).count()
-    };
     let joined = || {
         let mut world = World::new(config.clone());
         world.enter(1, "a", "c");
@@ -193,8 +163,7 @@ fn a_replay_is_offered_before_it_is_ended() {
     };
     // The joiner receives its replay at once, or is marked as lagging then.
     let mut world = joined();
-    let conn = ConnId(2);
-    assert_eq!(lags(&world.event(Event::Replayed { conn })), 0);
+    assert_eq!(lags(&world.event(replayed(2))), 0);
     assert_eq!(lags(&world.wait(Duration::from_secs(1))), 0);
     assert!(world.node.stats().history_bytes <= config.history_bytes);
     let mut world = joined();
@@ -208,13 +177,11 @@ fn a_replay_is_offered_before_it_is_ended() {
 fn many_replays_are_ended_for_the_budget() {
     // L3.9: two thousand joiners do not read, their history is replaced meanwhile, and the budget
     // hardly exceeds the cost of the channel.
-    let config = Config {
-        history_bytes: 200_000,
-        history_channel_bytes: 200_000,
-        history_limit: 10,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| {
+        config.history_bytes = 200_000;
+        config.history_channel_bytes = 200_000;
+        config.history_limit = 10;
+    });
     world.enter(0, "a", "c");
     let mut lags = 0;
     let mut check = |world: &World, actions: Vec<Action>| {
@@ -237,7 +204,7 @@ fn many_replays_are_ended_for_the_budget() {
     let large = vec![0; 150_000];
     let actions = world.event(binary(0, &large));
     check(&world, actions);
-    for step in settle(&mut world) {
+    for step in world.settle() {
         check(&world, step);
     }
     assert!(lags > 1000);
@@ -249,17 +216,14 @@ fn many_replays_are_ended_for_the_budget() {
 #[test]
 fn many_newcomers_at_once() {
     // J1.5: fifteen hundred probes time out together.
-    let mut world = World::new(Config {
-        ping_interval: Duration::from_secs(100),
-        ..Config::default()
-    });
+    let mut world = World::with(|config| config.ping_interval = Duration::from_secs(100));
     for conn in 0..1500 {
         let name = format!("{conn}");
-        let _ = world.join(conn, "a", &name);
-        let _ = world.join(10_000 + conn, "a", &name);
+        world.join(conn, "a", &name);
+        world.join(10_000 + conn, "a", &name);
     }
     world.advance(Duration::from_secs(5));
-    let steps = settle(&mut world);
+    let steps = world.settle();
     let joins = |step: &Vec<Action>| {
         let joins = step.iter().filter(|a| matches!(a, Action::Join { .. }));
         joins.count()
@@ -272,11 +236,7 @@ fn many_newcomers_at_once() {
 #[test]
 fn restored_history_stays_within_the_budget() {
     // M3.7: restored history is within the budget at every step.
-    let config = Config {
-        history_bytes: 100_000,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| config.history_bytes = 100_000);
     for n in 1..2000 {
         let ts = world.now.unix - 10_000 + n;
         let entry = restored(&format!("{n}"), "a", n, ts);
@@ -292,23 +252,17 @@ fn shutdown_of_many() {
     // X1.8: shutdown visits every connection in one event.
     let mut world = World::new(Config::default());
     for conn in 0..3000 {
-        let _ = world.join(conn, "a", &format!("{conn}"));
+        world.join(conn, "a", &format!("{conn}"));
     }
-    let _ = world.open(5000);
-    let _ = world.event(header(5000, "a", "0"));
-    let _ = world.open(5001);
-    let closed = world
-        .event(Event::Shutdown)
-        .into_iter()
-        .filter_map(|action| {
-            if let Action::Close { conn, why } = action {
-                assert_eq!(why, Closing::Restarting);
-                Some(conn.0)
-            } else {
-                None
-            }
-        });
-    let mut closed: Vec<_> = closed.collect();
+    world.join(5000, "a", "0");
+    world.open(5001);
+    let mut closed = Vec::new();
+    for action in world.event(Event::Shutdown) {
+        if let Action::Close { conn, why } = action {
+            assert_eq!(why, Closing::Restarting);
+            closed.push(conn.0);
+        }
+    }
     closed.sort_unstable();
     let all: Vec<_> = (0..3000).chain([5000, 5001]).collect();
     assert_eq!(closed, all);

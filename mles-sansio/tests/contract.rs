@@ -5,16 +5,18 @@ use std::time::Duration;
 
 use mles_sansio::{Action, Config, ConnId, Event, Fault, Frame, GroupId, Node, Notice, Seed};
 
-use crate::common::{World, close_frame, fault, header, heard, lost, open, pong, restored, text};
+use crate::common::{
+    FAULTS, World, close_frame, fault, header, heard, lost, open, pong, restored, text,
+};
 
 const ANNOUNCED: &str = r#"{"uid":"alice","channel":"room"}"#;
 
 /// A node with a member, a newcomer for its uid, and a connection without a header.
 fn busy() -> World {
     let mut world = World::new(Config::default());
-    let _ = world.join(1, "alice", "room");
-    let _ = world.join(2, "alice", "room");
-    let _ = world.open(3);
+    world.join(1, "alice", "room");
+    world.join(2, "alice", "room");
+    world.open(3);
     world
 }
 
@@ -43,9 +45,9 @@ fn breach_reading_a_newcomer() {
 #[should_panic(expected = "actions of the last event were not taken")]
 fn breach_untaken_actions() {
     let mut world = World::new(Config::default());
-    let _ = world.open(1);
+    world.open(1);
     let _ = world.node.handle(world.now, close_frame(1)); // None of the actions is taken.
-    let _ = world.open(2);
+    world.open(2);
 }
 
 /// Without debug assertions: a notice with the rule, a counter, and nothing else.
@@ -73,13 +75,7 @@ fn about(conn: u64) -> Vec<Event> {
         Event::Drained { conn: id },
         Event::Replayed { conn: id },
     ];
-    let faults = [
-        Fault::Protocol,
-        Fault::NotUtf8,
-        Fault::TooBig,
-        Fault::NoRoom,
-    ];
-    events.extend(faults.map(|what| fault(conn, what)));
+    events.extend(FAULTS.map(|what| fault(conn, what)));
     events
 }
 
@@ -100,8 +96,8 @@ fn closed_connections_are_unknown() {
     // X1.6: however the connection ended.
     for ending in [lost(1), close_frame(1), fault(1, Fault::TooBig)] {
         let mut world = World::new(Config::default());
-        let _ = world.join(1, "alice", "room");
-        let _ = world.event(ending);
+        world.join(1, "alice", "room");
+        world.event(ending);
         let before = world.digest();
         for (n, event) in (1..).zip(about(1)) {
             assert_eq!(world.event(event), []);
@@ -146,7 +142,7 @@ fn an_early_timeout_does_nothing() {
 fn a_late_timeout_runs_each_timer_once() {
     // K1.1: after 40 s without timeouts the node pings once, and again 24 s later.
     let mut world = World::new(Config::default());
-    let _ = world.join(1, "alice", "room");
+    world.join(1, "alice", "room");
     world.advance(Duration::from_secs(40));
     let ping = Action::Ping { conn: ConnId(1) };
     let pinged = world.event(Event::Timeout);
@@ -158,16 +154,13 @@ fn a_late_timeout_runs_each_timer_once() {
 #[test]
 fn group_ids_are_never_reused() {
     // M3.9: a deleted channel is created again as another group.
-    let mut world = World::new(Config {
-        history_limit: 0,
-        ..Config::default()
-    });
+    let mut world = World::with(|config| config.history_limit = 0);
     for n in 0..5 {
         let conn = ConnId(n);
         let actions = world.join(n, "alice", "room");
         let group = GroupId(n);
         assert_eq!(actions[0], Action::Join { conn, group });
-        let _ = world.event(lost(n));
+        world.event(lost(n));
         assert_eq!(world.node.stats().channels, 0);
     }
 }
@@ -175,21 +168,18 @@ fn group_ids_are_never_reused() {
 #[test]
 fn sequence_numbers_continue_after_a_channel_was_deleted() {
     // M3.11, S2.3: numbers are consecutive per origin and channel, and never used twice.
-    let mut world = World::new(Config {
-        history_bytes: 500,
-        ..Config::default()
-    });
-    let _ = world.join(1, "alice", "room");
-    let _ = world.event(text(1, "one"));
-    let _ = world.event(lost(1));
-    let _ = world.join(
+    let mut world = World::with(|config| config.history_bytes = 500);
+    world.join(1, "alice", "room");
+    world.event(text(1, "one"));
+    world.event(lost(1));
+    world.join(
         2,
         "bob",
         "a place with a long name that takes the rest of the budget",
     );
     assert_eq!(world.kept("room"), [], "forgotten");
-    let _ = world.event(lost(2));
-    let _ = world.join(3, "alice", "room");
+    world.event(lost(2));
+    world.join(3, "alice", "room");
     let last = world.node.history("room").map(|e| e.seq).last();
     assert!(last.is_some_and(|seq| seq > 2), "{last:?}");
 }
@@ -222,27 +212,27 @@ fn extreme_clock_values() {
             let mut world = World::new(Config::default());
             world.now.unix = first;
             assert_eq!(world.event(restored("room", "alice", 1, 1)), []);
-            let _ = world.join(1, "alice", "room");
-            let _ = world.event(text(1, "one"));
+            world.join(1, "alice", "room");
+            world.event(text(1, "one"));
             world.now.unix = second;
-            let _ = world.event(text(1, "two"));
+            world.event(text(1, "two"));
             let kept: Vec<_> = world.kept("room").into_iter().map(|(_, f)| f).collect();
             let said = ["hello", ANNOUNCED, "one", "two"].map(Frame::text);
             assert_eq!(kept, said);
             let times: Vec<_> = world.node.history("room").map(|e| e.ts).collect();
             assert!(times.is_sorted_by(|a, b| a < b), "{times:?}");
-            let _ = world.event(lost(1));
-            let _ = world.event(Event::Timeout);
+            world.event(lost(1));
+            world.event(Event::Timeout);
             let _ = world.digest();
         }
     }
     let mut world = World::new(Config::default());
     world.now.mono = mles_sansio::Instant::from_micros(u64::MAX);
-    let _ = world.join(1, "alice", "room");
-    let _ = world.join(2, "bob", "room");
-    let _ = world.join(3, "bob", "room");
+    world.join(1, "alice", "room");
+    world.join(2, "bob", "room");
+    world.join(3, "bob", "room");
     for _ in 0..10 {
-        let _ = world.event(Event::Timeout);
+        world.event(Event::Timeout);
         let _ = world.digest();
     }
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Config, ConnId, Event, Fault, Frame};
+use mles_sansio::{ConnId, Event, Fault, Frame};
 
 use crate::common::{
     World, binary, close_frame, fault, frame, header, heard, lost, open, pong, restored, text,
@@ -11,16 +11,13 @@ use crate::common::{
 
 /// Small limits, so that replays pin evicted entries.
 fn world() -> World {
-    World::new(Config {
-        history_limit: 1,
-        ..Config::default()
-    })
+    World::with(|config| config.history_limit = 1)
 }
 
 fn run(events: &[Event]) -> World {
     let mut world = world();
     for event in events {
-        let _ = world.event(event.clone());
+        world.event(event.clone());
     }
     world
 }
@@ -76,14 +73,11 @@ fn digests_differ_between_states() {
     // Ids and sequence numbers of deleted channels are not reused.
     let gone = restored("room", "alice", 1, 1);
     differ("history", &[], &[gone], &[]);
-    let kept = Config {
-        history_limit: 0,
-        ..Config::default()
-    };
-    let mut forgotten = World::new(kept.clone());
-    let _ = forgotten.join(1, "alice", "room");
-    let _ = forgotten.event(lost(1));
-    assert_ne!(forgotten.digest(), World::new(kept).digest());
+    let mut forgotten = World::with(|config| config.history_limit = 0);
+    let fresh = forgotten.digest();
+    forgotten.join(1, "alice", "room");
+    forgotten.event(lost(1));
+    assert_ne!(forgotten.digest(), fresh);
 }
 
 #[test]
@@ -99,7 +93,7 @@ fn digests_contain_remaining_time() {
     assert_eq!(early.digest(), late.digest());
     late = early.clone();
     for world in [&mut early, &mut late] {
-        let _ = world.join(1, "alice", "room");
+        world.join(1, "alice", "room");
     }
     assert_eq!(early.digest(), late.digest());
     // One more second of silence changes the state, and so does a sign of life (K1.3).
@@ -122,7 +116,7 @@ fn only_open_connections_count() {
         let mut world = world();
         let before = world.digest();
         assert_eq!(world.open(1), []);
-        let _ = world.event(ending);
+        world.event(ending);
         assert_eq!(world.digest(), before);
         assert_eq!(world.waits(), None);
     }

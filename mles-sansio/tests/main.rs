@@ -8,7 +8,6 @@
 mod backbone;
 mod bodies;
 mod bounded;
-mod bounded_links;
 mod bridges;
 mod client;
 mod client_world;

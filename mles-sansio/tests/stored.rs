@@ -17,57 +17,48 @@ fn step(world: &World, last: &mut Option<StoredAt>, most: usize) -> Vec<(String,
     entries.collect()
 }
 
+/// All entries after `last`, in steps of this size.
+fn rest(world: &World, mut last: Option<StoredAt>, most: usize) -> Vec<(String, u64)> {
+    let steps = std::iter::repeat_with(|| step(world, &mut last, most));
+    steps
+        .take_while(|part| !part.is_empty())
+        .flatten()
+        .collect()
+}
+
 #[test]
 fn each_entry_is_listed_once_in_steps_of_any_size() {
     let mut world = World::new(Config::default());
     let mut all = Vec::new();
     for channel in ["a", "b", "c"] {
         for seq in 1..=5 {
-            let _ = world.event(restored(channel, "alice", seq, seq));
+            world.event(restored(channel, "alice", seq, seq));
             all.push((channel.to_owned(), seq));
         }
     }
     for most in 1..=16 {
-        let (mut last, mut listed) = (None, Vec::new());
-        loop {
-            let part = step(&world, &mut last, most);
-            if part.is_empty() {
-                break;
-            }
-            listed.extend(part);
-        }
-        assert_eq!(listed, all, "{most}");
+        assert_eq!(rest(&world, None, most), all, "{most}");
     }
 }
 
 /// What is there from the first step to the last is listed, whatever comes and goes between them.
 #[test]
 fn changes_between_steps_hide_nothing() {
-    let config = Config {
-        history_limit: 4,
-        ..Config::default()
-    };
-    let mut world = World::new(config);
+    let mut world = World::with(|config| config.history_limit = 4);
     for channel in ["a", "b"] {
         for seq in 1..=4 {
-            let _ = world.event(restored(channel, "alice", seq, seq));
+            world.event(restored(channel, "alice", seq, seq));
         }
     }
     let (mut last, mut listed) = (None, BTreeSet::new());
     listed.extend(step(&world, &mut last, 2));
     // The channel loses all that was listed, the last one too, and another one begins.
-    let _ = world.join(1, "bob", "a");
+    world.join(1, "bob", "a");
     for _ in 0..3 {
-        let _ = world.event(text(1, "new"));
+        world.event(text(1, "new"));
     }
-    let _ = world.event(restored("c", "alice", 1, 1));
-    loop {
-        let part = step(&world, &mut last, 2);
-        if part.is_empty() {
-            break;
-        }
-        listed.extend(part);
-    }
+    world.event(restored("c", "alice", 1, 1));
+    listed.extend(rest(&world, last, 2));
     for kept in [("a", 4), ("b", 1), ("b", 2), ("b", 3), ("b", 4)] {
         assert!(
             listed.contains(&(kept.0.to_owned(), kept.1)),

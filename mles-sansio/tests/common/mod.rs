@@ -10,6 +10,13 @@ use mles_sansio::{
 /// The wall clock at the start, in microseconds.
 pub(crate) const START: u64 = 1_700_000_000_000_000;
 
+pub(crate) const FAULTS: [Fault; 4] = [
+    Fault::Protocol,
+    Fault::NotUtf8,
+    Fault::TooBig,
+    Fault::NoRoom,
+];
+
 /// A node and the current time.
 #[derive(Clone)]
 pub(crate) struct World {
@@ -19,13 +26,20 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn new(config: Config) -> Self {
-        let mono = Instant::from_micros(0);
-        let unix = START;
-        let node = Node::new(config, &Seed([7; 32]));
-        Self {
-            node,
-            now: Now { mono, unix },
-        }
+        Self::seeded(config, &Seed([7; 32]))
+    }
+
+    pub(crate) fn seeded(config: Config, seed: &Seed) -> Self {
+        let (mono, unix) = (Instant::from_micros(0), START);
+        let (node, now) = (Node::new(config, seed), Now { mono, unix });
+        Self { node, now }
+    }
+
+    /// A node with the default settings, except for this change.
+    pub(crate) fn with(change: impl FnOnce(&mut Config)) -> Self {
+        let mut config = Config::default();
+        change(&mut config);
+        Self::new(config)
     }
 
     /// Handles one event.
@@ -49,12 +63,32 @@ impl World {
     pub(crate) fn timeouts(&mut self, span: Duration) -> Vec<(Instant, Vec<Action>)> {
         let until = self.now.mono + span;
         let mut timeouts = Vec::new();
-        while let Some((at, _)) = self.node.next_timeout().filter(|(at, _)| *at <= until) {
-            self.advance(at.since(self.now.mono));
+        while self.advance_to_timer(until) {
             timeouts.push((self.now.mono, self.event(Event::Timeout)));
         }
-        self.advance(until.since(self.now.mono));
         timeouts
+    }
+
+    /// Advances the time to the next timer, but not beyond `until`. Returns whether one is due.
+    pub(crate) fn advance_to_timer(&mut self, until: Instant) -> bool {
+        let next = self.node.next_timeout().map(|(at, _)| at);
+        let next = next.filter(|at| *at <= until);
+        self.advance(next.unwrap_or(until).since(self.now.mono));
+        next.is_some()
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        self.waits().is_some_and(|(left, _)| left.is_zero())
+    }
+
+    /// Handles timeouts until none is due. Returns the actions of each.
+    pub(crate) fn settle(&mut self) -> Vec<Vec<Action>> {
+        let mut steps = Vec::new();
+        while self.is_due() {
+            steps.push(self.event(Event::Timeout));
+            assert!(steps.len() < 10_000, "timeouts lead to nothing");
+        }
+        steps
     }
 
     pub(crate) fn open(&mut self, conn: u64) -> Vec<Action> {
@@ -69,9 +103,8 @@ impl World {
 
     /// As `join`; the replay is received at once.
     pub(crate) fn enter(&mut self, conn: u64, uid: &str, channel: &str) {
-        let _ = self.join(conn, uid, channel);
-        let conn = ConnId(conn);
-        assert_eq!(self.event(Event::Replayed { conn }), []);
+        self.join(conn, uid, channel);
+        assert_eq!(self.event(replayed(conn)), []);
     }
 
     pub(crate) fn digest(&self) -> u128 {
@@ -93,6 +126,44 @@ impl World {
     }
 }
 
+/// The default settings of a node that accepts all peers.
+pub(crate) fn open_peering() -> Config {
+    let mut config = Config::default();
+    config.peering.open = true;
+    config
+}
+
+pub(crate) fn open_peering_with(change: impl FnOnce(&mut Config)) -> Config {
+    let mut config = open_peering();
+    change(&mut config);
+    config
+}
+
+pub(crate) fn text_of(frame: &Frame) -> String {
+    String::from_utf8_lossy(&frame.payload).into_owned()
+}
+
+/// How many sessions the actions mark as lagging.
+pub(crate) fn lags(actions: &[Action]) -> usize {
+    let lags = |action: &&Action| matches!(action, Action::Notice(Notice::Lagging { .. }));
+    actions.iter().filter(lags).count()
+}
+
+pub(crate) fn broadcasts(actions: &[Action]) -> usize {
+    let broadcasts = |action: &&Action| matches!(action, Action::Broadcast { .. });
+    actions.iter().filter(broadcasts).count()
+}
+
+/// Why the actions close this connection, if they do.
+pub(crate) fn closing(actions: &[Action], conn: u64) -> Option<Closing> {
+    actions.iter().find_map(|action| {
+        let Action::Close { conn: closed, why } = action else {
+            return None;
+        };
+        (closed.0 == conn).then_some(*why)
+    })
+}
+
 /// The actions for a violation before the join: a notice and a close frame, and nothing for others.
 pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Action> {
     let conn = ConnId(conn);
@@ -106,19 +177,22 @@ pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Action> {
 }
 
 pub(crate) fn open(conn: u64) -> Event {
-    Event::Opened {
-        conn: ConnId(conn),
-        role: Role::Accepted,
-        source: Source(0),
-    }
+    opened(conn, Role::Accepted)
+}
+
+pub(crate) fn opened(conn: u64, role: Role) -> Event {
+    let (conn, source) = (ConnId(conn), Source(0));
+    Event::Opened { conn, role, source }
 }
 
 /// A header without `auth`.
 pub(crate) fn header(conn: u64, uid: &str, channel: &str) -> Event {
-    text(
-        conn,
-        &format!("{{\"uid\":\"{uid}\",\"channel\":\"{channel}\"}}"),
-    )
+    text(conn, &announcement(uid, channel))
+}
+
+/// J3.1, J3.2, for names without escapes.
+pub(crate) fn announcement(uid: &str, channel: &str) -> String {
+    format!(r#"{{"uid":"{uid}","channel":"{channel}"}}"#)
 }
 
 pub(crate) fn text(conn: u64, payload: &str) -> Event {
@@ -151,6 +225,11 @@ pub(crate) fn heard(conn: u64) -> Event {
 pub(crate) fn pong(conn: u64) -> Event {
     let conn = ConnId(conn);
     Event::Pong { conn }
+}
+
+pub(crate) fn replayed(conn: u64) -> Event {
+    let conn = ConnId(conn);
+    Event::Replayed { conn }
 }
 
 pub(crate) fn lost(conn: u64) -> Event {

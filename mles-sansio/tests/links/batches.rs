@@ -5,20 +5,20 @@ use std::time::Duration;
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{Action, Event, Frame, NodeId};
 
-use super::frames::{ABOVE, BELOW, OTHER, done, join, label, message, sent_frames};
-use super::harness::{A, B, announcement, config, link_above, link_below, replayed, sent_to, with};
-use crate::common::{World, frame, lost, restored, text};
+use super::frames::{done, join, label};
+use super::harness::{A, B, C, announcement, sent_to};
+use crate::common::{
+    World, broadcasts, lost, open_peering, open_peering_with, replayed, restored, text,
+};
 
 /// The frames sent on a link: payloads unchanged, each header as one word and its channel.
-fn summary(frames: &[Frame]) -> Vec<String> {
+fn summary(frames: &[String]) -> Vec<String> {
     let mut told = Vec::new();
     let mut frames = frames.iter();
     while let Some(frame) = frames.next() {
-        told.push(match wire::parse(frame).expect("a header") {
-            LinkFrame::Message(_) => {
-                let payload = frames.next().expect("a payload");
-                String::from_utf8_lossy(&payload.payload).into_owned()
-            }
+        let header = wire::parse(&Frame::from(&**frame));
+        told.push(match header.expect("a header") {
+            LinkFrame::Message(_) => frames.next().expect("a payload").clone(),
             LinkFrame::Join { channel, .. } => format!("join {channel}"),
             LinkFrame::Done { channel, .. } => format!("done {channel}"),
             LinkFrame::Leave { channel, .. } => format!("leave {channel}"),
@@ -31,17 +31,16 @@ fn summary(frames: &[Frame]) -> Vec<String> {
 
 /// Reads everything from a link and returns it.
 fn drain(world: &mut World, conn: u64, first: &[Action]) -> Vec<String> {
-    let mut frames = sent_frames(first, conn);
-    let due = |world: &World| world.waits().is_some_and(|(left, _)| left.is_zero());
+    let mut frames = sent_to(first, conn);
     for _ in 0..1000 {
-        let timeout = due(world);
+        let timeout = world.is_due();
         let event = if timeout {
             Event::Timeout
         } else {
             replayed(conn)
         };
-        let batch = sent_frames(&world.event(event), conn);
-        if !timeout && batch.is_empty() && !due(world) {
+        let batch = sent_to(&world.event(event), conn);
+        if !timeout && batch.is_empty() && !world.is_due() {
             return summary(&frames);
         }
         frames.extend(batch);
@@ -53,20 +52,20 @@ fn drain(world: &mut World, conn: u64, first: &[Action]) -> Vec<String> {
 fn entries_of_a_peer_are_not_retained_for_it() {
     // S1.6: the history keeps one message, the link hardly more, and the peer sends without
     // reading.
-    let mut world = World::new(with(|config| {
+    let mut world = World::new(open_peering_with(|config| {
         config.history_limit = 1;
         config.peering.link_bytes = 500;
     }));
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, B);
-    let _ = world.event(frame(2, join(BELOW, "room", &[])));
+    world.link_below(2, B);
+    world.receive(2, &join(B, "room", &[]));
     let ts = world.now.unix;
     for n in 1..100 {
-        let _ = message(&mut world, 2, label("room", OTHER, n, ts + n), "talk");
+        world.message(2, &label("eve", "room", C, n, ts + n), "talk");
     }
     world.advance(Duration::from_millis(1));
     for say in ["one", "two", "three"] {
-        let _ = world.event(text(1, say));
+        world.event(text(1, say));
     }
     assert_eq!(world.node.stats().link_dropped, 0);
     assert_eq!(drain(&mut world, 2, &[]), ["one", "two", "three"]);
@@ -77,29 +76,25 @@ fn late_messages_are_sent_in_history_order() {
     // S1.3, S1.6: while the link is blocked, older messages of another origin arrive, few or many.
     // Some are evicted before they are sent.
     for (count, limit) in [(3, 200), (100, 200), (3, 2), (100, 50)] {
-        let mut world = World::new(with(|config| config.history_limit = limit));
+        let mut world = World::new(open_peering_with(|it| it.history_limit = limit));
         world.enter(1, "alice", "room");
-        link_below(&mut world, 2, B);
-        link_below(&mut world, 3, NodeId(0xd));
-        let _ = world.event(frame(3, join(0xd, "room", &[])));
-        let actions = world.event(frame(2, join(BELOW, "room", &[])));
+        world.link_below(2, B);
+        world.link_below(3, NodeId(0xd));
+        world.receive(3, &join(NodeId(0xd), "room", &[]));
+        let actions = world.receive(2, &join(B, "room", &[]));
         let ts = world.now.unix;
-        let _ = drain(&mut world, 2, &actions);
-        let actions = message(&mut world, 3, label("room", OTHER, 1, ts + 900), "new");
+        drain(&mut world, 2, &actions);
+        let actions = world.message(3, &label("eve", "room", C, 1, ts + 900), "new");
         assert_eq!(drain(&mut world, 2, &actions), ["new"]);
         // One batch is on the way. Nothing else is sent until it is written.
-        let first = message(&mut world, 3, label("room", OTHER, 2, ts + 901), "newer");
+        let first = world.message(3, &label("eve", "room", C, 2, ts + 901), "newer");
         let mut expected = vec!["newer".to_owned()];
         for n in 0..count {
-            let _ = message(
-                &mut world,
-                3,
-                label("room", 0xe, n + 1, ts + n),
-                &format!("late {n}"),
-            );
-            expected.push(format!("late {n}"));
+            let late = format!("late {n}");
+            world.message(3, &label("eve", "room", NodeId(0xe), n + 1, ts + n), &late);
+            expected.push(late);
         }
-        let _ = message(&mut world, 3, label("room", OTHER, 3, ts + 902), "newest");
+        world.message(3, &label("eve", "room", C, 3, ts + 902), "newest");
         expected.push("newest".into());
         assert_eq!(drain(&mut world, 2, &first), expected, "{count} of {limit}");
         assert_eq!(drain(&mut world, 2, &[]), [""; 0]);
@@ -109,17 +104,16 @@ fn late_messages_are_sent_in_history_order() {
 /// The disk of the store was away when the server started.
 #[test]
 fn entries_restored_later_are_for_joiners_and_peers() {
-    let mut world = World::new(config());
+    let mut world = World::new(open_peering());
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, B);
-    let actions = world.event(frame(2, join(BELOW, "room", &[])));
-    let _ = drain(&mut world, 2, &actions);
+    world.link_below(2, B);
+    let actions = world.receive(2, &join(B, "room", &[]));
+    drain(&mut world, 2, &actions);
     // The peer gets each once, alice none.
     let mut sent = Vec::new();
     for seq in [1, 2, 2, 3] {
         let actions = world.event(restored("room", "old", seq, world.now.unix - 1000 + seq));
-        let for_members = |action: &Action| matches!(action, Action::Broadcast { .. });
-        assert!(!actions.iter().any(for_members), "{actions:?}");
+        assert_eq!(broadcasts(&actions), 0, "{actions:?}");
         sent.extend(drain(&mut world, 2, &actions));
     }
     assert_eq!(sent, ["hello", "hello", "hello"]);
@@ -134,13 +128,13 @@ fn entries_restored_later_are_for_joiners_and_peers() {
 #[test]
 fn channels_with_members_are_joined_first() {
     // C1.3: the unused channels are older.
-    let mut world = World::new(config());
+    let mut world = World::new(open_peering());
     for n in 0..1000 {
-        let _ = world.event(restored(&format!("{n}"), "a", 1, world.now.unix - 1000));
+        world.event(restored(&format!("{n}"), "a", 1, world.now.unix - 1000));
     }
     world.enter(2, "alice", "room");
     world.enter(3, "bob", "500");
-    let actions = link_above(&mut world, 1, A, &[]);
+    let actions = world.link_above(1, A, &[]);
     let joins = drain(&mut world, 1, &actions);
     assert_eq!(joins.len(), 1001);
     assert_eq!(joins[..3], ["join 500", "join room", "join 0"]);
@@ -149,12 +143,10 @@ fn channels_with_members_are_joined_first() {
 #[test]
 fn done_follows_all_messages() {
     // S3.1: two hundred messages need more than one batch.
-    let mut world = World::new(config());
-    for n in 1..=200 {
-        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
-    }
-    link_below(&mut world, 2, B);
-    let actions = world.event(frame(2, join(BELOW, "room", &[])));
+    let mut world = World::new(open_peering());
+    world.restore("room", 200);
+    world.link_below(2, B);
+    let actions = world.receive(2, &join(B, "room", &[]));
     let said = drain(&mut world, 2, &actions);
     assert_eq!(said.len(), 202);
     assert_eq!((&*said[0], &*said[201]), ("join room", "done room"));
@@ -164,33 +156,29 @@ fn done_follows_all_messages() {
 fn an_unused_channel_is_sent_upstream_and_left() {
     // C1.3, C1.7, P6: a channel is left after all its messages were sent, and after the upper end
     // has sent everything.
-    let mut world = World::new(with(|config| config.peering.linger = Duration::ZERO));
-    for n in 1..=200 {
-        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
-    }
-    let actions = link_above(&mut world, 1, A, &[]);
+    let mut world = World::new(open_peering_with(|it| it.peering.linger = Duration::ZERO));
+    world.restore("room", 200);
+    let actions = world.link_above(1, A, &[]);
     assert_eq!(drain(&mut world, 1, &actions), ["join room"]);
-    let actions = world.event(frame(1, join(ABOVE, "room", &[])));
+    let actions = world.receive(1, &join(A, "room", &[]));
     // A client joins and leaves meanwhile.
     world.enter(2, "alice", "room");
-    let _ = world.event(lost(2));
+    world.event(lost(2));
     let said = drain(&mut world, 1, &actions);
     assert_eq!(said.len(), 201, "and no word of leaving: {:?}", said.last());
-    let actions = world.event(frame(1, done(ABOVE, "room")));
+    let actions = world.receive(1, &done(A, "room"));
     assert_eq!(drain(&mut world, 1, &actions), ["leave room"]);
     // Later messages of the upper end on this channel are ignored.
     let ts = world.now.unix;
-    let _ = message(&mut world, 1, label("room", OTHER, 1, ts), "late");
+    world.message(1, &label("eve", "room", C, 1, ts), "late");
     assert_eq!(world.node.stats().link_ignored, 1);
     // The same, with all messages still unsent when the upper end is done.
-    let mut world = World::new(with(|config| config.peering.linger = Duration::ZERO));
-    for n in 1..=200 {
-        let _ = world.event(restored("room", "a", n, world.now.unix - 1000 + n));
-    }
-    let actions = link_above(&mut world, 1, A, &[]);
-    assert_eq!(summary(&sent_frames(&actions, 1)), ["join room"]);
-    let _ = world.event(frame(1, join(ABOVE, "room", &[])));
-    let _ = world.event(frame(1, done(ABOVE, "room")));
+    let mut world = World::new(open_peering_with(|it| it.peering.linger = Duration::ZERO));
+    world.restore("room", 200);
+    let actions = world.link_above(1, A, &[]);
+    assert_eq!(summary(&sent_to(&actions, 1)), ["join room"]);
+    world.receive(1, &join(A, "room", &[]));
+    world.receive(1, &done(A, "room"));
     let said = drain(&mut world, 1, &[]);
     assert_eq!(said.len(), 201);
     assert_eq!(said[200], "leave room");
@@ -199,18 +187,14 @@ fn an_unused_channel_is_sent_upstream_and_left() {
 #[test]
 fn oversized_payloads_are_not_sent() {
     // F1.5: `max` of the other end.
-    let mut world = World::new(config());
-    link_below(&mut world, 2, B);
+    let mut world = World::new(open_peering());
+    world.link_below(2, B);
     world.enter(1, "alice", "room");
-    let actions = world.event(frame(2, join(BELOW, "room", &[])));
-    assert_eq!(
-        sent_frames(&actions, 2).len(),
-        4,
-        "reply, announcement, done"
-    );
-    let _ = world.event(replayed(2));
-    let _ = world.event(text(1, &"x".repeat(1001)));
+    let actions = world.receive(2, &join(B, "room", &[]));
+    assert_eq!(sent_to(&actions, 2).len(), 4, "reply, announcement, done");
+    world.event(replayed(2));
+    world.event(text(1, &"x".repeat(1001)));
     assert_eq!(world.node.stats().link_too_big, 1);
     let actions = world.event(text(1, &"y".repeat(1000)));
-    assert_eq!(sent_frames(&actions, 2)[1].payload.len(), 1000);
+    assert_eq!(sent_to(&actions, 2)[1].len(), 1000);
 }

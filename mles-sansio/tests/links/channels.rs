@@ -2,28 +2,27 @@
 
 use std::time::Duration;
 
-use mles_sansio::{ConnId, Event, Fault, NodeId, Violation};
+use mles_sansio::{Fault, Violation};
 
-use super::harness::{A, B, Linked, SECOND, closes, config, done, join, leave, replayed, sent_to};
-use crate::common::{self, lost, text};
+use super::frames::{done, join, leave};
+use super::harness::{A, B, C, Linked, SECOND, closes, sent_to};
+use crate::common::{self, lost, open_peering, open_peering_with, replayed, text};
 
 #[test]
 fn many_unused_channels_are_left_at_once() {
     // C1.2: with more than 4096 joined channels, an unused one is left at once.
-    let mut node = Linked::new(config());
-    let _ = node.link_above(1, A, &[]);
-    let named = |text: &str, channel: usize| text.replace("room", &format!("room {channel}"));
-    for channel in 0..4097 {
-        let conn = 10 + channel as u64;
-        let _ = node.event(common::open(conn));
-        let _ = node.event(common::header(conn, "bob", &format!("room {channel}")));
-        let _ = node.receive(1, &named(&join(A, ""), channel));
-        let _ = node.receive(1, &named(&done(A), channel));
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[]);
+    for conn in 10..10 + 4097 {
+        let channel = format!("room {conn}");
+        node.join(conn, "bob", &channel);
+        node.receive(1, &join(A, &channel, &[]));
+        node.receive(1, &done(A, &channel));
     }
     let own = node.uid();
     let mut left = sent_to(&node.event(lost(10)), 1);
     left.extend(sent_to(&node.wait(Duration::ZERO), 1));
-    assert_eq!(left, [named(&leave(own), 0)]);
+    assert_eq!(left, [leave(own, "room 10")]);
     let mut left = sent_to(&node.event(lost(11)), 1);
     left.extend(sent_to(&node.wait(SECOND), 1));
     assert_eq!(left, [""; 0]);
@@ -32,31 +31,31 @@ fn many_unused_channels_are_left_at_once() {
 #[test]
 fn recovered_messages_are_counted() {
     // S3.1, C1.8: messages between the reply and `done` are those that the node missed.
-    let mut node = Linked::new(config());
-    let _ = node.link_above(1, A, &[B]);
-    let _ = node.link_below(2, NodeId(0xc));
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[B]);
+    node.link_below(2, C);
     let stats = node.world.node.stats();
     assert_eq!((stats.links, stats.upstreams, stats.hops), (2, 1, 2));
     node.world.enter(3, "bob", "room");
     let ts = node.world.now.unix;
-    let _ = node.message(1, A, 1, ts, "ignored");
-    let _ = node.receive(1, &join(A, &format!("\"{A}\":3")));
+    node.message(1, A, 1, ts, "ignored");
+    node.receive(1, &join(A, "room", &[(A, 3)]));
     for seq in [1, 2, 2] {
-        let _ = node.message(1, A, seq, ts + seq, "missed");
+        node.message(1, A, seq, ts + seq, "missed");
     }
-    let _ = node.receive(1, &done(A));
-    let _ = node.receive(1, &done(A));
-    let _ = node.message(1, A, 3, ts + 3, "live");
+    node.receive(1, &done(A, "room"));
+    node.receive(1, &done(A, "room"));
+    node.message(1, A, 3, ts + 3, "live");
     let stats = node.world.node.stats();
     let came = (stats.link_messages, stats.link_accepted);
     assert_eq!((came, stats.link_duplicates), ((4, 3), 1));
     assert_eq!((stats.link_resyncs, stats.link_recovered), (1, 2));
     // A new upstream causes another resynchronisation; a refusal does not count as one.
-    let _ = node.event(lost(1));
+    node.event(lost(1));
     let stats = node.world.node.stats();
     assert_eq!((stats.links, stats.upstreams, stats.hops), (1, 0, 0));
-    let _ = node.link_above(4, B, &[]);
-    let _ = node.receive(4, &leave(B));
+    node.link_above(4, B, &[]);
+    node.receive(4, &leave(B, "room"));
     let stats = node.world.node.stats();
     assert_eq!((stats.link_resyncs, stats.link_refusals), (1, 1));
     assert_eq!((stats.links, stats.links_opened, stats.hops), (2, 3, 1));
@@ -65,18 +64,18 @@ fn recovered_messages_are_counted() {
 #[test]
 fn history_received_on_an_unused_channel_expires() {
     // L1.3, S2.1: no client ever joined it here, and no other channel triggers the check.
-    let mut config = config();
-    config.peering.ping_interval = 3600 * SECOND;
-    let mut node = Linked::new(config);
-    let _ = node.link_below(1, A);
-    let _ = node.receive(1, &join(A, ""));
+    let mut node = Linked::new(open_peering_with(|it| {
+        it.peering.ping_interval = 3600 * SECOND;
+    }));
+    node.link_below(1, A);
+    node.receive(1, &join(A, "room", &[]));
     let ts = node.world.now.unix;
-    let _ = node.message(1, A, 9, ts, "hello");
-    let _ = node.receive(1, &leave(A));
+    node.message(1, A, 9, ts, "hello");
+    node.receive(1, &leave(A, "room"));
     let days = |days: u64| Duration::from_secs(days * 24 * 60 * 60);
-    let _ = node.wait(days(30) - SECOND);
+    node.wait(days(30) - SECOND);
     assert_eq!(node.kept(), ["hello"]);
-    let _ = node.wait(2 * SECOND);
+    node.wait(2 * SECOND);
     assert_eq!(node.kept(), [""; 0]);
 }
 
@@ -84,37 +83,35 @@ fn history_received_on_an_unused_channel_expires() {
 fn evicted_messages_are_retained_within_the_limit() {
     // S1.6: with a limit of 0, one message is retained for a blocked link, and the next one is
     // dropped and counted.
-    let mut config = config();
+    let mut config = open_peering();
     config.history_limit = 0;
     config.peering.link_bytes = 1;
     let mut node = Linked::new(config);
     let own = node.uid();
     node.world.enter(1, "alice", "room");
-    let _ = node.link_below(2, B);
+    node.link_below(2, B);
     node.links.clear(); // From now on the link is blocked.
-    let conn = ConnId(2);
-    let reply = node.receive(2, &join(B, ""));
+    let reply = node.receive(2, &join(B, "room", &[]));
     assert_eq!(
         sent_to(&reply, 2),
-        [join(own, &format!("\"{own}\":1")), done(own)]
+        [join(own, "room", &[(own, 1)]), done(own, "room")]
     );
     for payload in ["one", "two", "three"] {
         assert_eq!(sent_to(&node.event(text(1, payload)), 2), [""; 0]);
     }
     assert_eq!(node.world.node.stats().link_dropped, 2);
-    let actions = node.event(Event::Replayed { conn });
+    let actions = node.event(replayed(2));
     assert_eq!(sent_to(&actions, 2)[1..], ["one"]);
 }
 
 #[test]
 fn a_join_has_one_answer() {
     // C1.5, C1.8: a reply or a refusal.
-    let answers = [join(A, ""), leave(A)];
+    let answers = [join(A, "room", &[]), leave(A, "room")];
     for (first, second) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
-        let mut node = Linked::new(config());
-        let _ = node.link_above(1, A, &[]);
-        let _ = node.event(common::open(2));
-        let _ = node.event(common::header(2, "bob", "room"));
+        let mut node = Linked::new(open_peering());
+        node.link_above(1, A, &[]);
+        node.join(2, "bob", "room");
         assert_eq!(closes(&node.receive(1, &answers[first]), 1), None);
         assert_eq!(closes(&node.receive(1, &answers[second]), 1), Some(4012));
     }
@@ -123,9 +120,9 @@ fn a_join_has_one_answer() {
 #[test]
 fn a_declared_payload_above_max_ends_the_link_and_its_channels() {
     // F1.5: a runtime that enforces the limit notices it before the payload is complete.
-    let mut node = Linked::new(config());
-    let _ = node.link_below(2, B);
-    let _ = node.receive(2, &join(B, ""));
+    let mut node = Linked::new(open_peering());
+    node.link_below(2, B);
+    node.receive(2, &join(B, "room", &[]));
     let actions = node.event(common::fault(2, Fault::TooBig));
     assert_eq!(
         actions[..2],
@@ -144,11 +141,11 @@ fn a_declared_payload_above_max_ends_the_link_and_its_channels() {
 #[test]
 fn leaving_a_channel_that_is_not_joined_changes_nothing() {
     // F1.4: the channel exists, because another link has joined it.
-    let mut node = Linked::new(config());
-    let _ = node.link_below(1, A);
-    let _ = node.link_below(2, B);
-    let _ = node.receive(1, &join(A, ""));
+    let mut node = Linked::new(open_peering());
+    node.link_below(1, A);
+    node.link_below(2, B);
+    node.receive(1, &join(A, "room", &[]));
     let digest = node.world.digest();
-    assert_eq!(node.receive(2, &leave(B)), []);
+    assert_eq!(node.receive(2, &leave(B, "room")), []);
     assert_eq!(node.world.digest(), digest);
 }

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Action, Closing, ConnId, NodeId, Violation};
+use mles_sansio::{Closing, ConnId, Frame, NodeId, Violation};
 
-use super::frames::{BELOW, OTHER, join, label, leave, message, path, sent_frames};
-use super::harness::{A, B, config, link_above, link_below, replayed, with};
-use crate::common::{World, frame, refusal, text};
+use super::frames::{join, label, leave, turn};
+use super::harness::{A, B, C, sent_to};
+use crate::common::{
+    World, broadcasts, closing, open_peering, open_peering_with, refusal, replayed, text,
+};
 
 /// Approximate size of the node's state: the length of its debug output.
 fn size(world: &World) -> usize {
@@ -18,91 +20,78 @@ fn size(world: &World) -> usize {
 fn the_last_sequence_number_changes_the_node_id() {
     // S1.4: a peer claims the last possible sequence number for this node. The node continues with
     // another id.
-    let by_message = |world: &mut World| {
-        let (own, ts) = (world.node.uid().0, world.now.unix);
-        let _ = message(world, 2, label("room", own, (1 << 53) - 1, ts), "forged");
-    };
-    let by_have = |world: &mut World| {
-        let own = world.node.uid().0;
-        let _ = world.event(frame(2, join(BELOW, "room", &[(own, (1 << 53) - 1)])));
-    };
-    for forge in [&by_message as &dyn Fn(&mut World), &by_have] {
-        let mut world = World::new(config());
+    for is_in_a_message in [true, false] {
+        let mut world = World::new(open_peering());
         world.enter(1, "alice", "room");
-        let _ = world.join(3, "bob", "room");
-        link_below(&mut world, 2, B);
-        let _ = link_above(&mut world, 4, A, &[]);
-        let _ = world.event(frame(2, join(BELOW, "room", &[])));
-        let _ = world.event(text(1, "before"));
-        forge(&mut world);
-        let former = world.node.uid();
+        world.join(3, "bob", "room");
+        world.link_below(2, B);
+        world.link_above(4, A, &[]);
+        world.receive(2, &join(B, "room", &[]));
+        world.event(text(1, "before"));
+        let (former, last, ts) = (world.node.uid(), (1 << 53) - 1, world.now.unix);
+        if is_in_a_message {
+            world.message(2, &label("eve", "room", former, last, ts), "forged");
+        } else {
+            world.receive(2, &join(B, "room", &[(former, last)]));
+        }
+        assert_eq!(world.node.uid(), former);
         let actions = world.event(text(1, "after"));
-        for conn in [ConnId(2), ConnId(4)] {
-            let why = Closing::Restarting;
-            assert!(actions.contains(&Action::Close { conn, why }));
+        for conn in [2, 4] {
+            assert_eq!(closing(&actions, conn), Some(Closing::Restarting));
         }
         assert_eq!(world.node.links().count(), 0);
         assert_ne!(world.node.uid(), former);
         assert!(world.node.path().is_empty());
-        let broadcasts = actions
-            .iter()
-            .filter(|action| matches!(action, Action::Broadcast { .. }));
-        assert_eq!(broadcasts.count(), 1, "{actions:?}");
+        assert_eq!(broadcasts(&actions), 1, "{actions:?}");
         let last = world
             .node
             .history("room")
-            .find(|entry| &entry.frame.payload[..] == b"after");
+            .find(|it| it.frame.payload == "after");
         let last = last.map(|entry| (entry.origin, entry.seq));
         assert_eq!(last, Some((world.node.uid(), 1)));
         // The node recognises its former messages and does not accept them again.
-        link_below(&mut world, 5, B);
-        let _ = world.event(frame(5, join(BELOW, "room", &[])));
+        world.link_below(5, B);
+        world.receive(5, &join(B, "room", &[]));
         let (count, ts) = (world.kept("room").len(), world.now.unix);
-        let _ = message(&mut world, 5, label("room", former.0, 3, ts), "before");
+        world.message(5, &label("eve", "room", former, 3, ts), "before");
         assert_eq!(world.kept("room").len(), count);
         assert_eq!(world.node.stats().link_duplicates, 1);
         // Other channels continue, too, and old messages remain known.
-        let _ = world.join(6, "carol", "other");
-        let first = world
-            .node
-            .history("other")
-            .next()
-            .map(|entry| (entry.origin, entry.seq));
+        world.join(6, "carol", "other");
+        let first = world.node.history("other").next();
+        let first = first.map(|entry| (entry.origin, entry.seq));
         assert_eq!(first, Some((world.node.uid(), 1)));
     }
 }
 
 #[test]
 fn a_join_with_wrong_sequence_numbers() {
-    let mut world = World::new(config());
+    let mut world = World::new(open_peering());
     world.enter(1, "alice", "room");
-    let own = world.node.uid().0;
-    link_below(&mut world, 2, B);
+    let own = world.node.uid();
+    world.link_below(2, B);
     // All known origins, and others that nobody knows.
-    let many: Vec<(u128, u64)> = (1000..1500).map(|n| (n, 7)).collect();
-    let actions = world.event(frame(2, join(BELOW, "room", &many)));
-    assert_eq!(
-        sent_frames(&actions, 2).len(),
-        4,
-        "reply, announcement, done"
-    );
-    let _ = world.event(replayed(2));
+    let many: Vec<_> = (1000..1500).map(|n| (NodeId(n), 7)).collect();
+    let actions = world.receive(2, &join(B, "room", &many));
+    assert_eq!(sent_to(&actions, 2).len(), 4, "reply, announcement, done");
+    world.event(replayed(2));
     let small = size(&world);
     for _ in 0..100 {
-        let actions = world.event(frame(2, join(BELOW, "room", &many)));
+        let actions = world.receive(2, &join(B, "room", &many));
         assert_eq!(
-            sent_frames(&actions, 2).len(),
+            sent_to(&actions, 2).len(),
             4,
             "what is not said is sent again"
         );
-        let _ = world.event(replayed(2));
+        world.event(replayed(2));
     }
     assert!(size(&world) < small + 1000);
     // A sequence number of this node that it never assigned. Numbering continues above it.
-    let _ = world.event(frame(2, join(BELOW, "room", &[(own, 1000)])));
-    let _ = world.event(replayed(2));
+    world.receive(2, &join(B, "room", &[(own, 1000)]));
+    world.event(replayed(2));
     let actions = world.event(text(1, "hello"));
-    let Some(LinkFrame::Message(label)) = wire::parse(&sent_frames(&actions, 2)[0]) else {
+    let first = Frame::from(sent_to(&actions, 2).remove(0));
+    let Some(LinkFrame::Message(label)) = wire::parse(&first) else {
         panic!("a message: {actions:?}");
     };
     assert_eq!(label.seq, 1001);
@@ -111,14 +100,14 @@ fn a_join_with_wrong_sequence_numbers() {
 #[test]
 fn unexpected_replies() {
     // C1.8: channels are limited, and so are unread refusals.
-    let mut world = World::new(with(|config| config.peering.channels = 100));
-    link_below(&mut world, 2, B);
+    let mut world = World::new(open_peering_with(|it| it.peering.channels = 100));
+    world.link_below(2, B);
     let long = "x".repeat(4000);
     let mut count = 0;
     let closed = loop {
-        let actions = world.event(frame(2, join(BELOW, &format!("{count}{long}"), &[])));
+        let actions = world.receive(2, &join(B, &format!("{count}{long}"), &[]));
         assert!(world.node.stats().channels <= 100);
-        if !sent_frames(&actions, 2).is_empty() {
+        if !sent_to(&actions, 2).is_empty() {
             assert_eq!(count, 0, "the rest waits until that is taken");
         } else if !actions.is_empty() {
             break actions;
@@ -131,28 +120,25 @@ fn unexpected_replies() {
     assert!((100 + 900..100 + 1100).contains(&count), "{count}");
     assert_eq!(world.node.stats().channels, 0);
     // A peer that reads them may continue.
-    link_below(&mut world, 3, B);
+    world.link_below(3, B);
     for count in 0..3000 {
-        let actions = world.event(frame(3, join(BELOW, &format!("{count}{long}"), &[])));
-        assert_eq!(
-            sent_frames(&actions, 3).len(),
-            if count < 100 { 2 } else { 1 }
-        );
-        let _ = world.event(replayed(3));
+        let actions = world.receive(3, &join(B, &format!("{count}{long}"), &[]));
+        assert_eq!(sent_to(&actions, 3).len(), if count < 100 { 2 } else { 1 });
+        world.event(replayed(3));
     }
     assert_eq!(world.node.stats().channels, 100);
-    assert_eq!(world.node.link(ConnId(3)), Some(NodeId(BELOW)));
+    assert_eq!(world.node.link(ConnId(3)), Some(B));
 }
 
 #[test]
 fn joins_beyond_the_budget() {
     // C1.8, M3.5: with an exhausted budget no channel is created. Its cost is 100 bytes of name,
     // 256, and 512 for the link.
-    let mut world = World::new(with(|config| config.history_bytes = 100_000));
-    link_below(&mut world, 2, B);
+    let mut world = World::new(open_peering_with(|it| it.history_bytes = 100_000));
+    world.link_below(2, B);
     for count in 0..1000 {
-        let _ = world.event(frame(2, join(BELOW, &format!("{count:0100}"), &[])));
-        let _ = world.event(replayed(2));
+        world.receive(2, &join(B, &format!("{count:0100}"), &[]));
+        world.event(replayed(2));
     }
     let stats = world.node.stats();
     assert!(
@@ -167,21 +153,21 @@ fn history_does_not_prevent_joins() {
     // C1.8: histories have filled the budget exactly. They are evicted for a new channel.
     let exactly = 257 + 20 * (14 + 1 + 64);
     for full in [exactly - 1, exactly, exactly + 1] {
-        let mut world = World::new(with(|config| config.history_bytes = full));
+        let mut world = World::new(open_peering_with(|it| it.history_bytes = full));
         world.enter(1, "a", "c");
         for _ in 0..100 {
-            let _ = world.event(text(1, "fourteen bytes"));
+            world.event(text(1, "fourteen bytes"));
         }
         let filled = world.node.stats().history_bytes;
         assert_eq!(filled == full, full == exactly);
-        link_below(&mut world, 2, B);
+        world.link_below(2, B);
         for channel in ["new1", "new2"] {
-            let actions = world.event(frame(2, join(BELOW, channel, &[])));
+            let actions = world.receive(2, &join(B, channel, &[]));
             let leave = format!("\"channel\":\"{channel}\",\"peer\":false");
             let said = format!("{actions:?}").replace('\\', "");
             assert!(!said.contains(&leave), "{full}");
             assert!(said.contains(channel), "{said}");
-            let _ = world.event(replayed(2));
+            world.event(replayed(2));
         }
         assert!(world.node.stats().history_bytes <= full);
     }
@@ -190,15 +176,15 @@ fn history_does_not_prevent_joins() {
 #[test]
 fn repeated_joins_and_leaves_use_no_memory() {
     // C1.2, S3.2: one channel is joined and left many times, while the upstream sends nothing.
-    let mut world = World::new(config());
-    let _ = link_above(&mut world, 1, A, &[]);
-    link_below(&mut world, 2, B);
+    let mut world = World::new(open_peering());
+    world.link_above(1, A, &[]);
+    world.link_below(2, B);
     let mut sizes = Vec::new();
     for turn in 0..3000 {
         world.advance(Duration::from_micros(10));
-        let _ = world.event(frame(2, join(BELOW, "room", &[])));
-        let _ = world.event(frame(2, leave(BELOW, "room")));
-        let _ = world.event(replayed(2));
+        world.receive(2, &join(B, "room", &[]));
+        world.receive(2, &leave(B, "room"));
+        world.event(replayed(2));
         if turn % 1000 == 100 {
             sizes.push(size(&world));
         }
@@ -207,7 +193,7 @@ fn repeated_joins_and_leaves_use_no_memory() {
     // If it is only joined, the node has to remember nothing but the number of outstanding replies.
     for _ in 0..3000 {
         world.advance(Duration::from_micros(10));
-        let _ = world.event(frame(2, join(BELOW, "room", &[])));
+        world.receive(2, &join(B, "room", &[]));
     }
     assert!(size(&world) < sizes[0] + 1000);
 }
@@ -215,19 +201,19 @@ fn repeated_joins_and_leaves_use_no_memory() {
 #[test]
 fn messages_of_many_origins() {
     // S2.2: a channel remembers a limited number of origins, and a link twice as many at most.
-    let mut world = World::new(with(|config| {
+    let mut world = World::new(open_peering_with(|config| {
         config.history_limit = 10;
         config.peering.origins = 16;
     }));
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, B);
-    let _ = world.event(frame(2, join(BELOW, "room", &[])));
-    let _ = world.event(replayed(2));
+    world.link_below(2, B);
+    world.receive(2, &join(B, "room", &[]));
+    world.event(replayed(2));
     let mut sizes = Vec::new();
     for turn in 0..3000 {
         let ts = world.now.unix + turn;
-        let label = label("room", 10_000 + u128::from(turn), 1, ts);
-        let _ = message(&mut world, 2, label, "hello");
+        let label = label("eve", "room", NodeId(10_000 + u128::from(turn)), 1, ts);
+        world.message(2, &label, "hello");
         if turn % 1000 == 500 {
             sizes.push(size(&world));
         }
@@ -236,8 +222,14 @@ fn messages_of_many_origins() {
     assert_eq!(world.node.stats().link_accepted, 3000);
     // Messages of the first origins count as received, although they are forgotten.
     for turn in [0, 1000, 2000] {
-        let label = label("room", 10_000 + u128::from(turn), 1, world.now.unix + turn);
-        assert_eq!(message(&mut world, 2, label, "hello"), []);
+        let label = label(
+            "eve",
+            "room",
+            NodeId(10_000 + u128::from(turn)),
+            1,
+            world.now.unix + turn,
+        );
+        assert_eq!(world.message(2, &label, "hello"), []);
     }
     assert_eq!(world.node.stats().link_accepted, 3000);
 }
@@ -245,31 +237,24 @@ fn messages_of_many_origins() {
 #[test]
 fn unread_turns_are_limited() {
     // G1.4: two peers alternate turns and read nothing.
-    let mut world = World::new(config());
-    link_below(&mut world, 2, B);
-    link_below(&mut world, 3, NodeId(OTHER));
-    let turn = |uid| path(uid, &[], true);
-    let _ = world.event(frame(2, turn(BELOW)));
+    let mut world = World::new(open_peering());
+    world.link_below(2, B);
+    world.link_below(3, C);
+    world.receive(2, &turn(B));
     let flood = Violation::LinkFlood;
     // The former upstream confirms its turn, and turns again.
-    let mut turns = [(3, OTHER), (2, BELOW), (2, BELOW), (3, OTHER)]
-        .into_iter()
-        .cycle();
+    let mut turns = [(3, C), (2, B), (2, B), (3, C)].into_iter().cycle();
     let mut count = 0;
     let closed = loop {
         let (conn, uid) = turns.next().expect("a turn");
-        let actions = world.event(frame(conn, turn(uid)));
+        let actions = world.receive(conn, &turn(uid));
         if world.node.links().count() < 2 {
             break actions;
         }
         count += 1;
         assert!(count < 500_000, "it would go on for ever");
     };
-    let conn = if world.node.link(ConnId(2)).is_none() {
-        2
-    } else {
-        3
-    };
+    let conn = world.node.link(ConnId(2)).map_or(2, |_| 3);
     assert_eq!(closed[..2], refusal(conn, flood));
     assert_eq!(world.node.stats().violations, 1);
 }
@@ -277,14 +262,14 @@ fn unread_turns_are_limited() {
 #[test]
 fn a_peer_that_does_not_read() {
     // S1.6: the node has no history, so everything is retained for the link.
-    let mut world = World::new(with(|config| {
+    let mut world = World::new(open_peering_with(|config| {
         config.history_limit = 0;
         config.peering.link_bytes = 10_000;
     }));
     world.enter(1, "alice", "room");
-    link_below(&mut world, 2, B);
-    let actions = world.event(frame(2, join(BELOW, "room", &[])));
-    assert_eq!(sent_frames(&actions, 2).len(), 2, "reply, done");
+    world.link_below(2, B);
+    let actions = world.receive(2, &join(B, "room", &[]));
+    assert_eq!(sent_to(&actions, 2).len(), 2, "reply, done");
     for _ in 0..1000 {
         assert_eq!(world.event(text(1, &"x".repeat(100))), []);
     }
@@ -298,19 +283,19 @@ fn a_peer_that_does_not_read() {
         if actions.is_empty() {
             break;
         }
-        bytes += sent_frames(&actions, 2).len() as u64 / 2;
+        bytes += sent_to(&actions, 2).len() as u64 / 2;
     }
     assert_eq!(bytes, room);
-    let _ = world.event(text(1, "first"));
-    let _ = world.event(text(1, &"y".repeat(900)));
-    let _ = world.event(replayed(2));
+    world.event(text(1, "first"));
+    world.event(text(1, &"y".repeat(900)));
+    world.event(replayed(2));
     assert_eq!(world.node.stats().link_sent, room + 2);
 }
 
 #[test]
 fn rejects_unlimited_origins() {
     // S2.2, S2.4: a peer that invents new origins on many channels does not evict others' messages.
-    let mut world = World::new(with(|config| {
+    let mut world = World::new(open_peering_with(|config| {
         config.history_limit = 4;
         config.history_bytes = 4 << 20;
         config.history_channel_bytes = 1 << 20;
@@ -318,18 +303,18 @@ fn rejects_unlimited_origins() {
     world.enter(1, "alice", "room");
     let said = "x".repeat(1 << 18);
     for _ in 0..3 {
-        let _ = world.event(text(1, &said));
+        world.event(text(1, &said));
     }
     let before = world.kept("room");
-    link_below(&mut world, 2, B);
+    world.link_below(2, B);
     for channel in 0..256 {
         let channel = format!("{channel}");
-        let _ = world.event(frame(2, join(BELOW, &channel, &[])));
-        let _ = world.event(replayed(2));
+        world.receive(2, &join(B, &channel, &[]));
+        world.event(replayed(2));
         for origin in 0..256 {
             let ts = world.now.unix + origin;
-            let label = label(&channel, 0x1000 + u128::from(origin), 1, ts);
-            let _ = message(&mut world, 2, label, "hello");
+            let label = label("eve", &channel, NodeId(0x1000 + u128::from(origin)), 1, ts);
+            world.message(2, &label, "hello");
         }
     }
     let stats = world.node.stats();
@@ -344,8 +329,8 @@ fn rejects_unlimited_origins() {
         (ts + 1001, 1),
     ] {
         let before = world.node.stats().link_accepted;
-        let label = label("255", u128::from(ts), 1, ts);
-        let _ = message(&mut world, 2, label, "news");
+        let label = label("eve", "255", NodeId(ts.into()), 1, ts);
+        world.message(2, &label, "news");
         assert_eq!(world.node.stats().link_accepted - before, news, "{ts}");
     }
 }

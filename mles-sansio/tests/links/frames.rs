@@ -1,62 +1,46 @@
-//! Frames of any channel, for tests that decide themselves when a link has written a batch.
+//! Frames of links, written without the core's help.
 
-use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Action, ConnId, Frame, NodeId};
+use mles_sansio::{NodeId, Nonces, auth};
 
-use crate::common::{World, frame, text};
+pub(crate) const NONCES: Nonces = Nonces {
+    dialer: 1,
+    acceptor: 2,
+};
 
-/// Node ids: a peer above, a peer below, and an unknown node.
-pub(crate) const ABOVE: u128 = 0xa;
-pub(crate) const BELOW: u128 = 0xb;
-pub(crate) const OTHER: u128 = 0xc;
-
-pub(crate) fn label(channel: &str, origin: u128, seq: u64, ts: u64) -> Frame {
-    let label = wire::Label {
-        uid: "eve".into(),
-        channel: channel.into(),
-        origin: NodeId(origin),
-        seq,
-        ts,
-    };
-    LinkFrame::Message(label).compose()
+fn list(path: &[NodeId]) -> String {
+    let path: Vec<String> = path.iter().map(|node| format!(r#""{node}""#)).collect();
+    path.join(",")
 }
 
-pub(crate) fn join(uid: u128, channel: &str, have: &[(u128, u64)]) -> Frame {
-    let have = have.iter().map(|(origin, seq)| (NodeId(*origin), *seq));
-    let (uid, channel, have) = (NodeId(uid), channel.into(), have.collect());
-    LinkFrame::Join { uid, channel, have }.compose()
+pub(crate) fn handshake(uid: NodeId, path: &[NodeId], ts: u64) -> String {
+    let hash = auth::link_hash(&uid.to_string(), "any", None, NONCES);
+    let names = format!(r#""uid":"{uid}","channel":"any","auth":"{hash:016x}""#);
+    let path = list(path);
+    format!(r#"{{{names},"peer":true,"path":[{path}],"ts":{ts},"max":1000}}"#)
 }
 
-pub(crate) fn done(uid: u128, channel: &str) -> Frame {
-    let (uid, channel) = (NodeId(uid), channel.into());
-    LinkFrame::Done { uid, channel }.compose()
+pub(crate) fn path(uid: NodeId, path: &[NodeId]) -> String {
+    format!(r#"{{"uid":"{uid}","peer":true,"path":[{}]}}"#, list(path))
 }
 
-pub(crate) fn leave(uid: u128, channel: &str) -> Frame {
-    let (uid, channel) = (NodeId(uid), channel.into());
-    LinkFrame::Leave { uid, channel }.compose()
+pub(crate) fn turn(uid: NodeId) -> String {
+    format!(r#"{{"uid":"{uid}","peer":true,"path":[],"turn":true}}"#)
 }
 
-pub(crate) fn path(uid: u128, path: &[NodeId], turn: bool) -> Frame {
-    let (uid, path) = (NodeId(uid), path.to_vec());
-    LinkFrame::Path { uid, path, turn }.compose()
+pub(crate) fn join(uid: NodeId, channel: &str, have: &[(NodeId, u64)]) -> String {
+    let have = have.iter().map(|(node, seq)| format!(r#""{node}":{seq}"#));
+    let have = have.collect::<Vec<_>>().join(",");
+    format!(r#"{{"uid":"{uid}","channel":"{channel}","peer":true,"have":{{{have}}}}}"#)
 }
 
-/// A message arrives on a link.
-pub(crate) fn message(world: &mut World, conn: u64, label: Frame, payload: &str) -> Vec<Action> {
-    assert_eq!(world.event(frame(conn, label)), []);
-    world.event(text(conn, payload))
+pub(crate) fn done(uid: NodeId, channel: &str) -> String {
+    format!(r#"{{"uid":"{uid}","channel":"{channel}","peer":true,"done":true}}"#)
 }
 
-/// The frames that the actions send on a link.
-pub(crate) fn sent_frames(actions: &[Action], conn: u64) -> Vec<Frame> {
-    let mut all = Vec::new();
-    for action in actions {
-        if let Action::Replay { conn: to, frames } = action
-            && *to == ConnId(conn)
-        {
-            all.extend_from_slice(frames);
-        }
-    }
-    all
+pub(crate) fn leave(uid: NodeId, channel: &str) -> String {
+    format!(r#"{{"uid":"{uid}","channel":"{channel}","peer":false}}"#)
+}
+
+pub(crate) fn label(uid: &str, channel: &str, origin: NodeId, seq: u64, ts: u64) -> String {
+    format!(r#"{{"uid":"{uid}","channel":"{channel}","node":"{origin}","seq":{seq},"ts":{ts}}}"#)
 }

@@ -2,48 +2,35 @@
 
 use std::time::Duration;
 
-use mles_sansio::{
-    Action, ConnId, DialFault, Ending, Event, NodeId, PeerId, Role, Source, Violation,
-};
+use mles_sansio::{Action, ConnId, Ending, Event, NodeId, PeerId, Violation};
 
-use super::harness::{A, B, Linked, NONCES, SECOND, closes, config, handshake, sent_to};
-use crate::common::{self, frame};
+use super::frames::{handshake, path};
+use super::harness::{A, B, Linked, SECOND, closes, dialed, sent_to, unreachable};
+use crate::common::{self, open_peering, replayed};
 
 #[test]
 fn only_the_latest_path_is_queued() {
     // R1.4
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     let own = node.uid();
-    let _ = node.link_below(2, B);
-    let _ = node.link_above(3, A, &[]);
+    node.link_below(2, B);
+    node.link_above(3, A, &[]);
     node.links.retain(|link| *link != 2); // This link is blocked.
     for root in 0xd..0xf {
-        let news = format!(
-            "{{\"uid\":\"{A}\",\"peer\":true,\"path\":[\"{}\"]}}",
-            NodeId(root)
-        );
-        let _ = node.receive(3, &news);
+        node.receive(3, &path(A, &[NodeId(root)]));
     }
-    let conn = ConnId(2);
-    let sent = sent_to(&node.event(Event::Replayed { conn }), 2);
-    let (root, up) = (NodeId(0xe), A);
-    assert_eq!(
-        sent,
-        [format!(
-            "{{\"uid\":\"{own}\",\"peer\":true,\"path\":[\"{root}\",\"{up}\"]}}"
-        )]
-    );
+    let sent = sent_to(&node.event(replayed(2)), 2);
+    assert_eq!(sent, [path(own, &[NodeId(0xe), A])]);
 }
 
 #[test]
 fn dials_are_postponed_after_cutting_a_ring() {
     // R1.3, G1.1: after seven changes of the root, probes are delayed by at least 12.8 s.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     let own = node.uid();
-    let _ = node.link_above(3, A, &[]);
+    node.link_above(3, A, &[]);
     for root in (1..8).map(|n| NodeId(0x100 + n)).chain([own]) {
-        let news = format!("{{\"uid\":\"{A}\",\"peer\":true,\"path\":[\"{root}\"]}}");
-        let _ = node.receive(3, &news);
+        node.receive(3, &path(A, &[root]));
     }
     assert_eq!(node.world.node.upstream(), None);
     let dial = Action::Dial { peer: PeerId(3) };
@@ -54,9 +41,9 @@ fn dials_are_postponed_after_cutting_a_ring() {
 #[test]
 fn a_peer_in_the_same_tree_is_probed_rarely() {
     // G1.1, G1.10: the pause grows up to five minutes. An unreachable peer is dialed every 30 s.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     let (first, second, third) = (PeerId(1), PeerId(2), PeerId(3));
-    let _ = node.link_above(1, A, &[]);
+    node.link_above(1, A, &[]);
     let peers = vec![first, second, third];
     let mut actions = node.event(Event::Peers { peers });
     let mut dials = [Vec::new(), Vec::new()];
@@ -71,39 +58,26 @@ fn a_peer_in_the_same_tree_is_probed_rarely() {
             assert!(dials[0].len() < 20, "{dials:?}");
             dials[0].clear();
             root = NodeId(0xd);
-            let news = format!("{{\"uid\":\"{A}\",\"peer\":true,\"path\":[\"{root}\"]}}");
-            actions.extend(node.receive(1, &news));
+            actions.extend(node.receive(1, &path(A, &[root])));
         }
         actions.extend(node.wait(SECOND));
         for action in std::mem::take(&mut actions) {
             if action == (Action::Dial { peer: second }) {
                 dials[0].push(at);
-                let nonces = NONCES;
-                let role = Role::Dialed {
-                    peer: second,
-                    nonces,
-                };
-                let (conn, source) = (
-                    ConnId({
-                        conn += 1;
-                        conn
-                    }),
-                    Source(0),
-                );
-                let _ = node.event(Event::Opened { conn, role, source });
+                conn += 1;
+                node.event(dialed(conn, second));
                 if dials[0].len() == 2 {
                     // R1.1: this node is above the peer, so both are in the same tree.
-                    let how = Ending::CloseFrame(4010);
+                    let (conn, how) = (ConnId(conn), Ending::CloseFrame(4010));
                     actions.extend(node.event(Event::Closed { conn, how }));
                 } else {
                     let answer = handshake(B, &[root], node.world.now.unix);
-                    actions.extend(node.event(frame(conn.0, answer)));
+                    actions.extend(node.receive(conn, &answer));
                 }
             }
             if action == (Action::Dial { peer: third }) {
                 dials[1].push(at);
-                let why = DialFault::Unreachable;
-                actions.extend(node.event(Event::DialFailed { peer: third, why }));
+                actions.extend(node.event(unreachable(third)));
             }
             assert_ne!(action, Action::Dial { peer: first });
         }
@@ -117,9 +91,9 @@ fn a_peer_in_the_same_tree_is_probed_rarely() {
 #[test]
 fn suspect_timeout() {
     // R1.1, R1.6: a node above dials this one, so the upstream may be dead.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     node.answers = false;
-    let _ = node.link_above(1, A, &[B]);
+    node.link_above(1, A, &[B]);
     let actions = node.link_below(2, B);
     assert!(actions.contains(&Action::Ping { conn: ConnId(1) }));
     assert_eq!(closes(&actions, 2), Some(4010));

@@ -7,17 +7,16 @@ use mles_sansio::{
     Violation,
 };
 
-use super::harness::{A, B, Linked, NONCES, SECOND, config, handshake, join};
-use crate::common::{self, frame};
+use super::frames::{NONCES, handshake, join, path};
+use super::harness::{A, B, Linked, SECOND, closes, dialed, unreachable};
+use crate::common::{self, open_peering, open_peering_with};
 
 #[test]
 fn peers_are_dialed_in_order_with_backoff() {
     // U1.1, U1.2, U1.3: three passes over two unreachable peers, without jitter.
-    let mut config = config();
-    config.peering.jitter_percent = 0;
-    let mut node = Linked::new(config);
+    let mut node = Linked::new(open_peering_with(|it| it.peering.jitter_percent = 0));
     let peers = vec![PeerId(1), PeerId(2)];
-    let _ = node.event(Event::Peers { peers });
+    node.event(Event::Peers { peers });
     let mut dials = Vec::new();
     for _ in 0..6 {
         let (at, _) = node.world.node.next_timeout().expect("a dial");
@@ -27,9 +26,7 @@ fn peers_are_dialed_in_order_with_backoff() {
             panic!("{actions:?}");
         };
         dials.push((peer.0, wait.as_millis()));
-        let why = mles_sansio::DialFault::Unreachable;
-        let peer = *peer;
-        let _ = node.event(Event::DialFailed { peer, why });
+        node.event(unreachable(*peer));
     }
     assert_eq!(
         dials,
@@ -41,72 +38,52 @@ fn peers_are_dialed_in_order_with_backoff() {
 fn root_changes_increase_the_probe_delay() {
     // G1.1, G1.9: the delay doubles with each change of the root, up to a factor of 128. After 4
     // minutes without a change it starts over.
-    let mut config = config();
+    let mut config = open_peering();
     config.peering.probe_after_min = SECOND;
     config.peering.probe_after_max = SECOND;
     let mut node = Linked::new(config);
-    let _ = node.link_above(1, A, &[]);
+    node.link_above(1, A, &[]);
     let peers = vec![PeerId(1), PeerId(2)];
-    let _ = node.event(Event::Peers { peers });
-    let dialed = |actions: Vec<Action>| actions.contains(&Action::Dial { peer: PeerId(2) });
+    node.event(Event::Peers { peers });
+    let dials = |actions: Vec<Action>| actions.contains(&Action::Dial { peer: PeerId(2) });
     let peer = PeerId(2);
-    let why = mles_sansio::DialFault::Unreachable;
     assert!(
-        dialed(node.wait(Duration::ZERO)),
+        dials(node.wait(Duration::ZERO)),
         "a new list is tried at once"
     );
-    let _ = node.event(Event::DialFailed { peer, why });
-    let path = |root: u128| {
-        format!(
-            "{{\"uid\":\"{A}\",\"peer\":true,\"path\":[\"{}\"]}}",
-            NodeId(root)
-        )
-    };
+    node.event(unreachable(peer));
     let mut waits = Vec::new();
     for root in 0x10..0x1a {
-        let _ = node.receive(1, &path(root));
+        node.receive(1, &path(A, &[NodeId(root)]));
         let mut wait = 0;
-        while !dialed(node.wait(SECOND)) {
+        while !dials(node.wait(SECOND)) {
             wait += 1;
         }
         waits.push(wait + 1);
-        let _ = node.event(Event::DialFailed { peer, why });
+        node.event(unreachable(peer));
     }
     assert_eq!(waits, [2, 4, 8, 16, 32, 64, 128, 128, 128, 128]);
-    let _ = node.wait(240 * SECOND);
-    let _ = node.event(Event::DialFailed { peer, why });
-    let _ = node.receive(1, &path(0x20));
-    assert!(dialed(node.wait(SECOND)));
+    node.wait(240 * SECOND);
+    node.event(unreachable(peer));
+    node.receive(1, &path(A, &[NodeId(0x20)]));
+    assert!(dials(node.wait(SECOND)));
 }
 
 #[test]
 fn dialing_the_current_upstream_replaces_the_link() {
     // G1.3: the upstream uses the new connection as the link (O1.6), so the old one is closed.
-    let mut node = Linked::new(config());
-    let _ = node.link_above(1, A, &[]);
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[]);
     let peers = vec![PeerId(1), PeerId(2)];
-    let _ = node.event(Event::Peers { peers });
-    let (peer, nonces) = (PeerId(2), NONCES);
-    let mut reply = |conn: u64, uid: NodeId, path: &[NodeId]| {
-        let _ = node.wait(SECOND);
-        let opened = Event::Opened {
-            conn: ConnId(conn),
-            role: Role::Dialed { peer, nonces },
-            source: Source(0),
-        };
-        let _ = node.event(opened);
-        let answer = handshake(uid, path, node.world.now.unix);
-        let actions = node.event(frame(conn, answer));
-        (
-            actions,
-            node.world.node.link(ConnId(1)),
-            node.world.node.link(ConnId(conn)),
-        )
-    };
+    node.event(Event::Peers { peers });
     // The probe finds another tree. Meanwhile the upstream has taken over that address.
-    let _ = reply(2, B, &[]);
-    let (_, former, now) = reply(3, A, &[]);
-    assert_eq!((former, now), (None, Some(A)));
+    for (conn, uid) in [(2, B), (3, A)] {
+        node.wait(SECOND);
+        node.event(dialed(conn, PeerId(2)));
+        node.receive(conn, &handshake(uid, &[], node.world.now.unix));
+    }
+    let links = [1, 3].map(|conn| node.world.node.link(ConnId(conn)));
+    assert_eq!(links, [None, Some(A)]);
     assert_eq!(node.world.node.upstream(), Some(A));
 }
 
@@ -164,38 +141,34 @@ fn closed_links_are_reported_with_the_cause() {
             "closed here with 1012: server is restarting: reconnect",
         ),
     ] {
-        let mut node = Linked::new(config());
+        let mut node = Linked::new(open_peering());
         let linked = node.link_above(1, A, &[]);
-        let told = linked.iter().any(|action| {
-            let told = Notice::Linked {
-                conn: ConnId(1),
-                node: A,
-                upstream: true,
-                peer: Some(PeerId(1)),
-                source: Source(0),
-            };
-            *action == Action::Notice(told)
-        });
-        assert!(told, "{linked:?}");
-        let _ = node.event(common::open(2));
-        let _ = node.event(common::header(2, "bob", "room"));
-        let _ = node.receive(1, &join(A, &format!("\"{A}\":1")));
+        let told = Notice::Linked {
+            conn: ConnId(1),
+            node: A,
+            upstream: true,
+            peer: Some(PeerId(1)),
+            source: Source(0),
+        };
+        assert!(linked.contains(&Action::Notice(told)), "{linked:?}");
+        node.join(2, "bob", "room");
+        node.receive(1, &join(A, "room", &[(A, 1)]));
         let ts = node.world.now.unix;
-        let _ = node.message(1, A, 1, ts, "one");
+        node.message(1, A, 1, ts, "one");
         // Bob's announcement was sent, and one message received.
         let actions = node.event(event);
         assert_eq!(parting(&actions), (Some(PeerId(1)), why, 1, 1));
         assert_eq!(why.to_string(), shown);
     }
     // An accepted link has no peer, but a source.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     let opened = Event::Opened {
         conn: ConnId(1),
         role: Role::Peer(NONCES),
         source: Source(7),
     };
-    let _ = node.event(opened);
-    let linked = node.event(frame(1, handshake(B, &[], node.world.now.unix)));
+    node.event(opened);
+    let linked = node.receive(1, &handshake(B, &[], node.world.now.unix));
     let (conn, link) = (ConnId(1), true);
     assert!(linked.contains(&Action::Resume { conn, link }));
     let from = linked.iter().find_map(|action| {
@@ -214,39 +187,35 @@ fn closed_links_are_reported_with_the_cause() {
 #[test]
 fn a_silent_link_is_pinged_and_closed() {
     // U1.6: a ping every 5 s, whether anything arrives or not. 20 s of silence close the link.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     node.answers = false;
-    let _ = node.link_below(1, A);
+    node.link_below(1, A);
     let conn = ConnId(1);
     let pings = |actions: &[Action]| {
         let ping = |action: &&Action| **action == Action::Ping { conn };
         actions.iter().filter(ping).count()
     };
     assert_eq!(pings(&node.wait(19 * SECOND)), 3);
-    let _ = node.event(Event::Pong { conn });
+    node.event(Event::Pong { conn });
     assert_eq!(pings(&node.wait(20 * SECOND)), 4);
-    let actions = node.wait(SECOND);
-    let closed =
-        |action: &&Action| matches!(action, Action::Close { why, .. } if why.code() == 4005);
-    assert_eq!(actions.iter().filter(closed).count(), 1);
+    assert_eq!(closes(&node.wait(SECOND), 1), Some(4005));
 }
 
 #[test]
 fn a_peer_that_is_listed_again_while_being_dialed() {
     // U1.5: a peer is removed from the list while it is dialed, and added again before the answer.
     // The answer counts.
-    let mut node = Linked::new(config());
+    let mut node = Linked::new(open_peering());
     let peer = PeerId(0);
     let peers = |peers: &[PeerId]| Event::Peers {
         peers: peers.to_vec(),
     };
-    let _ = node.event(peers(&[peer]));
+    node.event(peers(&[peer]));
     assert_eq!(node.event(Event::Timeout), [Action::Dial { peer }]);
     assert_eq!(node.event(peers(&[])), []);
     assert_eq!(node.event(peers(&[peer])), []);
     assert_eq!(node.event(Event::Timeout), [], "it is dialed already");
-    let why = mles_sansio::DialFault::Unreachable;
-    let _ = node.event(Event::DialFailed { peer, why });
+    node.event(unreachable(peer));
     let dials = node.wait(Duration::from_secs(1));
     assert!(dials.contains(&Action::Dial { peer }), "{dials:?}");
 }

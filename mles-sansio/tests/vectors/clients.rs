@@ -4,14 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mles_sansio::header::{self, announcement, announces};
-use mles_sansio::{
-    Action, Closing, Config, Event, Frame, HEADER_MAX, Instant, Key, Kind, Notice, Now, Violation,
-    auth,
-};
+use mles_sansio::{Action, Closing, Config, Frame, HEADER_MAX, Instant, Kind, Violation, auth};
 use serde_json::{Value, json};
 
-use super::{bytes_of_hex, closing, each, kind, number, same, text};
-use crate::common::{self, World, frame, lost};
+use super::player::payload;
+use super::{bytes_of_hex, each, key, kind, number, same, text};
+use crate::common::{self, World, closing, frame, lags, lost, replayed};
 
 /// The content of a header, in the form of `expect`.
 fn described(frame: &Frame) -> Value {
@@ -59,7 +57,7 @@ fn headers() {
         let Some(code) = expected["code"].as_u64() else {
             return truncations_and_suffixes(&payload);
         };
-        let answered = closing(&answer(&whole)).map(Closing::code);
+        let answered = closing(&answer(&whole), 1).map(Closing::code);
         same("close code", &answered.map(u64::from), &Some(code)) // H1.12
     });
 }
@@ -106,10 +104,7 @@ fn auth_vectors() {
     each("auth.json", 20, |case| {
         let given = &case["input"];
         let (uid, channel) = (text(&given["uid"]), text(&given["channel"]));
-        let key = given["key"].as_str().map(|key| {
-            let key = Key::new(key.as_bytes());
-            key.expect("A2.7: a key is not empty")
-        });
+        let key = key(&given["key"]);
         let hash = format!("{:016x}", auth::hash(uid, channel, key.as_ref()));
         same("hash", &hash.as_str(), &text(&case["expect"]["hash"]))?;
         let mut first = json!({"uid": uid, "channel": channel});
@@ -117,10 +112,7 @@ fn auth_vectors() {
             first["auth"] = json!(auth);
         }
         let first = Frame::text(first.to_string());
-        let mut world = World::new(Config {
-            key: key.clone(),
-            ..Config::default()
-        });
+        let mut world = World::with(|config| config.key = key.clone());
         let header = header::parse(&first).map_err(|v| format!("no header: {v:?}"))?;
         let checked = auth::check(uid, channel, header.auth.as_ref(), key.as_ref());
         assert_eq!(world.open(1), []);
@@ -128,7 +120,7 @@ fn auth_vectors() {
         let joined = actions.iter().any(|a| matches!(a, Action::Join { .. }));
         if case["expect"]["accepted"] == json!(true) {
             same("check", &checked, &Ok(()))?;
-            same("closing", &closing(&actions), &None)?;
+            same("closing", &closing(&actions, 1), &None)?;
             return same("joined", &joined, &true);
         }
         let violation = checked.expect_err("to be refused");
@@ -137,7 +129,7 @@ fn auth_vectors() {
         same("refused", &case["expect"], &expected)?;
         same("joined", &joined, &false)?;
         let why = Closing::Violation(violation);
-        same("closing", &closing(&actions), &Some(why))
+        same("closing", &closing(&actions, 1), &Some(why))
     });
 }
 
@@ -181,14 +173,12 @@ fn histories() {
         let mut frames: Vec<Option<Frame>> = Vec::new();
         let mut replays = 0;
         for (at, step) in (0..).zip(steps) {
-            let _ = world.wait(Duration::from_millis(1));
+            world.wait(Duration::from_millis(1));
             let mut sent = None;
             if let Some(name) = step["join"].as_str() {
                 let (uid, channel) = (text(&step["uid"]), text(&step["channel"]));
                 sessions.insert(name, at);
-                sent = Some(Frame::text(format!(
-                    "{{\"uid\":\"{uid}\",\"channel\":\"{channel}\"}}"
-                )));
+                sent = Some(Frame::text(common::announcement(uid, channel)));
                 let expected = case["expect"]["replays"][at.to_string()].as_array();
                 let expected: Vec<(String, Frame)> = expected
                     .ok_or("a join without a replay in expect")?
@@ -205,33 +195,21 @@ fn histories() {
                 same(&format!("kept at {at}"), &kept, &expected)?;
                 let expected: Vec<_> = expected.into_iter().map(|(_, frame)| frame).collect();
                 let actions = world.join(at, uid, channel);
-                let lags = |a: &Action| matches!(a, Action::Notice(Notice::Lagging { .. }));
-                assert!(!actions.iter().any(lags), "J3.5: by its own announcement");
+                assert_eq!(lags(&actions), 0, "J3.5: by its own announcement");
                 same(&format!("replay at {at}"), &replay(&actions), &expected)?;
-                let conn = mles_sansio::ConnId(at);
-                let _ = world.event(Event::Replayed { conn });
+                world.event(replayed(at));
                 replays += 1;
             } else if let Some(name) = step["message"].as_str() {
-                let payload = match step["text"].as_str() {
-                    Some(text) => text.as_bytes().to_vec(),
-                    None => vec![b'x'; usize::try_from(number(&step["length"])).unwrap()],
-                };
-                let message = match text(&step["kind"]) {
-                    "text" => Frame::text(payload),
-                    _ => Frame::binary(payload),
-                };
-                let _ = world.event(frame(sessions[name], message.clone()));
+                let message = payload(step);
+                world.event(frame(sessions[name], message.clone()));
                 sent = Some(message);
             } else if let Some(name) = step["leave"].as_str() {
-                let _ = world.event(lost(sessions[name]));
+                world.event(lost(sessions[name]));
             } else if let Some(seconds) = step["wait"].as_u64() {
-                let _ = world.wait(Duration::from_secs(seconds));
+                world.wait(Duration::from_secs(seconds));
             } else {
                 let jump = step["clock"].as_i64().ok_or("an unknown step")?;
-                world.now = Now {
-                    unix: world.now.unix.saturating_add_signed(jump * 1_000_000),
-                    ..world.now
-                };
+                world.now.unix = world.now.unix.saturating_add_signed(jump * 1_000_000);
             }
             frames.push(sent);
         }

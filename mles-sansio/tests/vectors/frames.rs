@@ -4,9 +4,9 @@ use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{Closing, ConnId, Frame, NodeId, PeerId, Role, Violation};
 use serde_json::{Value, json};
 
-use super::player::{self, NONCES, OWN, Output, Player, open_peering};
+use super::player::{self, NONCES, OWN, Output, Player};
 use super::{each, same, text};
-use crate::common::START;
+use crate::common::{START, open_peering};
 
 /// The parsed frame, in the form of `expect`.
 fn described(frame: &Frame) -> Option<Value> {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Closing, Config, Event, Frame, Key, Role, peering};
+use mles_sansio::{Closing, Config, Event, Frame, Role};
 use serde_json::{Value, json};
 
 use super::player::{self, Output, Player, accepted, clause, nonces};
-use super::{each, number, same, text};
+use super::{each, key, number, same, text};
 
 fn strings(value: &Value) -> Vec<String> {
     let values = value.as_array().unwrap().iter();
@@ -15,16 +15,9 @@ fn strings(value: &Value) -> Vec<String> {
 
 /// The node of a case, with its existing links.
 fn prepared(given: &Value) -> Player {
-    let key = given["peer_key"].as_str();
-    let peering = peering::Config {
-        key: key.and_then(|key| Key::new(key.as_bytes())),
-        open: given["open"] == json!(true),
-        ..peering::Config::default()
-    };
-    let config = Config {
-        peering,
-        ..Config::default()
-    };
+    let mut config = Config::default();
+    config.peering.key = key(&given["peer_key"]);
+    config.peering.open = given["open"] == json!(true);
     let mut player = Player::new(config, text(&given["uid"]), number(&given["clock"]));
     let mut path = strings(&given["path"]);
     if let Some(upstream) = path.pop() {
@@ -44,8 +37,7 @@ fn prepared(given: &Value) -> Player {
 }
 
 fn hello(player: &mut Player, given: &Value, uid: &str, path: &[String]) {
-    let key = given["peer_key"].as_str();
-    let key = key.and_then(|key| Key::new(key.as_bytes()));
+    let key = key(&given["peer_key"]);
     let auth = mles_sansio::auth::link_hash(uid, "mles", key.as_ref(), player::NONCES);
     let frame = json!({
         "uid": uid, "channel": "mles", "auth": format!("{auth:016x}"), "peer": true, "path": path,

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use mles_sansio::{Config, ConnId, Frame, Role, peering};
+use mles_sansio::{Config, ConnId, Frame, Role};
 use serde_json::{Value, json};
 
 use super::player::{self, Output, Player, hex, payload};
 use super::{each, number, same, text};
-use crate::common::{START, lost};
+use crate::common::{START, lost, open_peering};
 
 struct Case {
     player: Player,
@@ -17,7 +17,7 @@ struct Case {
 
 fn config(given: &Value) -> Config {
     let limits = &given["limits"];
-    let mut config = Config::default();
+    let mut config = open_peering();
     if let Some(limit) = limits["limit"].as_u64() {
         config.history_limit = usize::try_from(limit).unwrap();
     }
@@ -27,11 +27,7 @@ fn config(given: &Value) -> Config {
     if let Some(bytes) = limits["history_bytes"].as_u64() {
         config.history_bytes = bytes;
     }
-    config.peering = peering::Config {
-        open: true,
-        max_payload: given["max"].as_u64().unwrap_or(16 << 20),
-        ..peering::Config::default()
-    };
+    config.peering.max_payload = given["max"].as_u64().unwrap_or(16 << 20);
     config
 }
 
@@ -125,9 +121,6 @@ impl Case {
             members.remove("uid");
             if !refused {
                 members.remove("peer");
-            }
-            if result["sent"].is_null() {
-                result["sent"] = json!({});
             }
             if result["sent"][&name].is_null() {
                 result["sent"][&name] = json!([]);

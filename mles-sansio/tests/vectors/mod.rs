@@ -11,7 +11,7 @@ mod paths;
 mod player;
 mod traces;
 
-use mles_sansio::{Action, Closing, Frame, Kind};
+use mles_sansio::{Frame, Key, Kind};
 use serde_json::Value;
 
 use crate::common;
@@ -56,27 +56,14 @@ pub(crate) fn number(value: &Value) -> u64 {
     value.as_u64().unwrap()
 }
 
+pub(crate) fn key(value: &Value) -> Option<Key> {
+    let key = Key::new(value.as_str()?.as_bytes());
+    Some(key.expect("A2.7: a key is not empty"))
+}
+
 pub(crate) fn bytes_of_hex(hex: &str) -> Vec<u8> {
     let byte = |i| u8::from_str_radix(&hex[i..i + 2], 16).unwrap();
     (0..hex.len()).step_by(2).map(byte).collect()
-}
-
-pub(crate) fn closing(actions: &[Action]) -> Option<Closing> {
-    actions.iter().find_map(|action| match action {
-        Action::Close { why, .. } => Some(*why),
-        Action::Send { .. }
-        | Action::Broadcast { .. }
-        | Action::Replay { .. }
-        | Action::Join { .. }
-        | Action::Leave { .. }
-        | Action::Resume { .. }
-        | Action::Ping { .. }
-        | Action::Discard { .. }
-        | Action::StoreHistory { .. }
-        | Action::Dial { .. }
-        | Action::DialBridge { .. }
-        | Action::Notice(_) => None,
-    })
 }
 
 pub(crate) fn kind(frame: &Frame) -> &'static str {

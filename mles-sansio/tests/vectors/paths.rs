@@ -6,9 +6,9 @@ use std::time::Duration;
 use mles_sansio::{ConnId, DialFault, Event, Frame, Role};
 use serde_json::{Value, json};
 
-use super::player::{self, NONCES, Output, Player, open_peering};
+use super::player::{self, NONCES, Output, Player};
 use super::{each, same, text};
-use crate::common::{START, lost};
+use crate::common::{START, lost, open_peering};
 
 struct Case {
     player: Player,

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Event, Frame, GroupId, Kind, Node, NodeId, Nonces,
-    Now, PeerId, Role, Seed, Source, Violation, peering,
+    Action, Closing, Config, ConnId, Ending, Event, Frame, GroupId, Kind, NodeId, Nonces, PeerId,
+    Role, Seed, Source, Violation,
 };
 use serde_json::{Value, json};
 
 use super::{number, text};
 use crate::common::World;
+pub(crate) use crate::common::open_peering;
 
 /// Output for a connection, or a request of the node.
 #[derive(Clone, Debug)]
@@ -45,17 +46,6 @@ pub(crate) fn seed_of(uid: &str) -> Seed {
     fitting
         .next()
         .unwrap_or_else(|| panic!("no seed of equal bytes has the uid {uid}"))
-}
-
-pub(crate) fn open_peering() -> Config {
-    let peering = peering::Config {
-        open: true,
-        ..peering::Config::default()
-    };
-    Config {
-        peering,
-        ..Config::default()
-    }
 }
 
 pub(crate) fn hex(digits: &Value) -> u128 {
@@ -133,12 +123,8 @@ pub(crate) fn clause(violation: Violation) -> &'static str {
 
 impl Player {
     pub(crate) fn new(config: Config, uid: &str, clock: u64) -> Self {
-        let mut world = World::new(config.clone());
-        world.node = Node::new(config, &seed_of(uid));
-        world.now = Now {
-            unix: clock,
-            ..world.now
-        };
+        let mut world = World::seeded(config, &seed_of(uid));
+        world.now.unix = clock;
         Self {
             world,
             ids: BTreeMap::new(),
@@ -262,16 +248,9 @@ impl Player {
     /// Advances the time and handles timeouts.
     pub(crate) fn wait(&mut self, span: Duration) {
         let until = self.world.now.mono + span;
-        while let Some((at, _)) = self
-            .world
-            .node
-            .next_timeout()
-            .filter(|(at, _)| *at <= until)
-        {
-            self.world.advance(at.since(self.world.now.mono));
+        while self.world.advance_to_timer(until) {
             self.event(Event::Timeout);
         }
-        self.world.advance(until.since(self.world.now.mono));
     }
 
     pub(crate) fn set_clock(&mut self, seconds: i64) {

@@ -4,28 +4,21 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mles_sansio::{Config, ConnId, DialFault, Ending, Event, Frame, Key, Role, peering};
+use mles_sansio::{Config, DialFault, Ending, Event, Role};
 use serde_json::{Value, json};
 
 use super::player::{Player, accepted, nonces, payload};
-use super::{number, same, text};
+use super::{key, number, same, text};
 use crate::common::{START, lost};
 
 /// A node with the settings of a trace.
 fn node(settings: &Value) -> Player {
-    let key = |name: &str| {
-        let key = settings[name].as_str();
-        key.and_then(|key| Key::new(key.as_bytes()))
-    };
     let mut config = Config {
-        key: key("key"),
-        peering: peering::Config {
-            key: key("peer_key"),
-            open: settings["open_peering"] == json!(true),
-            ..peering::Config::default()
-        },
+        key: key(&settings["key"]),
         ..Config::default()
     };
+    config.peering.key = key(&settings["peer_key"]);
+    config.peering.open = settings["open_peering"] == json!(true);
     if let Some(limit) = settings["limit"].as_u64() {
         config.history_limit = usize::try_from(limit).unwrap();
     }
@@ -47,19 +40,13 @@ fn hand(player: &mut Player, event: &Value) {
     let value = &event[what];
     let name = value.as_str().unwrap_or_default();
     match what {
-        "opened" => {
-            let role = accepted(&event["nonces"]);
-            player.open(name, role, answers);
-        }
+        "opened" => player.open(name, accepted(&event["nonces"]), answers),
         "dialed" => {
             let (peer, nonces) = (player.peer(name), nonces(&event["nonces"]));
             let role = Role::Dialed { peer, nonces };
             player.open(text(&event["connection"]), role, answers);
         }
-        "frame" => {
-            let frame: Frame = payload(event);
-            player.frame(name, frame);
-        }
+        "frame" => player.frame(name, payload(event)),
         "fails" => {
             let (peer, why) = (player.peer(name), DialFault::Unreachable);
             player.event(Event::DialFailed { peer, why });
@@ -74,7 +61,6 @@ fn hand(player: &mut Player, event: &Value) {
         "shutdown" => player.event(Event::Shutdown),
         _ => {
             let conn = player.conn(name);
-            let ConnId(id) = conn;
             player.event(match what {
                 "pong" => Event::Pong { conn },
                 "heard" => Event::Heard { conn },
@@ -85,7 +71,7 @@ fn hand(player: &mut Player, event: &Value) {
                     let how = Ending::CloseFrame(code);
                     Event::Closed { conn, how }
                 }
-                _ => lost(id),
+                _ => lost(conn.0),
             });
         }
     }

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use mles_sansio::{Config, Event, Frame, Notice, PeerId, Seed, peering};
+use mles_sansio::{Event, Notice, PeerId, Seed};
 
 use crate::backbone::LIMITS;
+use crate::common::open_peering_with;
 use crate::net::backbone::FIRST;
 use crate::net::{Net, Party, Wire, part_of_each};
 use crate::search;
@@ -41,25 +42,14 @@ struct Slow {
     said: Vec<(String, Vec<usize>)>,
 }
 
-fn config() -> Config {
-    let peering = peering::Config {
-        open: true,
-        ..peering::Config::default()
-    };
-    Config {
-        history_limit: 10_000,
-        peering,
-        ..Config::default()
-    }
-}
-
 impl Slow {
     fn new(lists: Vec<Vec<usize>>, seed: u8) -> Self {
-        let mut net = Net::new();
+        let mut net = Net::default();
         net.add_engine(LIMITS);
         for n in 0..lists.len() {
             let uid = seed.wrapping_mul(31) ^ n as u8 ^ 0x80;
-            net.add(config(), &Seed([uid; 32]), 0);
+            let config = open_peering_with(|it| it.history_limit = 10_000);
+            net.add(config, &Seed([uid; 32]), 0);
         }
         for (host, list) in lists.iter().enumerate() {
             net.peers(host, list);
@@ -189,7 +179,7 @@ impl Slow {
         for client in 0..parts.len() {
             let text = format!("m {client} {}", self.said.len());
             if self.is_up(client) && (client + self.said.len()).is_multiple_of(3) {
-                self.net.send_message(client, Frame::text(text.clone()));
+                self.net.say(client, &text);
                 let others = (0..parts.len())
                     .filter(|other| *other != client && parts[*other] == parts[client]);
                 self.said.push((text, others.collect()));
@@ -225,27 +215,12 @@ impl Slow {
         }
     }
 
-    fn cut(&mut self, which: impl Fn(usize, usize) -> bool) {
-        let apart = |wire: &Wire| match [wire[0].to, wire[1].to] {
-            [Party::Node(a, _), Party::Node(b, _)] => which(a, b),
-            _ => false,
-        };
-        let wires = self.net.wires.iter().filter(|(_, wire)| apart(wire));
-        let wires: Vec<usize> = wires.map(|(id, _)| *id).collect();
-        for wire in wires {
-            self.net.cut(wire);
-        }
-    }
-
     /// Runs all phases.
     fn live(mut self, what: &str) {
         self.rests(&format!("{what}: start"));
         let half = self.lists.len() / 2;
         self.split = half;
-        self.cut(|a, b| (a < half) != (b < half));
-        for session in self.net.sessions_of(|host| host < half) {
-            self.net.lose_session(session);
-        }
+        self.net.partition(|a, b| (a < half) == (b < half));
         for _ in 0..20 {
             self.run(MINUTE);
             self.talk();

@@ -5,13 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mles_sansio::{Config, Event, Frame, Seed, peering};
+use mles_sansio::{Config, Event, Seed, peering};
 use proptest::prelude::*;
 
 use crate::backbone::LIMITS;
 use crate::engine::Limits;
-use crate::net::backbone::FIRST;
-use crate::net::{Net, Party, Pipe, Wire};
+use crate::net::Net;
 use crate::search;
 
 mod checks;
@@ -31,7 +30,7 @@ struct Run {
 
 impl Run {
     fn new(world: &World) -> Self {
-        let mut net = Net::new();
+        let mut net = Net::default();
         for (host, offset) in world.offsets.iter().enumerate() {
             let peering = peering::Config {
                 open: true,
@@ -81,10 +80,7 @@ impl Run {
                 let host = usize::from(host) % hosts;
                 // A subset in another order. Other peers could connect separate parts.
                 let all = &self.world.lists[host];
-                let picks = list.iter().filter(|_| !all.is_empty());
-                let mut list: Vec<usize> = picks
-                    .map(|pick| all[usize::from(*pick) % all.len()])
-                    .collect();
+                let mut list: Vec<usize> = list.iter().filter_map(|it| pick(all, *it)).collect();
                 let mut known = BTreeSet::new();
                 list.retain(|peer| known.insert(*peer));
                 self.net.peers(host, &list);
@@ -101,10 +97,7 @@ impl Run {
                     }
                 }
             }
-            Step::Wait { millis } => {
-                let end = self.net.time + u64::from(millis) * 1_000;
-                self.net.time = end;
-            }
+            Step::Wait { millis } => self.net.time += u64::from(millis) * 1_000,
             Step::Join { host, uid, channel } => {
                 let host = usize::from(host) % hosts;
                 let (uid, channel) = (format!("u{uid}"), format!("c{channel}"));
@@ -123,7 +116,7 @@ impl Run {
                     *number += 1;
                     let more = " ".repeat(usize::from(more));
                     let payload = format!("m {client} {number}{more}");
-                    self.net.send_message(client, Frame::text(payload));
+                    self.net.say(client, &payload);
                 }
             }
             Step::Part { client } => {
@@ -133,20 +126,13 @@ impl Run {
             }
             Step::Cut { wire } => {
                 let wires: Vec<usize> = self.net.wires.keys().copied().collect();
-                if !wires.is_empty() {
-                    self.net.cut(wires[usize::from(wire) % wires.len()]);
+                if let Some(wire) = pick(&wires, wire) {
+                    self.net.cut(wire);
                 }
             }
             Step::Stall { wire, side } => {
                 // A client that does not read for long is lagging and may miss messages.
-                let nodes = |wire: &Wire| {
-                    let node = |pipe: &Pipe| matches!(pipe.to, Party::Node(..));
-                    wire.iter().all(node)
-                };
-                let wires = self.net.wires.iter().filter(|(_, wire)| nodes(wire));
-                let wires: Vec<usize> = wires.map(|(id, _)| *id).collect();
-                if !wires.is_empty() {
-                    let wire = wires[usize::from(wire) % wires.len()];
+                if let Some(wire) = pick(&self.net.wires_between(|_, _| true), wire) {
                     self.stalled.insert((wire, usize::from(side)));
                 }
             }
@@ -166,19 +152,7 @@ impl Run {
             }
             Step::Split { hosts } => {
                 self.split = hosts;
-                let apart = |wire: &Wire| match [wire[0].to, wire[1].to] {
-                    [Party::Node(a, _), Party::Node(b, _)] => !self.reach(a, b),
-                    _ => false,
-                };
-                let wires = self.net.wires.iter().filter(|(_, wire)| apart(wire));
-                let wires: Vec<usize> = wires.map(|(id, _)| *id).collect();
-                for wire in wires {
-                    self.net.cut(wire);
-                }
-                let apart = |host: usize| !self.reach(host, FIRST);
-                for session in self.net.sessions_of(apart) {
-                    self.net.lose_session(session);
-                }
+                self.net.partition(|a, b| reach(hosts, a, b));
             }
             Step::Heal => {
                 self.split = 0;
@@ -190,19 +164,9 @@ impl Run {
         }
     }
 
-    /// Whether two hosts, or a host and the engine, reach each other.
-    fn reach(&self, a: usize, b: usize) -> bool {
-        let side = |host: usize| self.split >> host.min(7) & 1;
-        side(a) == side(b)
-    }
-
     fn engine_fault(&mut self, fault: EngineFault) {
         let sessions = self.net.sessions_of(|_| true);
-        let pick = |pick: u8| {
-            sessions
-                .get(usize::from(pick) % sessions.len().max(1))
-                .copied()
-        };
+        let pick = |draw| pick(&sessions, draw);
         match fault {
             EngineFault::Replicate => self.net.replicate(),
             EngineFault::FailOver { split } => self.net.fail_over(split),
@@ -218,13 +182,13 @@ impl Run {
         }
     }
 
-    fn client(&self, pick: u8) -> Option<usize> {
+    fn client(&self, draw: u8) -> Option<usize> {
         let clients = self.net.clients.iter().enumerate();
         let here: Vec<usize> = clients
             .filter(|(_, client)| client.wire.is_some())
             .map(|(number, _)| number)
             .collect();
-        (!here.is_empty()).then(|| here[usize::from(pick) % here.len()])
+        pick(&here, draw)
     }
 
     /// Performs one possible step, if there is one.
@@ -244,7 +208,7 @@ impl Run {
         if let Some((wire, side)) = deliver.get(at) {
             self.net.deliver(*wire, *side);
         } else if let Some((host, peer)) = dials.get(at - deliver.len()) {
-            let works = self.reach(*host, peer.0 as usize);
+            let works = reach(self.split, *host, peer.0 as usize);
             self.net.connect(*host, *peer, works);
         } else if let Some(host) = due.get(at - deliver.len() - dials.len()) {
             self.net.event(*host, Event::Timeout);
@@ -276,6 +240,17 @@ impl Run {
         }
         while self.one(0) {}
     }
+}
+
+/// One of the items, if there are any.
+fn pick<T: Copy>(items: &[T], draw: u8) -> Option<T> {
+    Some(items[usize::from(draw).checked_rem(items.len())?])
+}
+
+/// Whether two hosts, or a host and the engine, reach each other. Each has a bit in `split`.
+fn reach(split: u8, a: usize, b: usize) -> bool {
+    let side = |host: usize| split >> host.min(7) & 1;
+    side(a) == side(b)
 }
 
 /// On failure, the events of the last run are written to the file in `MLES_NET_LOG`.

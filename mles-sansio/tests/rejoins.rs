@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use mles_sansio::{Config, Event, Frame, peering};
+use mles_sansio::Event;
 
-use crate::net::{Net, Packet, Party, seeds};
+use crate::common::open_peering;
+use crate::net::{Net, Packet, Party};
 use crate::search;
 
 #[derive(Clone, Copy, Debug)]
@@ -27,26 +28,15 @@ const LOWER: usize = 1;
 
 /// Two linked nodes in a stable state. Alice is on the upper one and has sent a message.
 fn world(limit: usize) -> Net {
-    let peering = peering::Config {
-        open: true,
-        linger: Duration::ZERO,
-        ..peering::Config::default()
-    };
-    let config = Config {
-        history_limit: limit,
-        peering,
-        ..Config::default()
-    };
-    let mut net = Net::new();
-    for seed in seeds(2) {
-        net.add(config.clone(), &seed, 0);
-    }
-    net.peers(LOWER, &[UPPER]);
-    net.settle(Duration::from_secs(1));
+    let mut config = open_peering();
+    config.history_limit = limit;
+    config.peering.linger = Duration::ZERO;
+    let mut net = Net::chain(vec![config; 2]);
+    net.settle(1);
     assert_eq!(net.upstreams(), [None, Some(UPPER)]);
     net.join(UPPER, "alice", "room");
-    net.send_message(0, Frame::text("m 0"));
-    net.settle(Duration::from_secs(1));
+    net.say(0, "m 0");
+    net.settle(1);
     net.notices.clear();
     net
 }
@@ -58,12 +48,8 @@ fn apply(net: &mut Net, step: Step) {
             net.join(host, &uid, "room");
         }
         Step::Part(client) => net.part(client),
-        Step::Say(client, text) => net.send_message(client, Frame::text(text)),
-        Step::LoseEngine(host) => {
-            for session in net.sessions_of(|other| other == host) {
-                net.lose_session(session);
-            }
-        }
+        Step::Say(client, text) => net.say(client, text),
+        Step::LoseEngine(host) => net.lose_sessions(|other| other == host),
         Step::FailOver => net.fail_over(false),
     }
 }
@@ -137,11 +123,8 @@ fn says(net: &Net, end: &str) -> bool {
 /// How often each message arrived.
 pub(crate) fn heard(net: &Net, client: usize) -> BTreeMap<String, usize> {
     let mut heard = BTreeMap::new();
-    for frame in &net.clients[client].received {
-        let text = String::from_utf8_lossy(&frame.payload).into_owned();
-        if text.starts_with("m ") {
-            *heard.entry(text).or_default() += 1;
-        }
+    for text in net.messages(client) {
+        *heard.entry(text).or_default() += 1;
     }
     heard
 }

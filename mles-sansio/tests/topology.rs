@@ -9,7 +9,7 @@ use mles_sansio::{Config, Event, NodeId, PeerId, peering};
 
 use crate::backbone::LIMITS;
 use crate::net::backbone::FIRST;
-use crate::net::{Net, Packet, Party, Pipe, seeds};
+use crate::net::{Net, Packet, Party, Pipe};
 use crate::search;
 
 /// All delays before dials are zero, so time does not advance.
@@ -30,12 +30,9 @@ fn config() -> Config {
 }
 
 fn world(lists: &[Vec<usize>]) -> Net {
-    let mut net = Net::new();
+    let mut net = Net::of(vec![config(); lists.len()]);
     net.reuse = true;
     net.openings_at_once = lists.len() > 2;
-    for seed in seeds(lists.len()) {
-        net.add(config(), &seed, 0);
-    }
     let engines = lists.iter().flatten().filter(|peer| **peer >= FIRST);
     while engines.clone().any(|peer| net.engine(*peer).is_none()) {
         net.add_engine(LIMITS);

@@ -1,10 +1,6 @@
 //! One fault at a time. Each is noticed and repaired, and is not without the guard against it.
 
-use std::time::Duration;
-
-use mles_sansio::Frame;
-
-use super::{LIMITS, hosts, received};
+use super::{LIMITS, hosts};
 use crate::net::Net;
 use crate::net::backbone::Guard;
 
@@ -14,13 +10,13 @@ fn world(missing: &[Guard]) -> Net {
     net.backbones.missing.extend(missing);
     net.join(0, "alice", "room");
     net.join(1, "bob", "room");
-    net.settle(Duration::from_secs(1));
+    net.settle(1);
     net
 }
 
-fn alice_says(net: &mut Net, text: &'static str) {
-    net.send_message(0, Frame::text(text));
-    net.settle(Duration::from_secs(1));
+fn alice_says(net: &mut Net, text: &str) {
+    net.say(0, text);
+    net.settle(1);
 }
 
 fn lose_next_for_bob(net: &mut Net) {
@@ -36,7 +32,7 @@ fn a_gap_is_noticed_by_the_next_message() {
         lose_next_for_bob(&mut net);
         alice_says(&mut net, "one");
         alice_says(&mut net, "two");
-        received(&net, 1)
+        net.messages(1)
     };
     assert_eq!(run(&[]), ["one", "two"]);
     assert_eq!(run(&[Guard::Counts]), ["two"]);
@@ -48,9 +44,9 @@ fn a_silent_subscription_is_noticed_within_half_a_minute() {
         let mut net = world(missing);
         lose_next_for_bob(&mut net);
         alice_says(&mut net, "one");
-        assert_eq!(received(&net, 1), [""; 0]);
-        net.settle(Duration::from_secs(35));
-        received(&net, 1)
+        assert_eq!(net.messages(1), [""; 0]);
+        net.settle(35);
+        net.messages(1)
     };
     assert_eq!(run(&[]), ["one"]);
     assert_eq!(run(&[Guard::Counts]), [""; 0]);
@@ -66,11 +62,11 @@ fn what_a_failover_loses_comes_back_from_the_hosts() {
         net.fail_over(false);
         // As many messages as were lost, so that the numbers agree again.
         alice_says(&mut net, "two");
-        net.settle(Duration::from_secs(35));
+        net.settle(35);
         let carol = net.join(2, "carol", "room");
-        net.settle(Duration::from_secs(3));
-        assert_eq!(received(&net, 1), ["one", "two"], "P1");
-        received(&net, carol)
+        net.settle(3);
+        assert_eq!(net.messages(1), ["one", "two"], "P1");
+        net.messages(carol)
     };
     assert_eq!(run(&[]), ["one", "two"]);
     // Numbers alone do not show it.
@@ -80,18 +76,16 @@ fn what_a_failover_loses_comes_back_from_the_hosts() {
 #[test]
 fn a_host_without_the_engine_goes_on_alone() {
     let mut net = world(&[]);
-    net.engines_reachable = false;
-    for session in net.sessions_of(|_| true) {
-        net.lose_session(session);
-    }
-    net.settle(Duration::from_secs(1));
+    net.engines_are_away = true;
+    net.lose_sessions(|_| true);
+    net.settle(1);
     let carol = net.join(0, "carol", "room");
     alice_says(&mut net, "one");
-    assert_eq!(received(&net, carol), ["one"]);
-    assert_eq!(received(&net, 1), [""; 0]);
-    net.engines_reachable = true;
-    net.settle(Duration::from_secs(40));
-    assert_eq!(received(&net, 1), ["one"]);
+    assert_eq!(net.messages(carol), ["one"]);
+    assert_eq!(net.messages(1), [""; 0]);
+    net.engines_are_away = false;
+    net.settle(40);
+    assert_eq!(net.messages(1), ["one"]);
 }
 
 /// The clock of alice's host is five hours ahead while she says one thing.
@@ -99,17 +93,17 @@ fn a_host_without_the_engine_goes_on_alone() {
 fn a_wrong_clock_cuts_nobody_off() {
     let mut net = world(&[]);
     let carol = net.join(2, "carol", "room");
-    net.settle(Duration::from_secs(1));
+    net.settle(1);
     net.set_clock(0, 5 * 3_600_000_000);
-    net.send_message(0, Frame::text("one"));
-    net.settle(Duration::from_secs(2));
+    net.say(0, "one");
+    net.settle(2);
     net.set_clock(0, 0);
-    net.settle(Duration::from_secs(40));
+    net.settle(40);
     alice_says(&mut net, "two");
     for client in [1, carol] {
-        assert_eq!(received(&net, client), ["one", "two"]);
+        assert_eq!(net.messages(client), ["one", "two"]);
     }
     let dave = net.join(2, "dave", "room");
-    net.settle(Duration::from_secs(3));
-    assert_eq!(received(&net, dave), ["one", "two"]);
+    net.settle(3);
+    assert_eq!(net.messages(dave), ["one", "two"]);
 }

@@ -3,9 +3,6 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::time::Duration;
-
-use mles_sansio::Frame;
 
 use super::{LIMITS, hosts};
 use crate::net::Net;
@@ -16,8 +13,8 @@ use crate::rejoins::{Step, explore, heard, once};
 fn world() -> Net {
     let mut net = hosts(2, LIMITS);
     net.join(0, "alice", "room");
-    net.send_message(0, Frame::text("m 0"));
-    net.settle(Duration::from_secs(1));
+    net.say(0, "m 0");
+    net.settle(1);
     net.replicate();
     net.notices.clear();
     net
@@ -26,7 +23,7 @@ fn world() -> Net {
 /// What the second client has when all faults are over.
 fn finally_heard(net: &Net) -> BTreeMap<String, usize> {
     let mut net = net.clone();
-    net.settle(Duration::from_secs(10));
+    net.settle(10);
     heard(&net, 1)
 }
 
@@ -58,7 +55,7 @@ fn the_engine_fails_while_a_client_speaks() {
     for fault in [Step::LoseEngine(0), Step::LoseEngine(1), Step::FailOver] {
         let mut start = world();
         start.join(1, "bob", "room");
-        start.settle(Duration::from_secs(1));
+        start.settle(1);
         let script = [Step::Say(0, "m 1"), fault, Step::Say(0, "m 2")];
         let (ends, _) = explore(start, &script, |net| {
             assert_eq!(finally_heard(net), once(&["m 0", "m 1", "m 2"]));

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::Frame;
-
-use super::{LIMITS, hosts, received};
+use super::{LIMITS, hosts};
 use crate::engine::Limits;
 
 /// Two hosts without the engine accept two messages each, then a third host with it two more. What
@@ -12,20 +10,19 @@ use crate::engine::Limits;
 fn newcomer(limits: Limits) -> Vec<String> {
     let mut net = hosts(4, limits);
     let clients = [0, 1, 2].map(|host| net.join(host, &format!("u{host}"), "room"));
-    net.settle(Duration::from_secs(1));
-    net.engines_reachable = false;
-    for session in net.sessions_of(|host| host < 2) {
-        net.lose_session(session);
-    }
+    net.settle(1);
+    net.engines_are_away = true;
+    net.lose_sessions(|host| host < 2);
     for (number, client) in [0, 0, 1, 1, 2, 2].into_iter().enumerate() {
-        net.send_message(clients[client], Frame::text(format!("{number}")));
-        net.settle(Duration::from_millis(1));
+        net.say(clients[client], &format!("{number}"));
+        net.settle_for(Duration::from_millis(1));
     }
-    net.engines_reachable = true;
-    net.settle(Duration::from_secs(60));
+    net.engines_are_away = false;
+    net.settle(60);
     let newcomer = net.join(3, "new", "room");
-    net.settle(Duration::from_secs(3));
-    received(&net, newcomer).split_off(received(&net, newcomer).len() - 2)
+    net.settle(3);
+    let messages = net.messages(newcomer);
+    messages[messages.len() - 2..].to_vec()
 }
 
 /// P4

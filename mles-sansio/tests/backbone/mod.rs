@@ -1,11 +1,9 @@
 //! Hosts that share their channels through an engine (spec/peering.md, G2).
 
-use std::time::Duration;
-
-use mles_sansio::{Config, peering};
+use mles_sansio::Config;
 
 use crate::engine::Limits;
-use crate::net::{Net, seeds};
+use crate::net::Net;
 
 mod faults;
 mod interleavings;
@@ -24,25 +22,15 @@ pub(crate) const LIMITS: Limits = Limits {
 
 /// Hosts that have one engine as their only peer.
 fn hosts(count: usize, limits: Limits) -> Net {
-    let mut net = Net::new();
+    let config = Config {
+        history_limit: limits.entries,
+        ..Config::default()
+    };
+    let mut net = Net::of(vec![config; count]);
     let engine = net.add_engine(limits);
-    for seed in seeds(count) {
-        let peering = peering::Config::default();
-        let config = Config {
-            history_limit: limits.entries,
-            peering,
-            ..Config::default()
-        };
-        let host = net.add(config, &seed, 0);
+    for host in 0..count {
         net.peers(host, &[engine]);
     }
-    net.settle(Duration::from_secs(1));
+    net.settle(1);
     net
-}
-
-/// What a client has received, besides announcements.
-fn received(net: &Net, client: usize) -> Vec<String> {
-    let frames = net.clients[client].received.iter();
-    let texts = frames.map(|frame| String::from_utf8_lossy(&frame.payload).into_owned());
-    texts.filter(|text| !text.starts_with('{')).collect()
 }

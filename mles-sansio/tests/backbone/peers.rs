@@ -1,31 +1,21 @@
 //! Hosts that share an engine and also peer with each other, or with others (G2).
 
-use std::time::Duration;
+use mles_sansio::NodeId;
 
-use mles_sansio::{Config, Frame, NodeId, peering};
-
-use super::{LIMITS, received};
+use super::LIMITS;
+use crate::common::open_peering;
+use crate::net::Net;
 use crate::net::backbone::FIRST;
-use crate::net::{Net, seeds};
 
 const ENGINE: usize = FIRST;
 const OTHER_ENGINE: usize = FIRST + 1;
 
 /// Hosts with these peers, each with a client.
 fn world(lists: &[&[usize]]) -> Net {
-    let mut net = Net::new();
+    let mut net = Net::of(vec![open_peering(); lists.len()]);
     net.add_engine(LIMITS);
     net.add_engine(LIMITS);
-    for (host, seed) in seeds(lists.len()).iter().enumerate() {
-        let peering = peering::Config {
-            open: true,
-            ..peering::Config::default()
-        };
-        let config = Config {
-            peering,
-            ..Config::default()
-        };
-        net.add(config, seed, 0);
+    for host in 0..lists.len() {
         net.join(host, &format!("u{host}"), "room");
     }
     for (host, list) in lists.iter().enumerate() {
@@ -42,11 +32,11 @@ fn paths(net: &Net) -> Vec<&[NodeId]> {
 fn all_talk(net: &mut Net, round: usize) {
     let count = net.clients.len();
     for client in 0..count {
-        net.send_message(client, Frame::text(format!("{round} {client}")));
+        net.say(client, &format!("{round} {client}"));
     }
-    net.settle(Duration::from_secs(5));
+    net.settle(5);
     for client in 0..count {
-        let mut received = received(net, client);
+        let mut received = net.messages(client);
         received.retain(|text| text.starts_with(&format!("{round} ")));
         received.sort();
         let others = (0..count).filter(|other| *other != client);
@@ -59,7 +49,7 @@ fn all_talk(net: &mut Net, round: usize) {
 #[test]
 fn another_tree_is_hung_below_the_engine() {
     let mut net = world(&[&[ENGINE, 1], &[2], &[]]);
-    net.settle(Duration::from_secs(30));
+    net.settle(30);
     let engine = NodeId::backbone(0);
     assert_eq!(paths(&net)[0], [engine]);
     assert!(paths(&net).iter().all(|path| path[0] == engine));
@@ -72,15 +62,13 @@ fn peers_stand_in_for_the_engine() {
     let mut net = world(&[&[ENGINE, 1, 2], &[ENGINE, 0, 2], &[ENGINE, 0, 1]]);
     let engine = NodeId::backbone(0);
     for round in 0..3 {
-        net.engines_reachable = false;
-        for session in net.sessions_of(|_| true) {
-            net.lose_session(session);
-        }
-        net.settle(Duration::from_secs(60));
+        net.engines_are_away = true;
+        net.lose_sessions(|_| true);
+        net.settle(60);
         assert!(paths(&net).iter().all(|path| !path.contains(&engine)));
         all_talk(&mut net, 2 * round);
-        net.engines_reachable = true;
-        net.settle(Duration::from_secs(400));
+        net.engines_are_away = false;
+        net.settle(400);
         assert_eq!(paths(&net), [[engine]; 3]);
         all_talk(&mut net, 2 * round + 1);
     }
@@ -90,9 +78,9 @@ fn peers_stand_in_for_the_engine() {
 #[test]
 fn two_engines_do_not_meet() {
     let mut net = world(&[&[ENGINE, 1], &[OTHER_ENGINE]]);
-    net.settle(Duration::from_secs(1200));
+    net.settle(1200);
     net.log = Some(Vec::new());
-    net.settle(Duration::from_secs(600));
+    net.settle(600);
     let log = net.log.take().unwrap();
     let dials = log.iter().filter(|line| line.contains("-> dial")).count();
     assert!((1..=3).contains(&dials), "{dials} probes in ten minutes");

@@ -3,32 +3,26 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Config, Frame, Seed};
+use mles_sansio::Seed;
 
-use super::harness::{
-    announcement, config, net, plain, received, received_by_foreign_client, send_message, settle,
-    texts,
-};
-use crate::net::{Net, seeds};
+use super::harness::{announcement, config, meet, net, net_with};
+use crate::common::open_peering;
+use crate::net::{Net, messages, seeds};
 
 #[test]
 fn a_restarted_node_gets_the_history_once() {
     // B1.6: everything in the replay is new here, and nothing is sent back.
     let mut net = net();
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(0, "alice", "room");
-    settle(&mut net, 5);
+    let (alice, eve) = meet(&mut net, 0);
     for text in ["one", "two", "two"] {
-        send_message(&mut net, alice, text);
+        net.say(alice, text);
     }
-    settle(&mut net, 5);
+    net.settle(5);
     net.restart(0, &Seed([9; 32]), &[]);
     let bob = net.join(0, "bob", "room");
-    settle(&mut net, 60);
-    let texts: Vec<String> = received(&net, bob);
-    let messages: Vec<&String> = texts.iter().filter(|text| !text.starts_with('{')).collect();
-    assert_eq!(messages, ["one", "two", "two"]);
-    assert_eq!(received_by_foreign_client(&net, eve), ["one", "two", "two"]);
+    net.settle(60);
+    assert_eq!(net.messages(bob), ["one", "two", "two"]);
+    assert_eq!(net.foreign_messages(eve), ["one", "two", "two"]);
 }
 
 #[test]
@@ -36,23 +30,14 @@ fn two_histories_are_compared() {
     // B1.6, B1.7: a node has its history from another node, which was bridged before. Common
     // messages are not repeated on either side, and what the older server has evicted is not sent
     // again. Messages that only the node has are sent.
-    let mut net = Net::new();
-    let seeds = seeds(3);
-    net.add(config(), &seeds[0], 0);
-    net.add(plain(), &seeds[1], 0);
+    let mut net = Net::chain([config(), open_peering()]);
     net.older.limit = Some(4);
-    net.peers(1, &[0]);
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(1, "alice", "room");
-    settle(&mut net, 5);
+    let (alice, eve) = meet(&mut net, 1);
     for text in ["a", "b", "a", "b", "c", "d"] {
-        send_message(&mut net, alice, text);
-        settle(&mut net, 1);
+        net.say(alice, text);
+        net.settle(1);
     }
-    assert_eq!(
-        received_by_foreign_client(&net, eve),
-        ["a", "b", "a", "b", "c", "d"]
-    );
+    assert_eq!(net.foreign_messages(eve), ["a", "b", "a", "b", "c", "d"]);
     // The bridged node is lost, alice's node continues alone, and the other one restarts without
     // history.
     net.restart(0, &Seed([9; 32]), &[]);
@@ -60,40 +45,29 @@ fn two_histories_are_compared() {
         net.deliver(wire, side);
     }
     assert_eq!(net.upstreams()[1], None);
-    send_message(&mut net, alice, "e");
-    net.foreign_send(eve, Frame::text("f"));
-    settle(&mut net, 60);
+    net.say(alice, "e");
+    net.foreign_send(eve, "f");
+    net.settle(60);
     assert_eq!(
-        received_by_foreign_client(&net, eve),
+        net.foreign_messages(eve),
         ["a", "b", "a", "b", "c", "d", "e"]
     );
-    let messages: Vec<String> = received(&net, alice);
-    let heard = messages.iter().filter(|text| !text.starts_with('{'));
-    assert_eq!(heard.collect::<Vec<_>>(), ["f"]);
+    assert_eq!(net.messages(alice), ["f"]);
 }
 
 #[test]
 fn repeated_messages_at_the_end_of_the_history() {
     // B1.7: the newest common message is found although an equal one precedes it.
-    let mut net = Net::new();
-    let seeds = seeds(2);
-    net.add(config(), &seeds[0], 0);
-    net.add(plain(), &seeds[1], 0);
+    let mut net = Net::chain([config(), open_peering()]);
     net.older.limit = Some(3);
-    net.peers(1, &[0]);
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(1, "alice", "room");
-    settle(&mut net, 5);
+    let (alice, eve) = meet(&mut net, 1);
     for text in ["ok", "a", "ok", "b", "ok"] {
-        send_message(&mut net, alice, text);
-        settle(&mut net, 1);
+        net.say(alice, text);
+        net.settle(1);
     }
     net.restart(0, &Seed([9; 32]), &[]);
-    settle(&mut net, 60);
-    assert_eq!(
-        received_by_foreign_client(&net, eve),
-        ["ok", "a", "ok", "b", "ok"]
-    );
+    net.settle(60);
+    assert_eq!(net.foreign_messages(eve), ["ok", "a", "ok", "b", "ok"]);
 }
 
 #[test]
@@ -101,54 +75,44 @@ fn a_restarted_server_gets_the_history() {
     // B1.7, B1.8: over connections of a node that did not exist before.
     let mut net = net();
     let alice = net.join(0, "alice", "room");
-    settle(&mut net, 5);
+    net.settle(5);
     for text in ["one", "two"] {
-        send_message(&mut net, alice, text);
+        net.say(alice, text);
     }
-    settle(&mut net, 60);
+    net.settle(60);
     net.older_restarts();
     // Confirmed messages are not sent again, as the clients of the server got them.
-    settle(&mut net, 60);
-    let messages = |net: &Net| {
-        let mut texts = texts(&net.older.history["room"]);
-        texts.retain(|text| !text.starts_with('{'));
-        texts
-    };
-    assert_eq!(messages(&net), Vec::<String>::new());
+    net.settle(60);
+    assert_eq!(messages(&net.older.history["room"]), [""; 0]);
     // A new bridge sends the history of the node.
     net.part(alice);
-    settle(&mut net, 15 * 60);
+    net.settle(15 * 60);
     assert_eq!(
         net.older.sessions.len(),
         0,
         "B1.2: nobody is interested any more"
     );
-    let _ = net.join(0, "alice", "room");
-    settle(&mut net, 60);
-    assert_eq!(messages(&net), ["one", "two"]);
+    net.join(0, "alice", "room");
+    net.settle(60);
+    assert_eq!(messages(&net.older.history["room"]), ["one", "two"]);
 }
 
 #[test]
 fn a_node_without_history() {
     // B1.4: messages accepted before the first connection are sent later.
-    let mut net = Net::new();
-    let config = Config {
-        history_limit: 0,
-        ..config()
-    };
-    net.add(config, &seeds(1)[0], 0);
+    let mut net = net_with(|it| it.history_limit = 0);
     let eve = net.foreign_join("eve", "room");
     let alice = net.join(0, "alice", "room");
-    send_message(&mut net, alice, "early");
+    net.say(alice, "early");
     net.deliver_all();
-    settle(&mut net, 5);
-    send_message(&mut net, alice, "late");
-    net.foreign_send(eve, Frame::text("hi"));
-    settle(&mut net, 5);
+    net.settle(5);
+    net.say(alice, "late");
+    net.foreign_send(eve, "hi");
+    net.settle(5);
     net.older_loses_all();
-    settle(&mut net, 60);
-    assert_eq!(received_by_foreign_client(&net, eve), ["early", "late"]);
-    let heard = received(&net, alice);
+    net.settle(60);
+    assert_eq!(net.foreign_messages(eve), ["early", "late"]);
+    let heard = net.received(alice);
     assert_eq!(heard, [&announcement("eve"), "hi"]);
 }
 
@@ -156,20 +120,14 @@ fn a_node_without_history() {
 fn a_restarted_root_gets_the_history_from_below() {
     // B1.2, B1.6: the other server answers at once, while the history of the node below is still on
     // the way.
-    let mut net = Net::new();
-    let seeds = seeds(2);
-    net.add(config(), &seeds[0], 0);
-    net.add(plain(), &seeds[1], 0);
-    net.peers(1, &[0]);
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(1, "alice", "room");
-    settle(&mut net, 5);
+    let mut net = Net::chain([config(), open_peering()]);
+    let (alice, eve) = meet(&mut net, 1);
     for text in ["a", "b"] {
-        send_message(&mut net, alice, text);
+        net.say(alice, text);
     }
-    settle(&mut net, 1);
-    net.foreign_send(eve, Frame::text("c"));
-    settle(&mut net, 60);
+    net.settle(1);
+    net.foreign_send(eve, "c");
+    net.settle(60);
     net.restart(0, &Seed([9; 32]), &[]);
     for _ in 0..1000 {
         if let Some((host, dial)) = net.bridge_dials.first().copied() {
@@ -184,9 +142,9 @@ fn a_restarted_root_gets_the_history_from_below() {
             net.advance(Duration::from_secs(60));
         }
     }
-    settle(&mut net, 60);
-    assert_eq!(received_by_foreign_client(&net, eve), ["a", "b"]);
-    let heard = received(&net, alice);
+    net.settle(60);
+    assert_eq!(net.foreign_messages(eve), ["a", "b"]);
+    let heard = net.received(alice);
     assert_eq!(heard.iter().filter(|text| *text == "c").count(), 1);
     assert!(!heard.contains(&"a".to_owned()));
 }
@@ -196,17 +154,15 @@ fn a_server_with_a_longer_history() {
     // B1.8: its replays are recognised although they are longer than this node's history.
     let mut net = net();
     net.older.limit = Some(3000);
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(0, "alice", "room");
-    settle(&mut net, 5);
+    let (alice, eve) = meet(&mut net, 0);
     for number in 0..2000 {
-        net.foreign_send(eve, Frame::text(number.to_string()));
+        net.foreign_send(eve, number.to_string());
     }
-    settle(&mut net, 5);
+    net.settle(5);
     for _ in 0..3 {
         net.older_loses_all();
-        settle(&mut net, 60);
-        assert_eq!(received(&net, alice).len(), 2001);
+        net.settle(60);
+        assert_eq!(net.received(alice).len(), 2001);
     }
 }
 
@@ -214,17 +170,17 @@ fn a_server_with_a_longer_history() {
 fn joins_are_announced_once() {
     // B1.6: the other server replays every join of eve, and those of this node's former sessions.
     let mut net = net();
-    let _ = net.foreign_join("eve", "room");
+    net.foreign_join("eve", "room");
     let alice = net.join(0, "alice", "room");
-    settle(&mut net, 10);
-    let _ = net.foreign_join("eve", "room");
+    net.settle(10);
+    net.foreign_join("eve", "room");
     net.older_loses_all();
-    settle(&mut net, 30);
-    assert_eq!(received(&net, alice), [announcement("eve")]);
+    net.settle(30);
+    assert_eq!(net.received(alice), [announcement("eve")]);
     // The same seed gives the same node id.
     net.restart(0, &seeds(1)[0], &[]);
     let bob = net.join(0, "bob", "room");
-    settle(&mut net, 30);
+    net.settle(30);
     let joins = ["eve", "alice"].map(announcement);
-    assert_eq!(received(&net, bob), joins);
+    assert_eq!(net.received(bob), joins);
 }

@@ -1,64 +1,38 @@
-//! Networks with bridges, and what clients receive on both sides.
+//! Networks with bridges.
 
-use std::time::Duration;
+use mles_sansio::{BridgeTrouble, Config, Notice};
 
-use mles_sansio::{BridgeTrouble, Config, Frame, Notice, header, peering};
-
-use crate::net::{Net, seeds};
+use crate::common::{self, open_peering_with};
+use crate::net::Net;
 
 pub(crate) const ADDRESS: &str = "wss://older.example";
 
+/// The settings of a node with a bridge.
 pub(crate) fn config() -> Config {
-    Config {
-        bridges: vec![ADDRESS.into()],
-        ..plain()
-    }
-}
-
-pub(crate) fn plain() -> Config {
-    Config {
-        peering: peering::Config {
-            open: true,
-            ..peering::Config::default()
-        },
-        ..Config::default()
-    }
+    open_peering_with(|it| it.bridges = vec![ADDRESS.into()])
 }
 
 /// A node with a bridge.
 pub(crate) fn net() -> Net {
-    let mut net = Net::new();
-    net.add(config(), &seeds(1)[0], 0);
-    net
+    Net::of([config()])
 }
 
-pub(crate) fn settle(net: &mut Net, seconds: u64) {
-    net.settle(Duration::from_secs(seconds));
+pub(crate) fn net_with(change: impl FnOnce(&mut Config)) -> Net {
+    let mut config = config();
+    change(&mut config);
+    Net::of([config])
 }
 
-pub(crate) fn texts(frames: &[Frame]) -> Vec<String> {
-    let text = |frame: &Frame| String::from_utf8_lossy(&frame.payload).into_owned();
-    frames.iter().map(text).collect()
-}
-
-pub(crate) fn received(net: &Net, client: usize) -> Vec<String> {
-    texts(&net.clients[client].received)
-}
-
-/// Messages that a client of the older server received, without announcements.
-pub(crate) fn received_by_foreign_client(net: &Net, client: usize) -> Vec<String> {
-    let mut texts = texts(&net.older.clients[client].received);
-    texts.retain(|text| !text.starts_with('{'));
-    texts
+/// Eve joins the older server and alice this host, and the bridge opens. Returns alice and eve.
+pub(crate) fn meet(net: &mut Net, host: usize) -> (usize, usize) {
+    let eve = net.foreign_join("eve", "room");
+    let alice = net.join(host, "alice", "room");
+    net.settle(5);
+    (alice, eve)
 }
 
 pub(crate) fn announcement(uid: &str) -> String {
-    let frame = header::announcement(uid, "room");
-    texts(&[frame]).remove(0)
-}
-
-pub(crate) fn send_message(net: &mut Net, client: usize, text: &str) {
-    net.send_message(client, Frame::text(text.to_owned()));
+    common::announcement(uid, "room")
 }
 
 pub(crate) fn troubles(net: &Net) -> Vec<BridgeTrouble> {

@@ -1,11 +1,10 @@
 //! Bridges with random failures.
 
-use mles_sansio::{Event, Frame, Seed};
+use mles_sansio::Seed;
 
-use super::harness::{
-    config, net, plain, received, received_by_foreign_client, send_message, settle,
-};
-use crate::net::{Net, Party, Wire, seeds};
+use super::harness::{config, net};
+use crate::common::open_peering;
+use crate::net::Net;
 use crate::search;
 
 /// Close codes that rule out a retry, and others.
@@ -37,8 +36,7 @@ impl Life {
     }
 
     fn eve_says(&mut self, text: &str) {
-        self.net
-            .foreign_send(self.eve, Frame::text(text.to_owned()));
+        self.net.foreign_send(self.eve, text);
     }
 
     /// One random step: the other server closes connections, dials are answered, time passes, or
@@ -61,7 +59,7 @@ impl Life {
             }
             4 | 5 => {
                 let seconds = [1, 10, 30, 300][self.below(4)];
-                settle(&mut self.net, seconds);
+                self.net.settle(seconds);
             }
             _ => {
                 for _ in 0..self.below(9) {
@@ -71,22 +69,10 @@ impl Life {
                         self.net.deliver(wire, side);
                     }
                 }
-                while let Some(host) = self.net.due().first().copied() {
-                    self.net.event(host, Event::Timeout);
-                }
+                self.net.run_timers();
             }
         }
     }
-}
-
-/// A node, and one with the bridge below it.
-fn below_another() -> Net {
-    let mut net = Net::new();
-    for (config, seed) in [plain(), config()].into_iter().zip(seeds(2)) {
-        net.add(config, &seed, 0);
-    }
-    net.peers(1, &[0]);
-    net
 }
 
 /// The texts with this prefix.
@@ -107,7 +93,7 @@ fn random_failures_of_one_bridge() {
             match life.below(4) {
                 0 => {
                     mine.push(format!("alice {number}"));
-                    send_message(&mut life.net, alice, &mine[mine.len() - 1]);
+                    life.net.say(alice, &mine[mine.len() - 1]);
                 }
                 1 => {
                     hers.push(format!("eve {number}"));
@@ -116,9 +102,9 @@ fn random_failures_of_one_bridge() {
                 _ => life.go_on(),
             }
         }
-        settle(&mut life.net, 15 * 60);
-        assert_eq!(of("eve", received(&life.net, alice)), hers);
-        assert_eq!(received_by_foreign_client(&life.net, life.eve), mine);
+        life.net.settle(15 * 60);
+        assert_eq!(of("eve", life.net.received(alice)), hers);
+        assert_eq!(life.net.foreign_messages(life.eve), mine);
     });
 }
 
@@ -127,7 +113,7 @@ fn random_failures_in_a_network() {
     // The same with a node above the bridged one. The link between them breaks repeatedly, and the
     // channel is used or unused.
     search::lives((100, 500), |seed| {
-        let mut life = Life::new(below_another(), seed);
+        let mut life = Life::new(Net::chain([open_peering(), config()]), seed);
         let alice = life.net.join(0, "alice", "room");
         let mut bob = life.net.join(1, "bob", "room");
         let mut said = [const { Vec::new() }; 3];
@@ -135,39 +121,34 @@ fn random_failures_in_a_network() {
             match life.below(14) {
                 0 | 1 => {
                     said[0].push(format!("alice {number}"));
-                    send_message(&mut life.net, alice, &said[0][said[0].len() - 1]);
+                    life.net.say(alice, &said[0][said[0].len() - 1]);
                 }
                 2 | 3 => {
                     said[1].push(format!("bob {number}"));
-                    send_message(&mut life.net, bob, &said[1][said[1].len() - 1]);
+                    life.net.say(bob, &said[1][said[1].len() - 1]);
                 }
                 4 | 5 => {
                     said[2].push(format!("eve {number}"));
                     life.eve_says(&said[2][said[2].len() - 1]);
                 }
                 6 => {
-                    let node = |party| matches!(party, Party::Node(..));
-                    let between = |wire: &Wire| wire.iter().all(|pipe| node(pipe.to));
-                    let link = life.net.wires.iter().find(|(_, wire)| between(wire));
-                    if let Some(wire) = link.map(|(wire, _)| *wire) {
-                        life.net.cut(wire);
+                    if let Some(wire) = life.net.wires_between(|_, _| true).first() {
+                        life.net.cut(*wire);
                     }
                 }
                 7 => {
                     life.net.deliver_all(); // His messages have arrived.
                     life.net.part(bob);
                     let seconds = [1, 30, 11 * 60][life.below(3)];
-                    settle(&mut life.net, seconds);
+                    life.net.settle(seconds);
                     bob = life.net.join(1, "bob", "room");
                 }
                 _ => life.go_on(),
             }
         }
-        settle(&mut life.net, 15 * 60);
-        let (here, there) = (
-            received(&life.net, alice),
-            received_by_foreign_client(&life.net, life.eve),
-        );
+        life.net.settle(15 * 60);
+        let here = life.net.received(alice);
+        let there = life.net.foreign_messages(life.eve);
         assert_eq!(of("eve", here.clone()), said[2]);
         assert_eq!(of("bob", here), said[1]);
         assert_eq!(of("bob", there.clone()), said[1]);
@@ -180,7 +161,7 @@ fn random_restarts() {
     // Nodes restart without history at any time, with and without a node above. In the end the
     // bridge works again.
     search::lives((50, 200), |seed| {
-        let mut life = Life::new(below_another(), seed);
+        let mut life = Life::new(Net::chain([open_peering(), config()]), seed);
         let mut clients = Vec::new();
         for number in 0..80 {
             let text = format!("text {}", number % 7);
@@ -191,7 +172,7 @@ fn random_restarts() {
                 }
                 1 | 2 if !clients.is_empty() => {
                     let client = clients[life.below(clients.len())];
-                    send_message(&mut life.net, client, &text);
+                    life.net.say(client, &text);
                 }
                 3 | 4 => life.eve_says(&text),
                 5 if life.below(3) == 0 => {
@@ -210,15 +191,15 @@ fn random_restarts() {
             }
         }
         let bob = life.net.join(1, "bob", "room");
-        settle(&mut life.net, 15 * 60);
-        send_message(&mut life.net, bob, "from here");
+        life.net.settle(15 * 60);
+        life.net.say(bob, "from here");
         life.eve_says("from there");
-        settle(&mut life.net, 60);
+        life.net.settle(60);
         assert_eq!(
-            of("from", received_by_foreign_client(&life.net, life.eve)),
+            of("from", life.net.foreign_messages(life.eve)),
             ["from here"]
         );
-        assert_eq!(of("from", received(&life.net, bob)), ["from there"]);
+        assert_eq!(of("from", life.net.received(bob)), ["from there"]);
         assert_eq!(life.net.older.sessions.len(), 1);
     });
 }

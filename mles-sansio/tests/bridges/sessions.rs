@@ -2,40 +2,32 @@
 
 use std::time::Duration;
 
-use mles_sansio::{BridgeTrouble, DialFault, Frame, Notice};
+use mles_sansio::{BridgeTrouble, DialFault, Notice};
 
+use super::harness::{announcement, meet, net, troubles};
+use crate::common::text_of;
 use crate::net::Net;
-
-use super::harness::{
-    announcement, net, received, received_by_foreign_client, send_message, settle, texts, troubles,
-};
 
 #[test]
 fn a_lost_connection_is_replaced() {
     // B1.8: messages sent meanwhile on either side arrive once, although the older server replays
     // its whole history each time, and "again" is sent twice.
     let mut net = net();
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(0, "alice", "room");
-    settle(&mut net, 5);
+    let (alice, eve) = meet(&mut net, 0);
     let mut here = vec![announcement("eve")];
     let mut there = Vec::new();
     for round in 0..5 {
         net.older_loses_all();
         let (mine, hers) = (format!("alice {round}"), format!("eve {round}"));
-        send_message(&mut net, alice, &mine);
-        send_message(&mut net, alice, "again");
-        net.foreign_send(eve, Frame::text(hers.clone()));
-        net.foreign_send(eve, Frame::text("again"));
+        net.say(alice, &mine);
+        net.say(alice, "again");
+        net.foreign_send(eve, hers.clone());
+        net.foreign_send(eve, "again");
         here.extend([hers, "again".into()]);
         there.extend([mine, "again".into()]);
-        settle(&mut net, 60);
-        assert_eq!(received(&net, alice), here, "round {round}");
-        assert_eq!(
-            received_by_foreign_client(&net, eve),
-            there,
-            "round {round}"
-        );
+        net.settle(60);
+        assert_eq!(net.received(alice), here, "round {round}");
+        assert_eq!(net.foreign_messages(eve), there, "round {round}");
     }
 }
 
@@ -43,23 +35,18 @@ fn a_lost_connection_is_replaced() {
 fn lost_messages_are_sent_again() {
     // B1.8
     let mut net = net();
-    let eve = net.foreign_join("eve", "room");
-    let alice = net.join(0, "alice", "room");
-    settle(&mut net, 5);
-    send_message(&mut net, alice, "arrives");
-    settle(&mut net, 1);
-    send_message(&mut net, alice, "is lost");
+    let (alice, eve) = meet(&mut net, 0);
+    net.say(alice, "arrives");
+    net.settle(1);
+    net.say(alice, "is lost");
     // The message reaches the node. The connection breaks while it is in the socket.
     while net.hosts[0].node.stats().messages < 2 {
         let (wire, side) = net.deliverable()[0];
         net.deliver(wire, side);
     }
     net.older_loses_all();
-    settle(&mut net, 60);
-    assert_eq!(
-        received_by_foreign_client(&net, eve),
-        ["arrives", "is lost"]
-    );
+    net.settle(60);
+    assert_eq!(net.foreign_messages(eve), ["arrives", "is lost"]);
 }
 
 #[test]
@@ -74,18 +61,16 @@ fn an_unreachable_server_is_retried() {
         while let Some((host, dial)) = net.bridge_dials.first().copied() {
             net.connect_bridge(host, dial, false);
         }
-        while let Some(host) = net.due().first().copied() {
-            net.event(host, mles_sansio::Event::Timeout);
-        }
+        net.run_timers();
         net.advance(Duration::from_secs(10));
     }
     assert_eq!(
         troubles(&net),
         [BridgeTrouble::Dial(DialFault::Unreachable)]
     );
-    send_message(&mut net, alice, "patience");
-    settle(&mut net, 60);
-    assert_eq!(received_by_foreign_client(&net, eve), ["patience"]);
+    net.say(alice, "patience");
+    net.settle(60);
+    assert_eq!(net.foreign_messages(eve), ["patience"]);
 }
 
 #[test]
@@ -94,18 +79,16 @@ fn a_refusing_server_is_retried() {
     let mut net = net();
     net.older.refuses = Some(4001);
     let alice = net.join(0, "alice", "room");
-    settle(&mut net, 60);
+    net.settle(60);
     assert_eq!(troubles(&net), [BridgeTrouble::Refused(4001)]);
     let before = net.older.next_session();
-    settle(&mut net, 200);
+    net.settle(200);
     assert_eq!(net.older.next_session(), before);
     net.older.refuses = None;
-    send_message(&mut net, alice, "hello?");
-    settle(&mut net, 120);
-    assert_eq!(
-        texts(&net.older.history["room"])[1..],
-        [announcement("alice"), "hello?".into()]
-    );
+    net.say(alice, "hello?");
+    net.settle(120);
+    let there: Vec<_> = net.older.history["room"].iter().map(text_of).collect();
+    assert_eq!(there[1..], [announcement("alice"), "hello?".into()]);
 }
 
 #[test]
@@ -115,15 +98,15 @@ fn a_silent_connection_is_replaced() {
     let mut net = net();
     let eve = net.foreign_join("eve", "room");
     let alice = net.join(0, "alice", "room");
-    settle(&mut net, 60);
+    net.settle(60);
     let sessions = net.older.next_session();
     net.older_falls_silent();
-    send_message(&mut net, alice, "into the void");
-    settle(&mut net, 60);
+    net.say(alice, "into the void");
+    net.settle(60);
     assert_eq!(net.older.next_session(), sessions);
-    settle(&mut net, 60);
+    net.settle(60);
     assert_eq!(net.older.next_session(), sessions + 1);
-    assert_eq!(received_by_foreign_client(&net, eve), ["into the void"]);
+    assert_eq!(net.foreign_messages(eve), ["into the void"]);
 }
 
 #[test]
@@ -139,11 +122,11 @@ fn a_silent_connection_is_replaced_under_load() {
             net.older_falls_silent();
         }
         said.push(format!("{second}"));
-        send_message(&mut net, alice, &said[second]);
-        settle(&mut net, 1);
+        net.say(alice, &said[second]);
+        net.settle(1);
     }
     assert_eq!(net.older.next_session(), 2);
-    assert_eq!(received_by_foreign_client(&net, eve), said);
+    assert_eq!(net.foreign_messages(eve), said);
 }
 
 #[test]
@@ -152,9 +135,9 @@ fn a_server_that_refuses_without_a_reason() {
     let mut net = net();
     net.older.refuses = Some(1005);
     let alice = net.join(0, "alice", "room");
-    settle(&mut net, 200);
+    net.settle(200);
     net.older.refuses = None;
-    settle(&mut net, 40);
+    net.settle(40);
     assert_eq!(troubles(&net), [BridgeTrouble::Refused(1005)]);
     let bridged = |net: &Net| {
         let notices = net.notices.iter();
@@ -163,10 +146,10 @@ fn a_server_that_refuses_without_a_reason() {
     };
     assert_eq!(bridged(&net), 1);
     let eve = net.foreign_join("eve", "room");
-    net.foreign_send(eve, Frame::text("hello"));
-    settle(&mut net, 1);
+    net.foreign_send(eve, "hello");
+    net.settle(1);
     assert_eq!(bridged(&net), 2);
-    assert_eq!(received(&net, alice), ["hello"]);
+    assert_eq!(net.received(alice), ["hello"]);
 }
 
 #[test]
@@ -174,17 +157,15 @@ fn messages_sent_before_a_refusal_are_sent_again() {
     // B1.8: whatever the close code, and although a message of the server arrived later.
     for (code, big) in [(4001, ""), (1012, ""), (1009, &"x".repeat(99))] {
         let mut net = net();
-        let eve = net.foreign_join("eve", "room");
-        let alice = net.join(0, "alice", "room");
-        settle(&mut net, 5);
+        let (alice, eve) = meet(&mut net, 0);
         for text in ["first", big, "second"] {
-            send_message(&mut net, alice, text);
+            net.say(alice, text);
         }
         while net.hosts[0].node.stats().messages < 3 {
             let (wire, side) = net.deliverable()[0];
             net.deliver(wire, side);
         }
-        net.foreign_send(eve, Frame::text("meanwhile"));
+        net.foreign_send(eve, "meanwhile");
         let messages = net.hosts[0].node.stats().bridge_messages;
         while net.hosts[0].node.stats().bridge_messages == messages {
             let ready = net.deliverable().into_iter();
@@ -195,14 +176,14 @@ fn messages_sent_before_a_refusal_are_sent_again() {
             net.deliver(wire, side);
         }
         net.older_closes_all(code);
-        settle(&mut net, 15 * 60);
-        let mut heard = received_by_foreign_client(&net, eve);
+        net.settle(15 * 60);
+        let mut heard = net.foreign_messages(eve);
         heard.retain(|text| !text.is_empty());
         assert_eq!(heard, ["first", "second"], "{code}");
-        assert_eq!(received(&net, alice), [&announcement("eve"), "meanwhile"]);
+        assert_eq!(net.received(alice), [&announcement("eve"), "meanwhile"]);
         // The channel becomes unused. The skipped message does not keep the bridge open.
         net.part(alice);
-        settle(&mut net, 11 * 60);
+        net.settle(11 * 60);
         assert_eq!(net.older.sessions.len(), 0);
     }
 }
@@ -210,10 +191,10 @@ fn messages_sent_before_a_refusal_are_sent_again() {
 #[test]
 fn shutdown_closes_bridges() {
     let mut net = net();
-    let _ = net.join(0, "alice", "room");
-    settle(&mut net, 5);
+    net.join(0, "alice", "room");
+    net.settle(5);
     net.event(0, mles_sansio::Event::Shutdown);
-    settle(&mut net, 60);
+    net.settle(60);
     assert_eq!(net.older.sessions.len(), 0);
     assert_eq!(net.bridge_dials.len(), 0);
 }
@@ -223,7 +204,7 @@ fn shutdown_during_a_dial() {
     // The results of the dials are ignored.
     let mut net = net();
     for n in 0..6 {
-        let _ = net.join(0, "alice", &format!("room {n}"));
+        net.join(0, "alice", &format!("room {n}"));
     }
     net.deliver_all();
     assert_eq!(net.bridge_dials.len(), 4);
@@ -232,7 +213,7 @@ fn shutdown_during_a_dial() {
         let (host, dial) = net.bridge_dials[0];
         net.connect_bridge(host, dial, works);
     }
-    settle(&mut net, 60);
+    net.settle(60);
     assert_eq!((net.older.sessions.len(), net.bridge_dials.len()), (0, 0));
     assert_eq!(net.hosts[0].node.stats().bridge_connections, 0);
 }

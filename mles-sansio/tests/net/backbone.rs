@@ -127,7 +127,7 @@ impl Net {
             backbone: shared.id,
             peer_key: None,
             nonces,
-            clock: EPOCH + self.time,
+            clock: START + self.time,
             max_payload: 16 << 20,
         });
         let session = Session {
@@ -338,6 +338,12 @@ impl Net {
     /// A connection to an engine breaks. What is on the way is lost.
     pub(crate) fn lose_session(&mut self, id: u64) {
         self.adapter_event(id, Answer::Lost);
+    }
+
+    pub(crate) fn lose_sessions(&mut self, hosts: impl Fn(usize) -> bool) {
+        for session in self.sessions_of(hosts) {
+            self.lose_session(session);
+        }
     }
 
     /// The next message that is published gets lost on this connection.

@@ -13,6 +13,8 @@ use mles_sansio::{
     NodeId, Nonces, Notice, Now, PeerId, Role, Seed, Source,
 };
 
+use crate::common::{START, text_of};
+
 pub(crate) mod backbone;
 mod older;
 mod states;
@@ -85,7 +87,7 @@ pub(crate) struct Client {
     pub(crate) lagging: bool,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Net {
     /// Reference counted, so that a clone of the network copies little.
     pub(crate) hosts: Vec<Rc<Host>>,
@@ -104,15 +106,12 @@ pub(crate) struct Net {
     pub(crate) bridge_dials: Vec<(usize, DialId)>,
     /// Engines that hosts share, and their connections.
     pub(crate) backbones: backbone::Backbones,
-    pub(crate) engines_reachable: bool,
+    pub(crate) engines_are_away: bool,
     /// All messages ever accepted, if nodes report them.
     pub(crate) accepted: BTreeMap<String, BTreeMap<(u64, NodeId, u64), Entry>>,
     pub(crate) notices: Vec<(usize, Notice)>,
     pub(crate) log: Option<Vec<String>>,
 }
-
-/// The wall clock at the start, in microseconds.
-const EPOCH: u64 = 1_700_000_000_000_000;
 
 /// Seeds whose node ids are ascending.
 pub(crate) fn seeds(count: usize) -> Vec<Seed> {
@@ -121,25 +120,30 @@ pub(crate) fn seeds(count: usize) -> Vec<Seed> {
     seeds
 }
 
+/// The texts of the frames that are not headers or announcements.
+pub(crate) fn messages(frames: &[Frame]) -> Vec<String> {
+    let texts = frames.iter().map(text_of);
+    texts.filter(|text| !text.starts_with('{')).collect()
+}
+
 impl Net {
-    pub(crate) fn new() -> Self {
-        Self {
-            hosts: Vec::new(),
-            wires: BTreeMap::new(),
-            clients: Vec::new(),
-            time: 0,
-            next_wire: 0,
-            reuse: false,
-            openings_at_once: false,
-            answered: Vec::new(),
-            older: older::Older::default(),
-            bridge_dials: Vec::new(),
-            backbones: backbone::Backbones::default(),
-            engines_reachable: true,
-            accepted: BTreeMap::new(),
-            notices: Vec::new(),
-            log: None,
+    /// Nodes with these settings and ascending ids, without peers.
+    pub(crate) fn of(configs: impl IntoIterator<Item = Config>) -> Self {
+        let configs: Vec<Config> = configs.into_iter().collect();
+        let mut net = Self::default();
+        for (seed, config) in seeds(configs.len()).iter().zip(configs) {
+            net.add(config, seed, 0);
         }
+        net
+    }
+
+    /// As `of`, but each node has the one before it as its peer.
+    pub(crate) fn chain(configs: impl IntoIterator<Item = Config>) -> Self {
+        let mut net = Self::of(configs);
+        for host in 1..net.hosts.len() {
+            net.peers(host, &[host - 1]);
+        }
+        net
     }
 
     /// Adds a node without peers. Entry `n` of a list of peers is host `n`.
@@ -162,7 +166,7 @@ impl Net {
     }
 
     pub(crate) fn now(&self, host: usize) -> Now {
-        let unix = (EPOCH + self.time).saturating_add_signed(self.hosts[host].offset);
+        let unix = (START + self.time).saturating_add_signed(self.hosts[host].offset);
         let mono = Instant::from_micros(self.time);
         Now { mono, unix }
     }
@@ -199,8 +203,7 @@ impl Net {
     fn execute(&mut self, host: usize, action: Action) {
         match action {
             Action::Send { conn, frames } => {
-                let frames: Vec<Frame> = frames.iter().cloned().collect();
-                self.push(host, conn, frames.into_iter().map(Packet::Frame));
+                self.push(host, conn, frames.iter().cloned().map(Packet::Frame));
             }
             Action::Broadcast {
                 group,
@@ -210,8 +213,7 @@ impl Net {
                 let members = self.hosts[host].groups.get(&group);
                 let members: Vec<ConnId> = members.into_iter().flatten().copied().collect();
                 for conn in members.into_iter().filter(|conn| Some(*conn) != except) {
-                    let frames: Vec<Frame> = frames.iter().cloned().collect();
-                    self.push(host, conn, frames.into_iter().map(Packet::Frame));
+                    self.push(host, conn, frames.iter().cloned().map(Packet::Frame));
                 }
             }
             Action::Replay { conn, frames } => {
@@ -220,11 +222,8 @@ impl Net {
             }
             Action::Join { conn, group } => {
                 self.leave_all(host, conn);
-                self.host(host)
-                    .groups
-                    .entry(group)
-                    .or_default()
-                    .insert(conn);
+                let members = self.host(host).groups.entry(group).or_default();
+                members.insert(conn);
             }
             Action::Leave { conn, .. } => self.leave_all(host, conn),
             Action::Resume { conn, .. } => {
@@ -285,17 +284,12 @@ impl Net {
         self.host(host).dials.remove(&peer);
         let other = peer.0 as usize;
         let engine = other >= backbone::FIRST;
-        if works && engine && self.engines_reachable {
+        if works && engine && !self.engines_are_away {
             return self.connect_backbone(host, peer);
         }
         if !works || engine || !self.hosts[other].up {
-            return self.event(
-                host,
-                Event::DialFailed {
-                    peer,
-                    why: DialFault::Unreachable,
-                },
-            );
+            let why = DialFault::Unreachable;
+            return self.event(host, Event::DialFailed { peer, why });
         }
         let dialer = self.conn(host, other, true);
         let acceptor = self.conn(other, host, false);
@@ -348,35 +342,39 @@ impl Net {
         }
         let (role, source) = (Role::Accepted, Source(0));
         self.event(host, Event::Opened { conn, role, source });
-        self.send_message(client, header);
+        self.send(client, header);
         client
     }
 
-    /// A client sends a message.
-    pub(crate) fn send_message(&mut self, client: usize, frame: Frame) {
+    /// A client sends a text message.
+    pub(crate) fn say(&mut self, client: usize, text: &str) {
+        self.send(client, text.into());
+    }
+
+    fn send(&mut self, client: usize, frame: Frame) {
         if let Some(pipe) = self.pipe_from(Party::Client(client)) {
             pipe.packets.push_back(Packet::Frame(frame));
         }
     }
 
+    /// Everything that a client has received.
+    pub(crate) fn received(&self, client: usize) -> Vec<String> {
+        self.clients[client].received.iter().map(text_of).collect()
+    }
+
+    /// What a client has received, besides announcements.
+    pub(crate) fn messages(&self, client: usize) -> Vec<String> {
+        messages(&self.clients[client].received)
+    }
+
     /// A host stops without notice and restarts without history, with another node id.
     pub(crate) fn restart(&mut self, host: usize, seed: &Seed, peers: &[usize]) {
-        let wires: Vec<usize> = self
-            .wires
-            .iter()
-            .filter(|(_, wire)| {
-                wire.iter()
-                    .any(|pipe| matches!(pipe.to, Party::Node(at, _) if at == host))
-            })
-            .map(|(id, _)| *id)
-            .collect();
-        for id in wires {
-            let Some(wire) = self.wire_mut(id) else {
-                continue;
-            };
-            for pipe in wire.iter_mut() {
+        let is_here = |pipe: &Pipe| matches!(pipe.to, Party::Node(at, _) if at == host);
+        let wires = self.wires.values_mut();
+        for wire in wires.filter(|wire| wire.iter().any(is_here)) {
+            for pipe in Rc::make_mut(wire) {
                 pipe.packets = [Packet::Lost].into();
-                pipe.deaf |= matches!(pipe.to, Party::Node(at, _) if at == host);
+                pipe.deaf |= is_here(pipe);
             }
         }
         let host_state = self.host(host);
@@ -398,29 +396,29 @@ impl Net {
             .collect()
     }
 
+    /// Handles timeouts until none is due. Returns their number.
+    pub(crate) fn run_timers(&mut self) -> usize {
+        let mut count = 0;
+        while let Some(host) = self.due().first().copied() {
+            self.event(host, Event::Timeout);
+            count += 1;
+        }
+        count
+    }
+
     /// Advances the time to the next timer within `most`. Returns whether there was one.
     pub(crate) fn advance(&mut self, most: Duration) -> bool {
         let until = self.time + most.as_micros() as u64;
-        let timers = self
-            .hosts
-            .iter()
-            .filter_map(|host| host.node.next_timeout());
+        let timers = self.hosts.iter().filter_map(|it| it.node.next_timeout());
         let timers = timers.map(|(at, _)| at.as_micros());
         let ping = self.older.next_ping();
         let next = timers.chain(ping).min();
-        match next.filter(|next| *next <= until) {
-            Some(next) => {
-                self.time = self.time.max(next);
-                if ping == Some(next) {
-                    self.older_pings();
-                }
-                true
-            }
-            None => {
-                self.time = until;
-                false
-            }
+        let next = next.filter(|next| *next <= until);
+        self.time = self.time.max(next.unwrap_or(until));
+        if next.is_some() && ping == next {
+            self.older_pings();
         }
+        next.is_some()
     }
 
     pub(crate) fn dials(&self) -> Vec<(usize, PeerId)> {
@@ -430,8 +428,12 @@ impl Net {
             .collect()
     }
 
+    pub(crate) fn settle(&mut self, seconds: u64) {
+        self.settle_for(Duration::from_secs(seconds));
+    }
+
     /// Runs everything in a fixed order until nothing is left, for this time span.
-    pub(crate) fn settle(&mut self, span: Duration) {
+    pub(crate) fn settle_for(&mut self, span: Duration) {
         let until = self.time + span.as_micros() as u64;
         loop {
             if let Some((wire, side)) = self.deliverable().first().copied() {

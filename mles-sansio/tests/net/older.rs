@@ -94,9 +94,14 @@ impl Net {
     }
 
     /// A client of the older server sends a message.
-    pub(crate) fn foreign_send(&mut self, client: usize, frame: Frame) {
+    pub(crate) fn foreign_send(&mut self, client: usize, frame: impl Into<Frame>) {
         let channel = self.older.clients[client].channel.clone();
-        self.older_accepts(&channel, &frame, None, Some(client));
+        self.older_accepts(&channel, &frame.into(), None, Some(client));
+    }
+
+    /// What a client of the older server has received, besides announcements.
+    pub(crate) fn foreign_messages(&self, client: usize) -> Vec<String> {
+        messages(&self.older.clients[client].received)
     }
 
     /// The older server restarts without history.
@@ -126,12 +131,7 @@ impl Net {
         match packet {
             Packet::Frame(_) if id < self.older.silent_before => {}
             Packet::Frame(frame) => match self.older.sessions.get(&id) {
-                Some(Some(_))
-                    if self
-                        .older
-                        .largest
-                        .is_some_and(|it| frame.payload.len() > it) =>
-                {
+                Some(Some(_)) if frame.payload.len() > self.older.largest.unwrap_or(usize::MAX) => {
                     self.older.sessions.remove(&id);
                     self.older_sends(id, [Packet::Close(1009)]);
                 }
@@ -176,10 +176,8 @@ impl Net {
     ) {
         let history = self.older.history.entry(channel.into()).or_default();
         history.push(frame.clone());
-        let over = history
-            .len()
-            .saturating_sub(self.older.limit.unwrap_or(200));
-        history.drain(..over);
+        let limit = self.older.limit.unwrap_or(200);
+        history.drain(..history.len().saturating_sub(limit));
         let clients = self.older.clients.iter_mut().enumerate();
         for (_, other) in clients.filter(|(n, it)| Some(*n) != client && it.channel == channel) {
             other.received.push(frame.clone());

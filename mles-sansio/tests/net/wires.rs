@@ -10,14 +10,18 @@ impl Net {
         })
     }
 
+    fn pipe_mut(&mut self, wire: usize, side: usize) -> &mut Pipe {
+        &mut self.wire_mut(wire).expect("a connection")[side]
+    }
+
     pub(super) fn pipe_to(&mut self, party: Party) -> Option<&mut Pipe> {
         let (wire, side) = self.find(party)?;
-        Some(&mut self.wire_mut(wire)?[side])
+        Some(self.pipe_mut(wire, side))
     }
 
     pub(super) fn pipe_from(&mut self, party: Party) -> Option<&mut Pipe> {
         let (wire, side) = self.find(party)?;
-        Some(&mut self.wire_mut(wire)?[1 - side])
+        Some(self.pipe_mut(wire, 1 - side))
     }
 
     pub(super) fn push(
@@ -119,6 +123,15 @@ impl Net {
         if deaf {
             return self.remove_when_closed(id, side, &packet);
         }
+        // For a node, this follows the event.
+        if !matches!(to, Party::Node(..)) {
+            if let Packet::Close(_) = packet {
+                self.wires.remove(&id);
+            } else if packet == Packet::Lost {
+                self.pipe_mut(id, side).deaf = true;
+                self.remove_when_closed(id, side, &packet);
+            }
+        }
         match to {
             Party::Client(client) => match packet {
                 Packet::Frame(frame) => self.clients[client].received.push(frame),
@@ -130,36 +143,16 @@ impl Net {
                 Packet::Close(code) => {
                     self.clients[client].code = Some(code);
                     self.clients[client].wire = None;
-                    self.wires.remove(&id);
                 }
-                Packet::Lost => {
-                    wire[side].deaf = true;
-                    self.clients[client].wire = None;
-                    self.remove_when_closed(id, side, &Packet::Lost);
-                }
+                Packet::Lost => self.clients[client].wire = None,
                 Packet::Pong | Packet::Mark => {}
             },
-            Party::Older(session) => {
-                if let Packet::Close(_) = packet {
-                    self.wires.remove(&id);
-                } else if packet == Packet::Lost {
-                    wire[side].deaf = true;
-                    self.remove_when_closed(id, side, &Packet::Lost);
-                }
-                self.older_hears(session, packet);
-            }
-            Party::Adapter(session) => {
-                if let Packet::Close(_) = packet {
-                    self.wires.remove(&id);
-                } else if packet == Packet::Lost {
-                    wire[side].deaf = true;
-                    self.remove_when_closed(id, side, &Packet::Lost);
-                }
-                self.adapter_hears(session, packet);
-            }
+            Party::Older(session) => self.older_hears(session, packet),
+            Party::Adapter(session) => self.adapter_hears(session, packet),
             Party::Node(host, conn) => match packet {
                 Packet::Frame(frame) => {
-                    wire[side].held = std::mem::take(&mut wire[side].fresh);
+                    let pipe = self.pipe_mut(id, side);
+                    pipe.held = std::mem::take(&mut pipe.fresh);
                     self.event(host, Event::Frame { conn, frame });
                 }
                 Packet::Ping => {
@@ -173,7 +166,7 @@ impl Net {
                     self.wires.remove(&id);
                 }
                 Packet::Lost => {
-                    wire[side].deaf = true;
+                    self.pipe_mut(id, side).deaf = true;
                     let how = Ending::Lost;
                     self.leave_all(host, conn);
                     self.event(host, Event::Closed { conn, how });
@@ -204,6 +197,23 @@ impl Net {
             }
         }
     }
+
+    /// The connections between nodes, for which `wanted` is true of the two hosts.
+    pub(crate) fn wires_between(&self, wanted: impl Fn(usize, usize) -> bool) -> Vec<usize> {
+        let wires = self.wires.iter().filter(|(_, wire)| {
+            matches!((wire[0].to, wire[1].to), (Party::Node(a, _), Party::Node(b, _)) if wanted(a, b))
+        });
+        wires.map(|(id, _)| *id).collect()
+    }
+
+    /// Breaks the connections between hosts and engines that do not reach each other.
+    pub(crate) fn partition(&mut self, reach: impl Fn(usize, usize) -> bool) {
+        for wire in self.wires_between(|a, b| !reach(a, b)) {
+            self.cut(wire);
+        }
+        self.lose_sessions(|host| !reach(host, backbone::FIRST));
+    }
+
     /// Breaks the connection of a client.
     pub(crate) fn part(&mut self, client: usize) {
         if let Some(wire) = self.clients[client].wire {

@@ -48,8 +48,7 @@ impl Run {
     fn check_streams(&self) -> Result<(), TestCaseError> {
         for (number, client) in self.net.clients.iter().enumerate() {
             let mut last: BTreeMap<usize, u32> = BTreeMap::new();
-            for frame in &client.received {
-                let text = String::from_utf8_lossy(&frame.payload).into_owned();
+            for text in self.net.received(number) {
                 let Some(text) = text.strip_prefix("m ") else {
                     continue;
                 };

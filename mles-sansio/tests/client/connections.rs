@@ -50,14 +50,13 @@ fn names_that_no_server_takes() {
 fn announcements() {
     let mut run = Run::open(config(), "");
     run.replay("+bob hello");
-    let conn = run.conn;
     for frame in [
         header("carol", r#","auth":"0123456789abcdef""#),
         header("dave", r#","more":1"#),
         Frame::text(r#"{"uid":"eve","channel":"d"}"#),
         Frame::binary(&br#"{"uid":"eve","channel":"c"}"#[..]),
     ] {
-        run.event(ClientEvent::Frame { conn, frame });
+        run.receive(frame);
     }
     let log = run.log();
     assert_eq!(

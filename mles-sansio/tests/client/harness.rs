@@ -58,10 +58,9 @@ impl Run {
                 ClientAction::Close { .. } => "close".into(),
                 ClientAction::Drop { .. } => "drop".into(),
                 ClientAction::Deliver(delivery) => {
-                    let age = if delivery.age == Age::History {
-                        "old"
-                    } else {
-                        "new"
+                    let age = match delivery.age {
+                        Age::History => "old",
+                        Age::Live => "new",
                     };
                     let what = delivery
                         .joined
@@ -95,13 +94,24 @@ impl Run {
     /// Each word is a frame; `+bob` is the announcement of bob.
     pub(crate) fn replay(&mut self, words: &str) {
         for word in words.split_whitespace() {
-            let conn = self.conn;
             let frame = match word.strip_prefix('+') {
                 Some(uid) => header(uid, ""),
                 None => Frame::text(word.to_owned()),
             };
-            self.event(ClientEvent::Frame { conn, frame });
+            self.receive(frame);
         }
+    }
+
+    pub(crate) fn receive(&mut self, frame: Frame) {
+        let conn = self.conn;
+        self.event(ClientEvent::Frame { conn, frame });
+    }
+
+    /// The server sends a replay and the mark. Returns the log.
+    pub(crate) fn replay_and_mark(&mut self, words: &str) -> String {
+        self.replay(words);
+        self.receive(self.mark.clone().expect("it was asked for"));
+        self.log()
     }
 
     pub(crate) fn send_message(&mut self, words: &str) {
@@ -137,6 +147,13 @@ impl Run {
         self.now.mono = at;
         self.event(ClientEvent::Timeout);
         self.opened();
+    }
+
+    /// The connection is lost and the next one opens. Clears the log.
+    pub(crate) fn reconnect(&mut self) {
+        self.lost();
+        self.again();
+        self.log.clear();
     }
 
     pub(crate) fn log(&mut self) -> String {

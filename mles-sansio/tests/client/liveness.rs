@@ -11,10 +11,7 @@ fn watched(marks: bool) -> Run {
     run.client.server_marks(marks);
     run.opened();
     match run.mark.clone() {
-        Some(frame) => {
-            let conn = run.conn;
-            run.event(ClientEvent::Frame { conn, frame });
-        }
+        Some(frame) => run.receive(frame),
         None => run.wait(5.0),
     }
     run.log();

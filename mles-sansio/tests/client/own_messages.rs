@@ -40,9 +40,7 @@ fn own_messages_after_a_reconnect() {
 fn replayed_messages_confirm_earlier_ones() {
     let mut run = Run::open(config(), "x");
     run.send_message("a b c d e f");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("x a y b");
     run.wait(2.0);
     assert_eq!(run.log(), "no gap, old y, resent 4, > c, > d, > e, > f");

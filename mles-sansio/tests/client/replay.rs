@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::client::{ClientConfig, ClientEvent};
+use mles_sansio::client::ClientConfig;
 
 use super::harness::{Run, config};
 
@@ -27,9 +27,7 @@ fn history_and_live() {
 fn duplicates_after_a_reconnect() {
     let mut run = Run::open(config(), "+bob ok one ok");
     run.send_message("mine");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("+bob ok one ok mine +alice");
     assert_eq!(run.log(), "");
     run.replay("ok two +bob");
@@ -43,34 +41,24 @@ fn duplicates_after_a_reconnect() {
 /// M3.3: evicted messages can't be known. The notice precedes the first message after the gap.
 #[test]
 fn gaps() {
-    let reconnect = |known: &str, replay: &str| {
+    for (known, replay, expected) in [
+        ("one two", "two three", "no gap, old three, resent 0"),
+        ("one two", "three", "gap, old three, resent 0"),
+        ("one two", "one two", "no gap, resent 0"),
+        // The server restarted, or keeps no history.
+        ("one two", "", "gap, resent 0"),
+        // Only the own announcement: nobody has sent anything.
+        ("", "+alice", "no gap, resent 0"),
+        ("", "+alice +bob", "old bob joined, no gap, resent 0"),
+        ("", "+alice +bob x", "old bob joined, gap, old x, resent 0"),
+        ("", "", "gap, resent 0"),
+    ] {
         let mut run = Run::open(config(), known);
-        run.lost();
-        run.again();
-        run.log();
+        run.reconnect();
         run.replay(replay);
         run.wait(7.0);
-        run.log()
-    };
-    assert_eq!(
-        reconnect("one two", "two three"),
-        "no gap, old three, resent 0"
-    );
-    assert_eq!(reconnect("one two", "three"), "gap, old three, resent 0");
-    assert_eq!(reconnect("one two", "one two"), "no gap, resent 0");
-    // The server restarted, or keeps no history.
-    assert_eq!(reconnect("one two", ""), "gap, resent 0");
-    // Only the own announcement: nobody has sent anything.
-    assert_eq!(reconnect("", "+alice"), "no gap, resent 0");
-    assert_eq!(
-        reconnect("", "+alice +bob"),
-        "old bob joined, no gap, resent 0"
-    );
-    assert_eq!(
-        reconnect("", "+alice +bob x"),
-        "old bob joined, gap, old x, resent 0"
-    );
-    assert_eq!(reconnect("", ""), "gap, resent 0");
+        assert_eq!(run.log(), expected, "{replay} after {known}");
+    }
 }
 
 /// J1.2: silence before the first frame does not end a replay, because the server may be pinging
@@ -79,9 +67,7 @@ fn gaps() {
 fn the_first_frame_of_a_replay_may_be_late() {
     let mut run = Run::open(config(), "x");
     run.send_message("a");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.wait(6.9);
     assert_eq!(run.log(), "");
     run.replay("x a");
@@ -89,9 +75,7 @@ fn the_first_frame_of_a_replay_may_be_late() {
     // While known frames are missing, silence does not end it for up to 60 s.
     let mut run = Run::open(config(), "x y z");
     run.send_message("a");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("x y");
     run.wait(50.0);
     assert_eq!(run.log(), "");
@@ -100,9 +84,7 @@ fn the_first_frame_of_a_replay_may_be_late() {
     // An announcement alone proves nothing: bob may have joined a server that lost its history.
     let mut run = Run::open(config(), "+bob x y z");
     run.send_message("a");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("+bob");
     run.wait(2.0);
     assert_eq!(run.log(), "no gap, resent 1, > a");
@@ -118,10 +100,17 @@ fn opened(marks: bool) -> Run {
     run
 }
 
-/// The server sends the mark.
-fn mark(run: &mut Run) {
-    let (conn, frame) = (run.conn, run.mark.clone().expect("it was asked for"));
-    run.event(ClientEvent::Frame { conn, frame });
+/// A client that has received this replay and the mark.
+fn marked(replay: &str) -> Run {
+    let mut run = opened(true);
+    run.replay_and_mark(replay);
+    run
+}
+
+/// The log of a new connection with this replay and the mark.
+fn resume(run: &mut Run, replay: &str) -> String {
+    run.reconnect();
+    run.replay_and_mark(replay)
 }
 
 /// J2.7, J2.8: the mark is exact, however late or slowly the history arrives.
@@ -133,67 +122,53 @@ fn a_mark_ends_the_replay() {
     run.wait(3.0);
     run.replay("two");
     assert_eq!(run.log(), "old one, old two");
-    mark(&mut run);
+    assert_eq!(run.replay_and_mark(""), "resent 0");
     run.replay("three");
-    assert_eq!(run.log(), "resent 0, new three");
+    assert_eq!(run.log(), "new three");
     // An empty history ends at once.
     let mut run = opened(true);
-    mark(&mut run);
+    assert_eq!(run.replay_and_mark(""), "resent 0");
     run.replay("one");
-    assert_eq!(run.log(), "resent 0, new one");
+    assert_eq!(run.log(), "new one");
 }
 
 /// J2.6, M3.12: the history has lost an image, and still has older texts.
 #[test]
 fn old_images_are_gone() {
     let [old, recent] = ["x", "y"].map(|byte| byte.repeat(1000));
-    let mut run = opened(true);
-    run.replay(&format!("ok {old} hi ok {recent} hi"));
-    mark(&mut run);
-    run.lost();
-    run.again();
-    run.log();
-    run.replay(&format!("ok hi ok {recent} hi ok"));
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, old ok, resent 0");
+    let mut run = marked(&format!("ok {old} hi ok {recent} hi"));
+    assert_eq!(
+        resume(&mut run, &format!("ok hi ok {recent} hi ok")),
+        "no gap, old ok, resent 0"
+    );
 }
 
 /// J2.6, J2.7: lost messages are sent again as soon as the mark shows that the history lacks them.
 #[test]
 fn unconfirmed_messages_are_resent_at_the_mark() {
-    let mut run = opened(true);
-    run.replay("one");
-    mark(&mut run);
+    let mut run = marked("one");
     run.send_message("mine");
-    run.lost();
-    run.again();
-    run.log();
-    run.replay("one two");
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, old two, resent 1, > mine");
+    assert_eq!(
+        resume(&mut run, "one two"),
+        "no gap, old two, resent 1, > mine"
+    );
 }
 
 /// P4: in a network, a server may have received messages late that are older than known ones.
 #[test]
 fn late_messages_are_new_among_known_ones() {
-    let mut run = opened(true);
-    mark(&mut run);
+    let mut run = marked("");
     run.replay("a b c d");
     run.send_message("mine");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("x a b y mine c d z");
     assert_eq!(run.log(), "");
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, old x, old y, old z, resent 0");
+    assert_eq!(
+        run.replay_and_mark(""),
+        "no gap, old x, old y, old z, resent 0"
+    );
     // Their order has changed since they were delivered.
-    run.lost();
-    run.again();
-    run.log();
-    run.replay("x a b y mine c d z");
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, resent 0");
+    assert_eq!(resume(&mut run, "x a b y mine c d z"), "no gap, resent 0");
 }
 
 /// P4: in a network, own messages may be missing in a replay or have changed places. The others are neither
@@ -210,96 +185,70 @@ fn own_messages_in_the_history_of_a_network() {
         // Another one has said the same.
         ("x a b c d e f c", "no gap, old c, resent 0"),
     ] {
-        let mut run = opened(true);
-        run.replay("x");
-        mark(&mut run);
+        let mut run = marked("x");
         run.send_message("a b c");
         run.wait(30.0);
         run.send_message("d e f");
         assert_eq!(run.client.unconfirmed(), 3);
-        run.lost();
-        run.again();
-        run.log();
-        run.replay(replay);
-        mark(&mut run);
-        assert_eq!(run.log(), expected, "{replay}");
+        assert_eq!(resume(&mut run, replay), expected, "{replay}");
     }
 }
 
 /// J2.6: equal messages of others are neither lost nor taken for own ones, and own ones are not sent again.
 #[test]
 fn equal_messages_of_others() {
-    let begin = || {
-        let mut run = opened(true);
-        run.replay("x");
-        mark(&mut run);
-        run
-    };
-    let reconnect = |run: &mut Run, replay: &str| {
-        run.lost();
-        run.again();
-        run.log();
-        run.replay(replay);
-        mark(run);
-        run.log()
-    };
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("0 1 0 1");
-    assert!(reconnect(&mut run, "x 1 1 0 0").ends_with("resent 4, > 0, > 1, > 0, > 1"));
+    assert!(resume(&mut run, "x 1 1 0 0").ends_with("resent 4, > 0, > 1, > 0, > 1"));
 
     // The history has evicted the own one.
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("ok");
     run.replay("y");
     run.send_message("hello");
     run.wait(30.0);
-    assert_eq!(
-        reconnect(&mut run, "y hello ok"),
-        "no gap, old ok, resent 0"
-    );
+    assert_eq!(resume(&mut run, "y hello ok"), "no gap, old ok, resent 0");
 
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("hi b c");
     run.wait(30.0);
     run.replay("y");
     run.send_message("hi e f");
-    assert_eq!(reconnect(&mut run, "y hi e f"), "no gap, resent 0");
+    assert_eq!(resume(&mut run, "y hi e f"), "no gap, resent 0");
 
     // An announcement is not a place in the history.
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("a b");
-    assert_eq!(reconnect(&mut run, "a b"), "gap, resent 0");
+    assert_eq!(resume(&mut run, "a b"), "gap, resent 0");
     run.replay("+bob");
-    let log = reconnect(&mut run, "a b +bob");
+    let log = resume(&mut run, "a b +bob");
     assert_eq!(log, "old bob joined, gap, resent 0");
 
     // The own one is sent on the new connection.
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("a");
     run.wait(30.0);
     run.lost();
     run.send_message("hi");
     run.again();
     run.log();
-    run.replay("x a hi");
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, old hi, resent 0");
+    assert_eq!(run.replay_and_mark("x a hi"), "no gap, old hi, resent 0");
     assert_eq!(run.client.unconfirmed(), 1);
 
     // Where the history begins is not certain.
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("ok no hi");
     run.replay("y");
     run.send_message("ok");
     run.wait(30.0);
-    assert_eq!(reconnect(&mut run, "y ok hi"), "no gap, old hi, resent 0");
+    assert_eq!(resume(&mut run, "y ok hi"), "no gap, old hi, resent 0");
 
     // The own ones are lost.
-    let mut run = begin();
+    let mut run = marked("x");
     run.send_message("a");
     run.wait(30.0);
     run.send_message("hello ok");
-    let log = reconnect(&mut run, "x a ok");
+    let log = resume(&mut run, "x a ok");
     assert_eq!(log, "no gap, old ok, resent 2, > hello, > ok");
 }
 
@@ -308,8 +257,7 @@ fn equal_messages_of_others() {
 fn a_message_that_was_too_big() {
     let mut run = opened(true);
     run.client.leave_out_too_big();
-    run.replay("x");
-    mark(&mut run);
+    run.replay_and_mark("x");
     run.send_message("a bbbbbb c dddd e");
     for (replay, expected) in [
         ("x a", "no gap, resent 4, TooBig, > c, > dddd, > e"),
@@ -318,39 +266,28 @@ fn a_message_that_was_too_big() {
         run.closed(1009);
         run.again();
         run.log();
-        run.replay(replay);
-        mark(&mut run);
-        assert_eq!(run.log(), expected);
+        assert_eq!(run.replay_and_mark(replay), expected);
     }
 }
 
 /// J2.7: messages to a server that lost its history are new, even if they equal old ones.
 #[test]
 fn a_server_lost_its_history() {
-    let mut run = opened(true);
-    mark(&mut run);
+    let mut run = marked("");
     run.replay("a b ok");
-    run.lost();
-    run.again();
-    run.log();
-    run.replay("hello ok");
-    mark(&mut run);
-    assert_eq!(run.log(), "gap, old hello, old ok, resent 0");
+    assert_eq!(
+        resume(&mut run, "hello ok"),
+        "gap, old hello, old ok, resent 0"
+    );
 }
 
 /// J2.7: a uid that joined again does not show that the history is complete.
 #[test]
 fn a_gap_behind_a_known_announcement() {
     let gap = |known: &str, replay: &str| {
-        let mut run = opened(true);
-        mark(&mut run);
+        let mut run = marked("");
         run.replay(known);
-        run.lost();
-        run.again();
-        run.log();
-        run.replay(replay);
-        mark(&mut run);
-        run.log()
+        resume(&mut run, replay)
     };
     assert_eq!(gap("+bob a", "+bob b"), "gap, old b, resent 0");
     assert_eq!(gap("+bob", "+bob b"), "no gap, old b, resent 0");
@@ -359,12 +296,9 @@ fn a_gap_behind_a_known_announcement() {
 /// J2.7: in a network, a connection that ends before the mark neither repeats nor loses a message.
 #[test]
 fn an_incomplete_replay_of_a_network() {
-    let mut run = opened(true);
-    mark(&mut run);
+    let mut run = marked("");
     run.replay("a b c d e");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("x a b c");
     run.lost();
     assert_eq!(run.log(), "no gap, old x, waiting");
@@ -376,21 +310,16 @@ fn an_incomplete_replay_of_a_network() {
     assert_eq!(run.log(), "no gap, old y, waiting");
     run.again();
     run.log();
-    run.replay("y e");
-    mark(&mut run);
-    assert_eq!(run.log(), "no gap, old e, resent 0");
+    assert_eq!(run.replay_and_mark("y e"), "no gap, old e, resent 0");
 }
 
 /// J2.7: if the connection ends before the mark, or the history is long, its frames are delivered
 /// without it.
 #[test]
 fn an_incomplete_replay_is_delivered() {
-    let mut run = opened(true);
-    mark(&mut run);
+    let mut run = marked("");
     run.replay("a b");
-    run.lost();
-    run.again();
-    run.log();
+    run.reconnect();
     run.replay("a b c");
     run.lost();
     assert_eq!(run.log(), "no gap, old c, waiting");
@@ -448,8 +377,7 @@ fn a_long_history_after_each_cut() {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (seed >> 33) % below
     };
-    let mut run = opened(true);
-    mark(&mut run);
+    let mut run = marked("");
     let mut history: Vec<String> = Vec::new();
     let (mut next_cut, mut lost) = (5, 0);
     // Others are on another server, which is away at times.
@@ -476,14 +404,9 @@ fn a_long_history_after_each_cut() {
         }
         if number == next_cut {
             next_cut += 1 + random(200);
-            run.lost();
-            run.again();
-            run.log.clear();
             let from = history.len().saturating_sub(4000);
-            run.replay(&history[from..].join(" "));
-            mark(&mut run);
+            let log = resume(&mut run, &history[from..].join(" "));
             let again = lost.max(1) - 1;
-            let log = run.log();
             assert!(
                 log.contains(&format!("resent {again}")) && !log.contains("old "),
                 "after {number}, {again}: {log}"

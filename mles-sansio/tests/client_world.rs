@@ -7,12 +7,10 @@ use std::time::Duration;
 use mles_sansio::client::{
     Age, Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, End, Goodbye,
 };
-use mles_sansio::{
-    Action, Config, ConnId, Ending, Event, Frame, Instant, Node, Now, Role, Seed, Source,
-};
+use mles_sansio::{Action, Config, ConnId, Event, Frame, Instant, Seed};
 use proptest::prelude::*;
 
-use crate::search;
+use crate::{common, search};
 
 mod steps;
 
@@ -47,9 +45,20 @@ struct Link {
     over: bool,
 }
 
+impl Link {
+    /// Whether the server does not know of it yet.
+    fn is_opening(&self) -> bool {
+        matches!(self.up.front(), Some((Up::Open, _)))
+    }
+
+    fn send<'a>(&mut self, frames: impl Iterator<Item = &'a Frame>, age: Age, now: Instant) {
+        let packets = frames.map(|it| (Down::Frame(it.clone(), age), now));
+        self.down.extend(packets);
+    }
+}
+
 struct World {
-    node: Node,
-    now: Now,
+    host: common::World,
     clients: Vec<Client>,
     /// The current dial of each client.
     dials: Vec<Option<ConnId>>,
@@ -78,13 +87,8 @@ impl World {
             };
             Client::new(config, &Seed([number as u8; 32])).expect("good names")
         };
-        let unix = 1_700_000_000_000_000;
         Self {
-            node: Node::new(config, &Seed([9; 32])),
-            now: Now {
-                mono: Instant::from_micros(0),
-                unix,
-            },
+            host: common::World::seeded(config, &Seed([9; 32])),
             clients: (0..CLIENTS).map(client).collect(),
             dials: vec![None; CLIENTS],
             links: vec![None; CLIENTS],
@@ -98,7 +102,7 @@ impl World {
     }
 
     fn client(&mut self, who: usize, event: ClientEvent) {
-        let now = self.now;
+        let now = self.host.now;
         let actions: Vec<_> = self.clients[who].handle(now, event).collect();
         let mut sent = None;
         for action in actions {
@@ -135,7 +139,7 @@ impl World {
     }
 
     fn put(&mut self, who: usize, up: Up) {
-        let now = self.now.mono;
+        let now = self.host.now.mono;
         if let Some(link) = &mut self.links[who] {
             link.up.push_back((up, now));
         }
@@ -147,18 +151,12 @@ impl World {
     }
 
     fn server(&mut self, event: Event) {
-        let now = self.now.mono;
-        let actions: Vec<_> = self.node.handle(self.now, event).collect();
-        for action in actions {
+        let now = self.host.now.mono;
+        for action in self.host.event(event) {
             match action {
                 Action::Replay { conn, frames } => {
                     if let Some(link) = self.link(conn) {
-                        link.down.extend(
-                            frames
-                                .iter()
-                                .cloned()
-                                .map(|frame| (Down::Frame(frame, Age::History), now)),
-                        );
+                        link.send(frames.iter(), Age::History, now);
                     }
                     self.server(Event::Replayed { conn });
                 }
@@ -166,12 +164,7 @@ impl World {
                     // All clients are on one channel. A held connection is not a member yet.
                     let links = self.links.iter_mut().flatten().chain(&mut self.ghosts);
                     for link in links.filter(|l| Some(l.conn) != except && !l.over && !l.held) {
-                        link.down.extend(
-                            frames
-                                .iter()
-                                .cloned()
-                                .map(|frame| (Down::Frame(frame, Age::Live), now)),
-                        );
+                        link.send(frames.iter(), Age::Live, now);
                     }
                 }
                 Action::Resume { conn, .. } => {
@@ -197,10 +190,8 @@ impl World {
                 }
                 Action::Send { conn, frames } => {
                     if let Some(link) = self.link(conn) {
-                        let frames = frames.iter().cloned();
                         // The client delivers these frames as history.
-                        let mark = frames.map(|frame| (Down::Frame(frame, Age::History), now));
-                        link.down.extend(mark);
+                        link.send(frames.iter(), Age::History, now);
                     }
                 }
                 Action::Join { .. }
@@ -218,7 +209,7 @@ impl World {
         let Some(link) = self.link(conn) else {
             return false;
         };
-        if link.held && !matches!(link.up.front(), Some((Up::Open, _))) && !link.over {
+        if link.held && !link.is_opening() && !link.over {
             return false;
         }
         let Some((up, _)) = link.up.pop_front() else {
@@ -230,11 +221,7 @@ impl World {
         match up {
             Up::Open => {
                 link.held = false;
-                self.server(Event::Opened {
-                    conn,
-                    role: Role::Accepted,
-                    source: Source(0),
-                });
+                self.server(common::open(conn.0));
                 let link = self.link(conn).expect("it is there");
                 // The header arrives together with the opening.
                 if let Some((Up::Frame(frame), _)) = link.up.pop_front() {
@@ -244,10 +231,7 @@ impl World {
             }
             Up::Frame(frame) => self.server(Event::Frame { conn, frame }),
             Up::Pong => self.server(Event::Pong { conn }),
-            Up::Close => self.server(Event::Closed {
-                conn,
-                how: Ending::CloseFrame(1000),
-            }),
+            Up::Close => self.server(common::close_frame(conn.0)),
         }
         true
     }
@@ -293,7 +277,7 @@ impl World {
         self.next += 1;
         let link = Link {
             conn: ConnId(self.next << 32 | conn.0),
-            up: [(Up::Open, self.now.mono)].into(),
+            up: [(Up::Open, self.host.now.mono)].into(),
             down: VecDeque::new(),
             held: true,
             over: false,
@@ -313,7 +297,7 @@ impl World {
         let link = self.links[who].take().expect("it is connected");
         // If a header arrived after a newer connection had joined, it would look like another
         // client's.
-        if both || matches!(link.up.front(), Some((Up::Open, _))) {
+        if both || link.is_opening() {
             self.lose(&link);
         } else {
             self.ghosts.push(link);
@@ -324,28 +308,23 @@ impl World {
 
     /// The server notices the end of a connection, if it still has it.
     fn lose(&mut self, link: &Link) {
-        let opened = !matches!(link.up.front(), Some((Up::Open, _)));
-        if opened && !link.over {
-            let (conn, how) = (link.conn, Ending::Lost);
-            self.server(Event::Closed { conn, how });
+        if !link.is_opening() && !link.over {
+            self.server(common::lost(link.conn.0));
         }
     }
 
     fn wait(&mut self, span: Duration) {
-        let until = self.now.mono + span;
+        let until = self.host.now.mono + span;
         loop {
             let of_clients = self.clients.iter().filter_map(Client::next_timeout);
-            let of_node = self.node.next_timeout().map(|(at, _)| at);
+            let of_node = self.host.node.next_timeout().map(|(at, _)| at);
             // Data that stays unacknowledged ends the connection.
             let stuck = |link: &Link| link.up.front().map(|(_, at)| *at + ACKNOWLEDGED);
             let late = |link: &Link| {
                 let header = link.up.front().filter(|(up, _)| matches!(up, Up::Open));
                 let down = link.down.front().map(|(_, at)| *at);
-                let late = [header.map(|(_, at)| *at), down]
-                    .into_iter()
-                    .flatten()
-                    .min();
-                late.map(|at| at + LATENCY)
+                let oldest = header.map(|(_, at)| *at).into_iter().chain(down).min();
+                oldest.map(|at| at + LATENCY)
             };
             let of_links = self.links.iter().flatten();
             let of_links = of_links
@@ -355,19 +334,18 @@ impl World {
             let Some(at) = next.filter(|at| *at <= until) else {
                 break;
             };
-            self.advance(at);
+            self.host.advance(at.since(self.host.now.mono));
             for who in 0..CLIENTS {
-                let now = self.now.mono;
+                let now = self.host.now.mono;
                 if let Some(link) = &self.links[who]
                     && late(link).is_some_and(|at| at <= now)
                 {
                     let conn = link.conn;
-                    let opening = matches!(link.up.front(), Some((Up::Open, _)));
-                    let _ = if opening {
-                        self.arrive(conn)
+                    if link.is_opening() {
+                        self.arrive(conn);
                     } else {
-                        self.receive(who)
-                    };
+                        self.receive(who);
+                    }
                 }
                 if self.links[who]
                     .as_ref()
@@ -379,21 +357,11 @@ impl World {
                     self.client(who, ClientEvent::Timeout);
                 }
             }
-            if self
-                .node
-                .next_timeout()
-                .is_some_and(|(at, _)| at <= self.now.mono)
-            {
+            if self.host.is_due() {
                 self.server(Event::Timeout);
             }
         }
-        self.advance(until);
-    }
-
-    fn advance(&mut self, to: Instant) {
-        let span = to.since(self.now.mono);
-        self.now.mono = self.now.mono + span;
-        self.now.unix += span.as_micros() as u64;
+        self.host.advance(until.since(self.host.now.mono));
     }
 
     /// From here on everything works.
@@ -423,7 +391,7 @@ fn check(steps: &[Step]) -> Result<(), TestCaseError> {
         world.step(step);
     }
     world.settle();
-    let history: Vec<_> = world.node.history("world").collect();
+    let history: Vec<_> = world.host.node.history("world").collect();
     let messages: Vec<_> = history
         .iter()
         .filter(|entry| !entry.frame.payload.starts_with(b"{"))

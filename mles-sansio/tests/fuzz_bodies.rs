@@ -1,11 +1,11 @@
-//! Runs the fuzz bodies of `bodies/mod.rs` on random bytes, and on the header vectors with a few
-//! bytes changed.
+//! Runs `bodies::header` and `random_events::node` on random bytes, and on the header vectors with
+//! a few bytes changed.
 
 use std::sync::LazyLock;
 
 use proptest::prelude::*;
 
-use crate::{bodies, common, search};
+use crate::{bodies, common, random_events, search};
 
 /// The text of every header vector.
 static HEADERS: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
@@ -57,7 +57,7 @@ fn mutated_headers() {
 fn random_node_events() {
     let bytes = proptest::collection::vec(any::<u8>(), 0..600);
     search::random((1500, 100_000), bytes, |data| {
-        bodies::node(&data);
+        random_events::node(&data);
         Ok(())
     });
 }
@@ -67,7 +67,7 @@ fn header_vectors_do_not_panic() {
     assert!(HEADERS.len() > 100);
     for header in HEADERS.iter() {
         bodies::header(header);
-        bodies::node(header);
+        random_events::node(header);
     }
 }
 
@@ -76,7 +76,7 @@ fn header_vectors_do_not_panic() {
 fn the_fuzz_corpus_does_not_panic() {
     for (target, body) in [
         ("header", bodies::header as fn(&[u8])),
-        ("node", bodies::node),
+        ("node", random_events::node),
     ] {
         let folder = format!("{}/../fuzz/corpus/{target}", env!("CARGO_MANIFEST_DIR"));
         let files = std::fs::read_dir(folder).expect("the corpus");

@@ -23,6 +23,7 @@ mod model;
 mod net;
 mod network;
 mod properties;
+mod random_events;
 mod rejoins;
 mod scenarios;
 mod search;

@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 
 use crate::common::{open, pong};
+use crate::model::clients::Input;
 use crate::model::sim::{Sim, Step};
 use crate::search;
 
@@ -66,11 +67,11 @@ fn step() -> impl Strategy<Value = Step> {
             .prop_map(|(who, (text, code))| Step::BadHeader { who, text, code }),
         20 => (who(), frame()).prop_map(|(who, frame)| Step::Message { who, frame }),
         2 => who().prop_map(|who| Step::OwnForm { who }),
-        2 => who().prop_map(|who| Step::Heard { who }),
-        3 => who().prop_map(|who| Step::Pong { who }),
-        2 => who().prop_map(|who| Step::Close { who }),
+        2 => who().prop_map(|who| Step::Input { who, input: Input::Heard }),
+        3 => who().prop_map(|who| Step::Input { who, input: Input::Pong }),
+        2 => who().prop_map(|who| Step::Input { who, input: Input::Close }),
         3 => who().prop_map(|who| Step::Lost { who }),
-        1 => (who(), fault).prop_map(|(who, fault)| Step::Fault { who, fault }),
+        1 => (who(), fault).prop_map(|(who, fault)| Step::Input { who, input: Input::Fault(fault) }),
         12 => (who(), 1..12_usize).prop_map(|(who, frames)| Step::Read { who, frames }),
         3 => span().prop_map(|span| Step::Wait { span }),
         1 => jump().prop_map(|jump| Step::Date { jump }),

@@ -77,7 +77,7 @@ impl World {
             Step::Dial { who, works } => self.dialed(who, works),
             Step::Cut { who, both } => self.cut(who, both),
             Step::Ghosts { frames, notice } => {
-                let now = self.now.mono;
+                let now = self.host.now.mono;
                 for ghost in &mut self.ghosts {
                     // The transport of an abandoned connection gives up eventually, too.
                     if ghost

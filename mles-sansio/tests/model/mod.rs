@@ -4,7 +4,7 @@
 //! The specification does not say which of two replays that began at the same time is ended first
 //! (L3.9). The model takes that choice from the node and checks it.
 
-mod clients;
+pub(crate) mod clients;
 mod history;
 pub(crate) mod sim;
 
@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mles_sansio::{Config, Frame, Kind};
 
+use crate::common::announcement;
 use history::{channel_cost, lose};
 
 /// Microseconds.
@@ -19,7 +20,7 @@ pub(crate) type Micros = u64;
 
 const SECOND: Micros = 1_000_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Model {
     config: Config,
     pub(crate) mono: Micros,
@@ -74,7 +75,7 @@ pub(crate) struct Replay {
 
 pub(crate) type Pair = (String, String);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     /// The numbers of its entries.
     history: Vec<usize>,
@@ -102,32 +103,16 @@ impl Entry {
     }
 }
 
-/// J3.1, J3.2, for names without escapes.
-pub(crate) fn canonical(pair: &Pair) -> Frame {
-    Frame::text(format!(
-        "{{\"uid\":\"{}\",\"channel\":\"{}\"}}",
-        pair.0, pair.1
-    ))
+fn canonical((uid, channel): &Pair) -> Frame {
+    Frame::text(announcement(uid, channel))
 }
 
 impl Model {
     pub(crate) fn new(config: Config, unix: Micros) -> Self {
         Self {
             config,
-            mono: 0,
             unix,
-            sessions: BTreeMap::new(),
-            channels: BTreeMap::new(),
-            entries: Vec::new(),
-            streams: BTreeMap::new(),
-            closed: BTreeMap::new(),
-            pings: BTreeMap::new(),
-            stopping: false,
-            born: 0,
-            begun: BTreeSet::new(),
-            floor: 0,
-            seen: None,
-            held_until: 0,
+            ..Self::default()
         }
     }
 
@@ -303,12 +288,9 @@ impl Model {
     fn channel(&mut self, name: &str) -> &mut Channel {
         self.born += 1;
         let fresh = Channel {
-            history: Vec::new(),
-            last: 0,
-            assigned: 0,
-            is_restored: false,
             floor: self.floor,
             born: self.born,
+            ..Channel::default()
         };
         self.channels.entry(name.to_owned()).or_insert(fresh)
     }

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use mles_sansio::{
     Action, Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, LagCause, Node, NodeId,
-    Notice, Now, Role, Seed, Source,
+    Notice, Now, Seed,
 };
 
 use super::clients::{Client, Clients, Input};
 use super::{Micros, Model, Pair, State, canonical};
+use crate::common::{START, close_frame, lost, open};
 
 /// An action of a client, its network or time. Connections are numbered in the order of their
 /// opening. `who` is taken modulo the number of eligible ones.
@@ -34,21 +35,13 @@ pub(crate) enum Step {
     OwnForm {
         who: usize,
     },
-    Heard {
+    /// Anything but a message, also before the header.
+    Input {
         who: usize,
-    },
-    Pong {
-        who: usize,
-    },
-    Close {
-        who: usize,
+        input: Input,
     },
     Lost {
         who: usize,
-    },
-    Fault {
-        who: usize,
-        fault: Fault,
     },
     /// The client's socket accepts this number of frames.
     Read {
@@ -87,10 +80,9 @@ pub(crate) struct Sim {
 
 impl Sim {
     pub(crate) fn new(config: Config) -> Self {
-        let unix = 1_700_000_000_000_000;
         Self {
             node: Node::new(config.clone(), &Seed([3; 32])),
-            model: Model::new(config, unix),
+            model: Model::new(config, START),
             clients: Clients::default(),
             restored: (0, 0),
             overdue: BTreeMap::new(),
@@ -111,11 +103,7 @@ impl Sim {
             Step::Open => {
                 let conn = self.clients.all.len() as u64;
                 self.clients.all.push(Client::default());
-                self.event(Event::Opened {
-                    conn: ConnId(conn),
-                    role: Role::Accepted,
-                    source: Source(0),
-                });
+                self.event(open(conn));
             }
             Step::Header { who, uid, channel } => {
                 let pair = (format!("u{uid}"), format!("c{channel}"));
@@ -143,17 +131,17 @@ impl Sim {
                     self.input(who, Input::Frame(canonical(&pair))); // J3.8
                 }
             }
-            Step::Heard { who } => self.inputs(*who, Input::Heard),
-            Step::Pong { who } => self.inputs(*who, Input::Pong),
-            Step::Close { who } => self.inputs(*who, Input::Close),
-            Step::Fault { who, fault } => self.inputs(*who, Input::Fault(*fault)),
+            Step::Input { who, input } => {
+                if let Some(who) = self.clients.pick(*who, |_| true) {
+                    self.input(who, input.clone());
+                }
+            }
             Step::Lost { who } => {
                 if let Some(who) = self.clients.pick(*who, |_| true) {
                     let client = &mut self.clients.all[who];
                     (client.gone, client.group, client.replay) = (true, None, 0);
                     client.waiting.clear();
-                    let (conn, how) = (ConnId(who as u64), Ending::Lost);
-                    self.event(Event::Closed { conn, how });
+                    self.event(lost(who as u64));
                 }
             }
             Step::Read { who, frames } => {
@@ -209,12 +197,6 @@ impl Sim {
         });
     }
 
-    fn inputs(&mut self, who: usize, input: Input) {
-        if let Some(who) = self.clients.pick(who, |_| true) {
-            self.input(who, input);
-        }
-    }
-
     /// Input arrives. While the connection is held, it stays in the transport.
     fn input(&mut self, who: usize, input: Input) {
         let client = &mut self.clients.all[who];
@@ -230,10 +212,7 @@ impl Sim {
             Input::Frame(frame) => Event::Frame { conn, frame },
             Input::Heard => Event::Heard { conn },
             Input::Pong => Event::Pong { conn },
-            Input::Close => {
-                let how = Ending::CloseFrame(1000);
-                Event::Closed { conn, how }
-            }
+            Input::Close => close_frame(conn.0),
             Input::Fault(fault) => Event::Faulted { conn, fault },
         };
         self.event(event);

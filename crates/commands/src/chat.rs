@@ -9,9 +9,9 @@ use mles_sansio::client::{Age, Delivery, End};
 use mles_sansio::{Frame, Kind, Name};
 use mles_server::config::CommandConfig;
 
-use crate::events::{ProgramEvent, ProgramEvents, spawn};
 use crate::held::HeldHistory;
-use crate::{Step, show, start, unconfirmed_exit};
+use crate::program::{Program, ProgramEvent};
+use crate::{Step, show};
 
 mod terminal;
 
@@ -25,11 +25,11 @@ pub(crate) fn run(
 ) -> Result<ExitCode, String> {
     let (keyboard, mut screen) = terminal::open()?;
     let mut keyboard = Some(keyboard);
-    let client = start(config, options)?;
-    let program_events = ProgramEvents::of(&client)?;
+    let program = Program::start(config, options)?;
+    let client = &program.client;
     let mut chat = Chat::new(&config.channel, named, terminal::has_colours());
     loop {
-        let program_event = program_events.next(None);
+        let program_event = program.next(None);
         let name = client.name();
         let mut step = Continue(());
         match program_event {
@@ -43,11 +43,9 @@ pub(crate) fn run(
             },
             Some(ProgramEvent::InputEnded(_)) => client.finish(),
             Some(ProgramEvent::Interrupted) => {
-                program_events.leave(&client);
+                program.leave();
                 drop(screen); // An error gets a line of its own.
-                return Ok(unconfirmed_exit(
-                    chat.sent.saturating_sub(client.accepted()),
-                ));
+                return Ok(program.interrupted_exit(chat.sent));
             }
             None => {}
         }
@@ -60,9 +58,8 @@ pub(crate) fn run(
         if chat.joined
             && let Some(keyboard) = keyboard.take()
         {
-            let sender = program_events.sender.clone();
             let prompt = format!("{}: ", show::one_line(&name));
-            spawn(move || terminal::read(keyboard, &prompt, &sender))?;
+            program.spawn(move |_, events| terminal::read(keyboard, &prompt, events))?;
         }
     }
 }

@@ -14,15 +14,13 @@ pub(crate) fn read_lines(
     loop {
         let mut line = Vec::new();
         let mut start = input.by_ref().take(most as u64 + 1);
-        let read = start.read_until(b'\n', &mut line);
-        read.map_err(|error| unreadable(&error))?;
+        start.read_until(b'\n', &mut line).map_err(unreadable)?;
         if line.is_empty() {
             return Ok(());
         }
         let (is_too_long, has_end) = (line.len() > most, line.ends_with(b"\n"));
         if is_too_long && !has_end {
-            let skipped = input.skip_until(b'\n');
-            skipped.map_err(|error| unreadable(&error))?;
+            input.skip_until(b'\n').map_err(unreadable)?;
         }
         take((!is_too_long).then(|| without_end(line)))?;
         // A terminal reports the end of the input only once.
@@ -33,16 +31,13 @@ pub(crate) fn read_lines(
 }
 
 /// The error for an unreadable stdin.
-pub(crate) fn unreadable(error: &std::io::Error) -> String {
+pub(crate) fn unreadable(error: std::io::Error) -> String {
     format!("can't read stdin: {error}")
 }
 
 fn without_end(mut line: Vec<u8>) -> Vec<u8> {
-    if line.ends_with(b"\n") {
-        line.pop();
-        if line.ends_with(b"\r") {
-            line.pop();
-        }
+    if line.pop_if(|byte| *byte == b'\n').is_some() {
+        line.pop_if(|byte| *byte == b'\r');
     }
     line
 }

@@ -3,15 +3,12 @@
 use std::io::{self, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
-use mles_client::blocking::Client;
 use mles_common::client::{Event, Options};
-use mles_common::tls::client_trust::{Trust, TrustHints};
+use mles_common::tls::client_trust::Trust;
 use mles_sansio::client::End;
-use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, PublishInput, Task, variable_warnings,
-};
+use mles_server::config::{CommandConfig, Config, HistoryCommand, Task, variable_warnings};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -20,12 +17,12 @@ use mles_server::tls::self_signed::{data_directory, kept_certificates};
 mod channel_names;
 mod chat;
 mod default_name;
-mod events;
 mod held;
 #[cfg(feature = "history")]
 mod history;
 mod input;
 mod messages;
+mod program;
 mod publish;
 mod show;
 mod subscribe;
@@ -63,18 +60,6 @@ fn exit_code(outcome: Result<ExitCode, String>) -> ExitCode {
         say(&format!("error: {line}"));
         ExitCode::FAILURE
     })
-}
-
-/// Starts the client. Without a given name, it takes another one if the default is in use.
-fn start(config: &CommandConfig, options: Options) -> Result<Arc<Client>, String> {
-    // Of many messages, those that are too big for the server are omitted instead of ending the client.
-    let is_single = matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
-    let options = mles_client::Options::from(options)
-        .hints(TrustHints::COMMAND_LINE)
-        .rename_if_taken(config.uid.is_none())
-        .leave_out_too_big(!is_single);
-    let client = Client::start(&config.url, options);
-    client.map(Arc::new).map_err(|error| error.to_string())
 }
 
 /// The client options for a command line.
@@ -131,17 +116,6 @@ fn code(end: End, why: &str) -> ExitCode {
     }
     say(&format!("error: {why}"));
     code
-}
-
-/// The exit code after an interruption with unconfirmed messages.
-fn unconfirmed_exit(messages: u64) -> ExitCode {
-    let what = match messages {
-        0 => return ExitCode::SUCCESS,
-        1 => "message".to_owned(),
-        _ => format!("{messages} messages"),
-    };
-    say(&format!("error: the last {what} may not have been sent"));
-    ExitCode::from(3)
 }
 
 /// Whether a command goes on, or its exit code; an error is one line.

@@ -21,7 +21,7 @@ pub(crate) fn prepare(
     form: &MessageFormat,
 ) -> Result<Option<Frame>, String> {
     options.receive = false;
-    // Confirms messages quickly: a pipe may have any number of self.
+    // Confirms messages quickly: a pipe may have any number of lines.
     options.config.checkpoint = true;
     let payload = match source {
         PublishInput::Message(text) => text.as_bytes().to_vec(),
@@ -31,8 +31,7 @@ pub(crate) fn prepare(
                 say("mles: type the message, and end it with Ctrl-D at the beginning of a line");
             }
             let mut content = Vec::new();
-            let read = io::stdin().lock().read_to_end(&mut content);
-            read.map_err(|error| unreadable(&error))?;
+            io::stdin().read_to_end(&mut content).map_err(unreadable)?;
             if content.is_empty() {
                 return Err("stdin is empty: give -m '' to send an empty message".to_owned());
             }
@@ -175,12 +174,7 @@ impl MessageSource {
 
     /// Whether all lines were sent unchanged.
     pub(crate) fn outcome(&self) -> Result<(), String> {
-        let Self {
-            read,
-            changed,
-            left_out,
-            ..
-        } = self;
+        let (read, changed, left_out) = (self.read, self.changed, self.left_out);
         match changed + left_out {
             0 => Ok(()),
             _ => Err(format!(

@@ -12,10 +12,10 @@ use mles_sansio::Frame;
 use mles_sansio::client::End;
 use mles_server::config::{CommandConfig, Publication};
 
-use crate::events::{ProgramEvent, ProgramEvents, spawn};
 use crate::input::{LONGEST, read_lines};
 use crate::messages::{MessageFormat, MessageSource, prepare};
-use crate::{ConnectionStatus, code, say, start, unconfirmed_exit};
+use crate::program::{Program, ProgramEvent};
+use crate::{ConnectionStatus, code, say};
 
 /// Runs `pub`.
 pub(crate) fn run(
@@ -26,22 +26,19 @@ pub(crate) fn run(
     let form = MessageFormat::new(&options, task.binary, task.names);
     // Steps that can fail come before the connection.
     let message = prepare(&mut options, &task.source, &form)?;
-    let client = start(config, options)?;
+    let program = Program::start(config, options)?;
+    let client = &program.client;
     let mut publish = Publish::new(&config.url, task.timeout);
     let source = MessageSource::new(form, u64::from(message.is_some()));
     let source = Arc::new(Mutex::new(source));
-    let program_events = ProgramEvents::of(&client)?;
-    let feed = (Arc::clone(&client), Arc::clone(&source));
-    let sender = program_events.sender.clone();
-    spawn(move || {
-        let (client, source) = feed;
-        let sent = send(&client, &source, message);
+    let feed = Arc::clone(&source);
+    program.spawn(move |client, events| {
         // Before the client can end. An error means that the program ends already.
-        let _ = sender.send(ProgramEvent::InputEnded(sent));
+        let _ = events.send(ProgramEvent::InputEnded(send(client, &feed, message)));
         client.finish();
     })?;
     loop {
-        let event = program_events.next(publish.deadline());
+        let event = program.next(publish.deadline());
         let (given, accepted) = (lock(&source).given, client.accepted());
         match event {
             Some(ProgramEvent::Client(event)) => {
@@ -54,9 +51,8 @@ pub(crate) fn run(
             }
             Some(ProgramEvent::InputEnded(sent)) => publish.input_ended(sent),
             Some(ProgramEvent::Interrupted) => {
-                program_events.leave(&client);
-                let unconfirmed = lock(&source).given.saturating_sub(client.accepted());
-                return Ok(unconfirmed_exit(unconfirmed));
+                program.leave();
+                return Ok(program.interrupted_exit(lock(&source).given));
             }
             Some(ProgramEvent::Typed(_)) => {}
             None => return Ok(publish.gave_up(given, accepted)),

@@ -30,29 +30,22 @@ pub(crate) fn one_line(text: &str) -> String {
 
 /// A message as a line of JSON. With `names`, the sender has its own member.
 pub(crate) fn json(delivery: &Delivery, names: Option<&Names>) -> String {
-    let replay = delivery.age == Age::History;
-    let text = |bytes| quoted(&String::from_utf8_lossy(bytes));
-    match (&delivery.joined, delivery.frame.kind) {
-        (Some(uid), _) => format!(
-            r#"{{"kind":"joined","uid":{},"replay":{replay}}}"#,
-            quoted(uid)
-        ),
+    let payload = &delivery.frame.payload;
+    let members = match (&delivery.joined, delivery.frame.kind) {
+        (Some(uid), _) => format!(r#""kind":"joined","uid":{}"#, quoted(uid)),
+        (None, Kind::Binary) => format!(r#""kind":"binary","base64":"{}""#, BASE64.encode(payload)),
         (None, Kind::Text) => {
-            let payload = &delivery.frame.payload;
-            let Some(names) = names else {
-                let payload = text(payload);
-                return format!(r#"{{"kind":"text","payload":{payload},"replay":{replay}}}"#);
-            };
-            let payload = String::from_utf8_lossy(payload);
-            let (name, payload) = names.split(&payload);
-            let (name, payload) = (name.map_or("null".to_owned(), quoted), quoted(payload));
-            format!(r#"{{"kind":"text","name":{name},"payload":{payload},"replay":{replay}}}"#)
+            let text = String::from_utf8_lossy(payload);
+            match names.map(|names| names.split(&text)) {
+                None => format!(r#""kind":"text","payload":{}"#, quoted(&text)),
+                Some((name, text)) => {
+                    let name = name.map_or("null".to_owned(), quoted);
+                    format!(r#""kind":"text","name":{name},"payload":{}"#, quoted(text))
+                }
+            }
         }
-        (None, Kind::Binary) => {
-            let payload = BASE64.encode(&delivery.frame.payload);
-            format!(r#"{{"kind":"binary","base64":"{payload}","replay":{replay}}}"#)
-        }
-    }
+    };
+    format!(r#"{{{members},"replay":{}}}"#, delivery.age == Age::History)
 }
 
 /// A JSON string. It also escapes characters that are valid in JSON but affect terminals and line readers.

@@ -10,9 +10,9 @@ use mles_sansio::client::{Age, Delivery};
 use mles_server::config::{CommandConfig, Format, Subscription};
 use rustix::event::{PollFd, PollFlags, poll};
 
-use crate::events::{ProgramEvent, ProgramEvents, spawn};
 use crate::held::HeldHistory;
-use crate::{ConnectionStatus, Step, after_write, code, show, start};
+use crate::program::{Program, ProgramEvent};
+use crate::{ConnectionStatus, Step, after_write, code, show};
 
 /// Runs `sub`.
 pub(crate) fn run(
@@ -22,12 +22,10 @@ pub(crate) fn run(
 ) -> Result<ExitCode, String> {
     // Avoids duplicates after a reconnect, also on servers with a long history.
     options.config.remember = REMEMBER;
-    let client = start(config, options)?;
-    let program_events = ProgramEvents::of(&client)?;
-    let sender = program_events.sender.clone();
-    spawn(move || {
+    let program = Program::start(config, options)?;
+    program.spawn(|_, events| {
         reader_gone();
-        let _ = sender.send(ProgramEvent::Interrupted);
+        let _ = events.send(ProgramEvent::Interrupted);
     })?;
     // An overflow means no deadline.
     let until = wanted
@@ -36,13 +34,13 @@ pub(crate) fn run(
     let terminal = io::stdout().is_terminal();
     let mut sub = Subscribe::new(&config.url, io::stdout().lock(), terminal, wanted);
     let outcome = loop {
-        if let Break(outcome) = sub.step(&program_events, until) {
+        if let Break(outcome) = sub.step(&program, until) {
             break outcome;
         }
     };
     // Flushes the output.
     drop(sub);
-    program_events.leave(&client);
+    program.leave();
     outcome
 }
 
@@ -79,11 +77,11 @@ impl<W: Write> Subscribe<W> {
     }
 
     /// Waits for an event and handles it. Events that are available are written together.
-    fn step(&mut self, program_events: &ProgramEvents, until: Option<Instant>) -> Step {
-        let mut program_event = program_events.next(Some(Instant::now()));
+    fn step(&mut self, program: &Program, until: Option<Instant>) -> Step {
+        let mut program_event = program.next(Some(Instant::now()));
         if program_event.is_none() {
             self.flush()?;
-            program_event = program_events.next(until);
+            program_event = program.next(until);
         }
         match program_event {
             Some(ProgramEvent::Client(event)) => self.event(event),
@@ -109,16 +107,12 @@ impl<W: Write> Subscribe<W> {
                 self.flush()?;
                 return Break(Ok(ExitCode::SUCCESS));
             }
-            Event::Connected
-            | Event::Waiting { .. }
-            | Event::Resumed { .. }
-            | Event::CaughtUp { .. } => {
-                // Messages sent during an outage arrive as history.
-                let lost = self.state.met && matches!(event, Event::Waiting { .. });
-                self.wanted.live &= !lost && !matches!(event, Event::CaughtUp { .. });
-                self.state.tell(&event);
-            }
+            Event::CaughtUp { .. } => self.wanted.live = false,
+            // Messages sent during an outage arrive as history.
+            Event::Waiting { .. } => self.wanted.live &= !self.state.met,
+            Event::Connected | Event::Resumed { .. } => {}
         }
+        self.state.tell(&event);
         Continue(())
     }
 

@@ -13,26 +13,23 @@ use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
 use mles_server::config::CommandConfig;
 
-use crate::events::{ProgramEvent, ProgramEvents, spawn};
 use crate::input::{LONGEST, read_lines};
-use crate::{ConnectionStatus, Step, after_write, code, say, show, start, unconfirmed_exit};
+use crate::program::{Program, ProgramEvent};
+use crate::{ConnectionStatus, Step, after_write, code, say, show};
 
 /// Runs `talk` without a terminal.
 pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, String> {
     let terminal = io::stdout().is_terminal();
     let mut talk = Talk::new(&config.url, &options, io::stdout(), terminal);
-    let client = start(config, options)?;
-    let program_events = ProgramEvents::of(&client)?;
+    let program = Program::start(config, options)?;
     let given = Arc::new(AtomicU64::new(0));
-    let feed = (Arc::clone(&given), Arc::clone(&client));
-    let sender = program_events.sender.clone();
-    spawn(move || {
-        let (given, client) = feed;
-        let _ = sender.send(ProgramEvent::InputEnded(send(&client, &given)));
+    let counter = Arc::clone(&given);
+    program.spawn(move |client, events| {
+        let _ = events.send(ProgramEvent::InputEnded(send(client, &counter)));
         client.finish();
     })?;
     loop {
-        match program_events.next(None) {
+        match program.next(None) {
             Some(ProgramEvent::Client(event)) => {
                 if let Break(outcome) = talk.event(event) {
                     return outcome;
@@ -40,9 +37,8 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
             }
             Some(ProgramEvent::InputEnded(sent)) => talk.is_incomplete = sent.is_err(),
             Some(ProgramEvent::Interrupted) => {
-                program_events.leave(&client);
-                let given = given.load(Ordering::Relaxed);
-                return Ok(unconfirmed_exit(given.saturating_sub(client.accepted())));
+                program.leave();
+                return Ok(program.interrupted_exit(given.load(Ordering::Relaxed)));
             }
             Some(ProgramEvent::Typed(_)) | None => {}
         }
@@ -124,17 +120,14 @@ impl<W: Write> Talk<W> {
                     false => code,
                 }));
             }
-            Event::Connected
-            | Event::Waiting { .. }
-            | Event::Resumed { .. }
-            | Event::CaughtUp { .. } => {
-                let is_end = matches!(event, Event::CaughtUp { .. });
-                if is_end && std::mem::take(&mut self.history) && self.terminal {
+            Event::CaughtUp { .. } => {
+                if std::mem::take(&mut self.history) && self.terminal {
                     say("mles: end of the history");
                 }
-                self.state.tell(&event);
             }
+            Event::Connected | Event::Waiting { .. } | Event::Resumed { .. } => {}
         }
+        self.state.tell(&event);
         Continue(())
     }
 

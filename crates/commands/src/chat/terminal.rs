@@ -8,7 +8,7 @@ use rustyline::error::ReadlineError;
 use rustyline::history::MemHistory;
 use rustyline::{Config, Editor, ExternalPrinter};
 
-use crate::events::ProgramEvent;
+use crate::program::ProgramEvent;
 
 /// Reads lines.
 pub(crate) type Keyboard = Editor<(), MemHistory>;

@@ -1,0 +1,115 @@
+//! A running client command. Each source of events has a thread that forwards them to the main thread.
+
+use std::process::ExitCode;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::{Duration, Instant};
+
+use mles_client::blocking::Client;
+use mles_common::client::{Event, Options};
+use mles_common::io::thread;
+use mles_common::tls::client_trust::TrustHints;
+use mles_server::config::{CommandConfig, PublishInput, Task};
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
+
+use crate::say;
+
+pub(crate) enum ProgramEvent {
+    Client(Event),
+    /// SIGINT, SIGTERM or Ctrl-C.
+    Interrupted,
+    /// A line that was typed, or several pasted ones.
+    Typed(String),
+    /// The input has ended, possibly with an error.
+    InputEnded(Result<(), String>),
+}
+
+/// A client, and a queue of events from all threads.
+pub(crate) struct Program {
+    pub(crate) client: Client,
+    sender: SyncSender<ProgramEvent>,
+    receiver: Receiver<ProgramEvent>,
+}
+
+impl Program {
+    /// Starts the client, and forwards its events, SIGINT and SIGTERM. Without a given name, the client takes another one
+    /// if the default is in use.
+    pub(crate) fn start(config: &CommandConfig, options: Options) -> Result<Self, String> {
+        // Of many messages, those that are too big for the server are omitted instead of ending the client.
+        let is_single =
+            matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
+        let options = mles_client::Options::from(options)
+            .hints(TrustHints::COMMAND_LINE)
+            .rename_if_taken(config.uid.is_none())
+            .leave_out_too_big(!is_single);
+        let client = Client::start(&config.url, options).map_err(|error| error.to_string())?;
+        let (sender, receiver) = sync_channel(EVENT_QUEUE);
+        let program = Self {
+            client,
+            sender,
+            receiver,
+        };
+        // If the queue is gone, so is the program.
+        program.spawn(|client, events| {
+            while let Some(event) = client.next() {
+                let _ = events.send(ProgramEvent::Client(event));
+            }
+        })?;
+        // Without a handler, they end the program, too.
+        if let Ok(mut signals) = Signals::new([SIGINT, SIGTERM]) {
+            program.spawn(move |_, events| {
+                for _ in signals.forever() {
+                    let _ = events.send(ProgramEvent::Interrupted);
+                }
+            })?;
+        }
+        Ok(program)
+    }
+
+    /// Starts a thread that ends with the program.
+    pub(crate) fn spawn(
+        &self,
+        run: impl FnOnce(&Client, &SyncSender<ProgramEvent>) + Send + 'static,
+    ) -> Result<(), String> {
+        let (client, sender) = (self.client.clone(), self.sender.clone());
+        let spawned = thread::spawn("program", STACK, move || run(&client, &sender)).map(drop);
+        spawned.map_err(|error| format!("the system has no thread: {error}"))
+    }
+
+    /// Waits for the next event; `None` after `until`.
+    pub(crate) fn next(&self, until: Option<Instant>) -> Option<ProgramEvent> {
+        match until.map(|until| until.saturating_duration_since(Instant::now())) {
+            Some(left) => self.receiver.recv_timeout(left).ok(),
+            None => self.receiver.recv().ok(),
+        }
+    }
+
+    /// Leaves the channel, with a timeout.
+    pub(crate) fn leave(&self) {
+        self.client.finish();
+        let deadline = Some(Instant::now() + LEAVE_TIMEOUT);
+        while let Some(event) = self.next(deadline)
+            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }))
+        {}
+    }
+
+    /// The exit code after an interruption, if the client was given this many messages.
+    pub(crate) fn interrupted_exit(&self, given: u64) -> ExitCode {
+        let what = match given.saturating_sub(self.client.accepted()) {
+            0 => return ExitCode::SUCCESS,
+            1 => "message".to_owned(),
+            messages => format!("{messages} messages"),
+        };
+        say(&format!("error: the last {what} may not have been sent"));
+        ExitCode::from(3)
+    }
+}
+
+/// Time to leave the channel after an interruption.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// For threads that only forward events.
+const STACK: usize = 128 << 10;
+
+/// Size of the event queue.
+const EVENT_QUEUE: usize = 256;

@@ -124,10 +124,9 @@ impl FrameLog {
     /// The bytes from `at` to `until`, independent of the log.
     pub(crate) fn copy(&self, mut at: u64, until: u64) -> Vec<Bytes> {
         let mut pieces = Vec::new();
-        while at < until {
-            let Some(chunk) = self.chunk_at(at) else {
-                break;
-            };
+        while at < until
+            && let Some(chunk) = self.chunk_at(at)
+        {
             let range =
                 offset(at, chunk.start)..chunk.data.bytes().len().min(offset(until, chunk.start));
             if range.is_empty() {

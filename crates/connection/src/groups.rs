@@ -123,12 +123,9 @@ impl Groups {
     pub fn send(&mut self, conn: ConnId, frames: &Frames) -> bool {
         self.move_log_to_direct(conn);
         let limit = self.outbox_limit as u64;
-        let Some(outbox) = self.outbox(conn) else {
+        let Some(outbox) = self.open_outbox(conn) else {
             return false;
         };
-        if outbox.state != State::Open {
-            return false;
-        }
         let mut encoded = FrameLog::default();
         let length = encoded.append(frames, None, &mut BufferPool::default());
         if outbox.direct.waiting() > 0 && outbox.direct.waiting() + length > limit {
@@ -145,8 +142,7 @@ impl Groups {
     #[must_use]
     pub fn replay(&mut self, conn: ConnId, frames: Arc<[Frame]>) -> bool {
         self.move_log_to_direct(conn);
-        let outbox = self.outbox(conn);
-        let Some(outbox) = outbox.filter(|outbox| outbox.state == State::Open) else {
+        let Some(outbox) = self.open_outbox(conn) else {
             return false;
         };
         let is_complete = frames.is_empty();
@@ -164,18 +160,14 @@ impl Groups {
 
     /// `Action::Ping`.
     pub fn ping(&mut self, conn: ConnId) {
-        if let Some(outbox) = self.outbox(conn)
-            && outbox.state != State::Closing
-        {
+        if let Some(outbox) = self.unclosed_outbox(conn) {
             outbox.control.ping = true;
         }
     }
 
     /// Queues a pong. Only the latest ping is answered (RFC 6455 section 5.5.3).
     pub fn pong(&mut self, conn: ConnId, payload: ControlPayload) {
-        if let Some(outbox) = self.outbox(conn)
-            && outbox.state != State::Closing
-        {
+        if let Some(outbox) = self.unclosed_outbox(conn) {
             outbox.control.pong = Some(payload.into());
         }
     }
@@ -183,9 +175,7 @@ impl Groups {
     /// `Action::Discard`.
     pub fn discard(&mut self, conn: ConnId) {
         self.drop_waiting(conn);
-        if let Some(outbox) = self.outbox(conn)
-            && outbox.state != State::Closing
-        {
+        if let Some(outbox) = self.unclosed_outbox(conn) {
             outbox.state = State::Discarded;
         }
     }
@@ -193,35 +183,30 @@ impl Groups {
     /// `Action::Close`: sends what is queued, then the close frame.
     pub fn close(&mut self, conn: ConnId, why: Closing) {
         self.leave(conn);
-        let Some(outbox) = self.outbox(conn) else {
+        let Some(outbox) = self.unclosed_outbox(conn) else {
             return;
         };
-        if outbox.state == State::Closing {
-            return;
-        }
         let mut bytes = Vec::new();
         websocket::put_close(&mut bytes, why.code(), why.reason());
         outbox.direct.push([bytes.into()]);
         outbox.state = State::Closing;
-        outbox.control.drop_due();
+        outbox.control.ping = false;
+        outbox.control.pong = None;
     }
 
     /// The next bytes to write; empty if there are none.
     pub fn next(&mut self, conn: ConnId) -> &[u8] {
-        let Some(Some(outbox)) = self.outboxes.get_mut(slot(conn)) else {
+        let Some(outbox) = find(&mut self.outboxes, conn) else {
             return &[];
         };
-        if outbox.conn != conn {
-            return &[];
-        }
         let membership = outbox.membership.as_ref();
         let log = membership.map(|membership| &self.groups[membership.group_index].log);
         let boundary = outbox.is_between_units(log);
         if boundary {
             outbox.control.start();
         }
-        if !outbox.control.leaving().is_empty() {
-            return outbox.control.leaving();
+        if !outbox.control.leaving.rest().is_empty() {
+            return outbox.control.leaving.rest();
         }
         // In the middle of a unit, a due control frame follows directly.
         let due = outbox.control.is_due();
@@ -245,8 +230,8 @@ impl Groups {
         let Some(outbox) = self.outbox(conn) else {
             return false;
         };
-        if !outbox.control.leaving().is_empty() {
-            outbox.control.advance(taken);
+        if !outbox.control.leaving.rest().is_empty() {
+            outbox.control.leaving.advance(taken);
         } else if !outbox.direct.is_empty() {
             return outbox.direct.advance(taken);
         } else if let Some(membership) = &mut outbox.membership {
@@ -271,49 +256,37 @@ impl Groups {
     /// The socket is full. Returns whether the connection is overrun: its queue is dropped, and the core must be told.
     pub fn blocked(&mut self, conn: ConnId) -> bool {
         self.caught_up(conn); // The socket is full, but TLS may have accepted everything.
-        let limit = self.outbox_limit as u64;
-        match self.waiting(conn) {
-            Some((bytes, _)) if bytes > limit => {}
-            Some(_) | None => return false,
+        if !self.exceeds_limit(conn) {
+            return false;
         }
         // Its own messages do not count. Moving the rest to its queue removes them from the log, too.
-        let outbox = self.outbox(conn);
-        let membership = outbox.and_then(|outbox| outbox.membership.as_ref());
-        if membership.is_some_and(|membership| membership.cursor < membership.own_units_end) {
+        if let Some((_, membership, _)) = self.member(conn)
+            && membership.cursor < membership.own_units_end
+        {
             self.move_log_to_direct(conn);
         }
-        match self.waiting(conn) {
-            // One frame of any size is allowed.
-            Some((bytes, from)) if bytes > limit && self.several_wait(conn, from) => {
-                self.overrun(conn);
-                true
-            }
-            Some(_) | None => false,
+        // One frame of any size is allowed.
+        let is_overrun = self.exceeds_limit(conn) && self.several_wait(conn);
+        if is_overrun {
+            self.overrun(conn);
         }
+        is_overrun
     }
 
-    /// The backlog of an open member without the frame in progress, and its start in the log.
-    fn waiting(&self, conn: ConnId) -> Option<(u64, u64)> {
-        let outbox = self.outboxes.get(slot(conn))?.as_ref()?;
-        let membership = outbox.membership.as_ref()?;
-        if outbox.conn != conn || outbox.state != State::Open {
-            return None;
-        }
-        let log = &self.groups[membership.group_index].log;
-        let from = log.unit_end(membership.cursor);
-        Some((outbox.direct.waiting() + (log.end() - from), from))
+    /// Whether the backlog of an open member is above the limit, without the frame in progress.
+    fn exceeds_limit(&self, conn: ConnId) -> bool {
+        self.member(conn).is_some_and(|(outbox, membership, log)| {
+            let backlog = outbox.direct.waiting() + (log.end() - log.unit_end(membership.cursor));
+            outbox.state == State::Open && backlog > self.outbox_limit as u64
+        })
     }
 
-    /// Whether the backlog has more than one unit. `from` is its start in the log.
-    fn several_wait(&self, conn: ConnId, from: u64) -> bool {
-        let Some(Some(outbox)) = self.outboxes.get(slot(conn)) else {
-            return false;
-        };
-        let in_log = outbox.membership.as_ref().map_or(0, |membership| {
-            let log = &self.groups[membership.group_index].log;
-            log.units_for(from, conn).take(2).count()
-        });
-        outbox.direct.units_up_to_two() + in_log > 1
+    /// Whether the backlog of a member has more than one unit.
+    fn several_wait(&self, conn: ConnId) -> bool {
+        self.member(conn).is_some_and(|(outbox, membership, log)| {
+            let in_log = log.units_for(log.unit_end(membership.cursor), conn);
+            outbox.direct.units_up_to_two() + in_log.take(2).count() > 1
+        })
     }
 
     fn overrun(&mut self, conn: ConnId) {
@@ -327,12 +300,9 @@ impl Groups {
     fn drop_waiting(&mut self, conn: ConnId) {
         let rest = self.rest_of_unit(conn);
         self.detach(conn);
-        let Some(outbox) = self.outbox(conn) else {
+        let Some(outbox) = self.unclosed_outbox(conn) else {
             return;
         };
-        if outbox.state == State::Closing {
-            return;
-        }
         outbox.direct.drop_waiting();
         if !rest.is_empty() {
             outbox.direct.push_rest(rest);
@@ -340,24 +310,16 @@ impl Groups {
     }
 
     /// The rest of the unit in progress.
-    fn rest_of_unit(&mut self, conn: ConnId) -> Vec<Bytes> {
-        let membership = self.outbox(conn).and_then(|r| r.membership.as_ref());
-        let Some(&Membership {
-            group_index,
-            cursor,
-            ..
-        }) = membership
-        else {
+    fn rest_of_unit(&self, conn: ConnId) -> Vec<Bytes> {
+        let Some((_, membership, log)) = self.member(conn) else {
             return Vec::new();
         };
-        let log = &self.groups[group_index].log;
-        log.copy(cursor, log.unit_end(cursor))
+        log.copy(membership.cursor, log.unit_end(membership.cursor))
     }
 
     /// Moves a member's backlog from the log to its queue, without a copy.
     fn move_log_to_direct(&mut self, conn: ConnId) {
-        let outbox = self.outboxes.get_mut(slot(conn)).and_then(Option::as_mut);
-        let Some(outbox) = outbox.filter(|outbox| outbox.conn == conn) else {
+        let Some(outbox) = find(&mut self.outboxes, conn) else {
             return;
         };
         let Some(membership) = &mut outbox.membership else {
@@ -381,9 +343,30 @@ impl Groups {
     }
 
     fn outbox(&mut self, conn: ConnId) -> Option<&mut Outbox> {
-        let outbox = self.outboxes.get_mut(slot(conn))?.as_mut();
-        outbox.filter(|outbox| outbox.conn == conn)
+        find(&mut self.outboxes, conn)
     }
+
+    /// The outbox, if it takes messages.
+    fn open_outbox(&mut self, conn: ConnId) -> Option<&mut Outbox> {
+        self.outbox(conn).filter(|it| it.state == State::Open)
+    }
+
+    /// The outbox, unless its close frame is queued.
+    fn unclosed_outbox(&mut self, conn: ConnId) -> Option<&mut Outbox> {
+        self.outbox(conn).filter(|it| it.state != State::Closing)
+    }
+
+    /// A connection that is in a group, with the log of that group.
+    fn member(&self, conn: ConnId) -> Option<(&Outbox, &Membership, &FrameLog)> {
+        let outbox = self.outboxes.get(slot(conn))?.as_ref()?;
+        let membership = outbox.membership.as_ref().filter(|_| outbox.conn == conn)?;
+        Some((outbox, membership, &self.groups[membership.group_index].log))
+    }
+}
+
+fn find(outboxes: &mut [Option<Outbox>], conn: ConnId) -> Option<&mut Outbox> {
+    let outbox = outboxes.get_mut(slot(conn))?.as_mut();
+    outbox.filter(|outbox| outbox.conn == conn)
 }
 
 impl Outbox {

@@ -17,6 +17,7 @@
 pub mod accept;
 pub mod admission;
 pub mod batch;
+mod byte_queue;
 pub mod connections;
 mod frame_log;
 pub mod groups;

@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 use mles_sansio::ConnId;
 
-use super::{Groups, slot};
+use super::Groups;
 
 /// What was dropped to stay within the budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,13 +38,8 @@ impl Groups {
             let bytes = group.log.memory_bytes() as u64;
             (bytes, MemoryOwner::Log(group_index))
         });
-        let own = self.outboxes.iter().flatten();
-        let own = own.map(|outbox| {
-            (
-                outbox.direct.memory_bytes(),
-                MemoryOwner::Direct(outbox.conn),
-            )
-        });
+        let outboxes = self.outboxes.iter().flatten();
+        let own = outboxes.map(|it| (it.direct.memory_bytes(), MemoryOwner::Direct(it.conn)));
         let mut owners: BinaryHeap<_> = logs.chain(own).filter(|(bytes, _)| *bytes > 0).collect();
         let mut total: u64 = owners.iter().map(|(bytes, _)| bytes).sum();
         while total > self.budget
@@ -85,20 +80,11 @@ impl Groups {
         let Some(group) = self.groups.get(group_index) else {
             return Vec::new();
         };
-        let cursor = |conn: ConnId| {
-            let outbox = self.outboxes.get(slot(conn))?.as_ref()?;
-            Some(outbox.membership.as_ref()?.cursor)
-        };
-        let cursors = || {
-            group
-                .members
-                .iter()
-                .filter_map(|&conn| Some((cursor(conn)?, conn)))
-        };
-        let floor = cursors().map(|(cursor, _)| cursor).min();
-        let behind =
-            cursors().filter(|(cursor, _)| Some(*cursor) == floor && *cursor < group.log.end());
-        behind.map(|(_, conn)| conn).collect()
+        let cursor = |conn: &ConnId| Some(self.member(*conn)?.1.cursor);
+        let floor = group.members.iter().filter_map(cursor).min();
+        let floor = floor.filter(|floor| *floor < group.log.end());
+        let is_last = |conn: &ConnId| floor.is_some() && cursor(conn) == floor;
+        group.members.iter().copied().filter(is_last).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use mles_sansio::{ConnId, Frames, GroupId};
 
-use super::{Groups, State, slot};
+use super::{Groups, slot};
 use crate::frame_log::FrameLog;
 
 #[derive(Debug)]
@@ -74,7 +74,7 @@ impl Groups {
 
     /// `Action::Join`.
     pub fn join(&mut self, conn: ConnId, id: GroupId) {
-        if self.outbox(conn).is_none_or(|r| r.state != State::Open) {
+        if self.open_outbox(conn).is_none() {
             return;
         }
         let group_index = *self.group_indexes.entry(id).or_insert_with(|| {
@@ -168,10 +168,7 @@ impl Groups {
 
     /// Removes a connection from its group.
     pub(super) fn detach(&mut self, conn: ConnId) {
-        let Some(outbox) = self.outbox(conn) else {
-            return;
-        };
-        let Some(membership) = outbox.membership.take() else {
+        let Some(membership) = self.outbox(conn).and_then(|it| it.membership.take()) else {
             return;
         };
         let group = &mut self.groups[membership.group_index];

@@ -10,6 +10,8 @@ use bytes::Bytes;
 use mles_common::websocket::{self, ControlPayload};
 use mles_sansio::Frame;
 
+use crate::byte_queue::ByteQueue;
+
 /// At most one ping and one pong are due, and one of each is being sent.
 #[derive(Debug, Default)]
 pub(super) struct Control {
@@ -17,8 +19,7 @@ pub(super) struct Control {
     /// Boxed, because an idle connection has none.
     pub(super) pong: Option<Box<ControlPayload>>,
     /// Encoded frames that are being sent.
-    leaving: Vec<u8>,
-    sent: usize,
+    pub(super) leaving: ByteQueue,
 }
 
 /// Units and replays, in order.
@@ -34,50 +35,37 @@ pub(super) struct DirectQueue {
 #[derive(Debug)]
 enum Item {
     /// A part of a unit, not empty; `last` ends the unit.
-    Piece { bytes: Bytes, last: bool },
-    /// Frames of the history. `offset` encoded bytes of the frame at `index` are sent.
-    Replay {
-        frames: Arc<[Frame]>,
-        index: usize,
-        offset: usize,
+    Piece {
+        bytes: Bytes,
+        last: bool,
     },
+    Replay(Replay),
+}
+
+/// Frames of the history. `offset` encoded bytes of the frame at `index` are sent.
+#[derive(Debug)]
+struct Replay {
+    frames: Arc<[Frame]>,
+    index: usize,
+    offset: usize,
 }
 
 impl Control {
-    /// The rest of the control frames that are being sent.
-    pub(super) fn leaving(&self) -> &[u8] {
-        &self.leaving[self.sent..]
-    }
-
     pub(super) fn is_due(&self) -> bool {
         self.ping || self.pong.is_some()
     }
 
     /// Encodes the frames that are due, unless others are being sent.
     pub(super) fn start(&mut self) {
-        if !self.leaving.is_empty() {
+        if !self.leaving.rest().is_empty() {
             return;
         }
         if let Some(payload) = self.pong.take() {
-            websocket::put_pong(&mut self.leaving, &payload);
+            websocket::put_pong(&mut self.leaving.bytes, &payload);
         }
         if std::mem::take(&mut self.ping) {
-            websocket::put_ping(&mut self.leaving);
+            websocket::put_ping(&mut self.leaving.bytes);
         }
-    }
-
-    pub(super) fn advance(&mut self, taken: usize) {
-        self.sent += taken;
-        if self.sent >= self.leaving.len() {
-            self.leaving = Vec::new();
-            self.sent = 0;
-        }
-    }
-
-    /// Cancels the frames that are due.
-    pub(super) fn drop_due(&mut self) {
-        self.ping = false;
-        self.pong = None;
     }
 }
 
@@ -95,7 +83,7 @@ impl DirectQueue {
     pub(super) fn memory_bytes(&self) -> u64 {
         let length = |item: &Item| match item {
             Item::Piece { bytes, .. } => bytes.len() as u64,
-            Item::Replay { .. } => 0,
+            Item::Replay(_) => 0,
         };
         self.items.iter().map(length).sum()
     }
@@ -110,7 +98,7 @@ impl DirectQueue {
     /// Whether the first item is partly sent.
     pub(super) fn has_begun(&self) -> bool {
         match self.items.front() {
-            Some(Item::Replay { offset, .. }) => *offset > 0,
+            Some(Item::Replay(replay)) => replay.offset > 0,
             Some(Item::Piece { .. }) | None => self.begun,
         }
     }
@@ -127,12 +115,11 @@ impl DirectQueue {
     }
 
     pub(super) fn push_replay(&mut self, frames: Arc<[Frame]>) {
-        let (index, offset) = (0, 0);
-        self.items.push_back(Item::Replay {
+        self.items.push_back(Item::Replay(Replay {
             frames,
-            index,
-            offset,
-        });
+            index: 0,
+            offset: 0,
+        }));
     }
 
     fn append(&mut self, pieces: impl IntoIterator<Item = Bytes>) -> u64 {
@@ -154,11 +141,7 @@ impl DirectQueue {
     pub(super) fn next<'a>(&'a self, one: bool, scratch: &'a mut Vec<u8>) -> &'a [u8] {
         match self.items.front() {
             Some(Item::Piece { bytes, .. }) => bytes,
-            Some(Item::Replay {
-                frames,
-                index,
-                offset,
-            }) => replayed(frames, *index, *offset, one, scratch),
+            Some(Item::Replay(replay)) => replay.next(one, scratch),
             None => &[],
         }
     }
@@ -177,13 +160,8 @@ impl DirectQueue {
                 }
                 false
             }
-            Some(Item::Replay {
-                frames,
-                index,
-                offset,
-            }) => {
-                skip(frames, index, offset, taken);
-                let over = *index == frames.len();
+            Some(Item::Replay(replay)) => {
+                let over = replay.advance(taken);
                 if over {
                     self.items.pop_front();
                 }
@@ -214,12 +192,8 @@ impl DirectQueue {
                 let last = |item: &Item| matches!(item, Item::Piece { last: true, .. });
                 self.items.iter().position(last).map_or(0, |last| last + 1)
             }
-            Some(Item::Replay {
-                frames,
-                index,
-                offset,
-            }) if *offset > 0 => {
-                let rest = rest(&frames[*index], *offset);
+            Some(Item::Replay(replay)) if replay.offset > 0 => {
+                let rest = replay.rest_of_frame();
                 self.items.clear();
                 self.push_rest(rest);
                 self.items.len()
@@ -231,52 +205,50 @@ impl DirectQueue {
     }
 }
 
-/// The rest of a frame after `offset` encoded bytes.
-fn rest(frame: &Frame, offset: usize) -> [Bytes; 2] {
-    let (head, used) = websocket::encode_header(frame.kind, frame.payload.len());
-    [
-        Bytes::copy_from_slice(&head[offset.min(used)..used]),
-        frame.payload.slice(offset.saturating_sub(used)..),
-    ]
-}
-
-/// Encodes frames of a replay into `scratch`, up to the size of a TLS record. A large payload is returned as it is.
-fn replayed<'a>(
-    frames: &'a [Frame],
-    mut index: usize,
-    mut offset: usize,
-    one: bool,
-    scratch: &'a mut Vec<u8>,
-) -> &'a [u8] {
-    scratch.clear();
-    while let Some(frame) = frames.get(index) {
+impl Replay {
+    /// The rest of the frame in progress.
+    fn rest_of_frame(&self) -> [Bytes; 2] {
+        let frame = &self.frames[self.index];
         let (head, used) = websocket::encode_header(frame.kind, frame.payload.len());
-        scratch.extend_from_slice(&head[offset.min(used)..used]);
-        let payload = &frame.payload[offset.saturating_sub(used)..];
-        if scratch.is_empty() && payload.len() > RECORD {
-            return payload;
-        }
-        let room = RECORD.saturating_sub(scratch.len());
-        scratch.extend_from_slice(&payload[..payload.len().min(room)]);
-        if payload.len() >= room || one {
-            break;
-        }
-        (index, offset) = (index + 1, 0);
+        [
+            Bytes::copy_from_slice(&head[self.offset.min(used)..used]),
+            frame.payload.slice(self.offset.saturating_sub(used)..),
+        ]
     }
-    scratch
-}
 
-/// Advances a position in a replay.
-fn skip(frames: &[Frame], index: &mut usize, offset: &mut usize, taken: usize) {
-    *offset += taken;
-    while let Some(frame) = frames.get(*index) {
-        let payload = frame.payload.len();
-        let whole = websocket::header_len(payload) + payload;
-        if *offset < whole {
-            return;
+    /// Encodes the next frames into `scratch`, up to the size of a TLS record. A large payload is returned as it is.
+    fn next<'a>(&'a self, one: bool, scratch: &'a mut Vec<u8>) -> &'a [u8] {
+        scratch.clear();
+        let mut offset = self.offset;
+        for frame in &self.frames[self.index..] {
+            let (head, used) = websocket::encode_header(frame.kind, frame.payload.len());
+            scratch.extend_from_slice(&head[offset.min(used)..used]);
+            let payload = &frame.payload[offset.saturating_sub(used)..];
+            if scratch.is_empty() && payload.len() > RECORD {
+                return payload;
+            }
+            let room = RECORD.saturating_sub(scratch.len());
+            scratch.extend_from_slice(&payload[..payload.len().min(room)]);
+            if payload.len() >= room || one {
+                break;
+            }
+            offset = 0;
         }
-        *offset -= whole;
-        *index += 1;
+        scratch
+    }
+
+    /// `taken` bytes were written. Returns whether the replay is complete.
+    fn advance(&mut self, taken: usize) -> bool {
+        self.offset += taken;
+        while let Some(frame) = self.frames.get(self.index) {
+            let whole = websocket::header_len(frame.payload.len()) + frame.payload.len();
+            if self.offset < whole {
+                return false;
+            }
+            self.offset -= whole;
+            self.index += 1;
+        }
+        true
     }
 }
 

@@ -130,7 +130,7 @@ impl<S: Socket> Pending<S> {
     /// A connection that the web server has given back, with the start of the next request.
     pub fn after_web(tls: Tls, socket: S, received: Vec<u8>) -> Self {
         let mut pending = Self::new(socket, false, false, Instant::now() + HEAD_TIMEOUT);
-        pending.transport.set_tls(tls);
+        pending.transport.tls = tls;
         pending.stage = Stage::Request;
         pending.received = received;
         pending
@@ -174,10 +174,7 @@ impl<S: Socket> Pending<S> {
     ) -> io::Result<Option<Progress>> {
         match &mut self.stage {
             Stage::Start => return self.start(config, policy),
-            Stage::Handshake => {
-                self.transport.handshake(&mut [])?;
-                self.begin_request();
-            }
+            Stage::Handshake => self.handshake(&mut [])?,
             Stage::Request => return self.request(config, policy),
             Stage::Upgrade { rest, role } => {
                 send(&mut self.transport, &mut self.response)?;
@@ -237,13 +234,21 @@ impl<S: Socket> Pending<S> {
             Some(&first) if is_plain_http(first) => self.refuse(Refusal::PlainHttp),
             Some(&first) if !may_be_tls(first) => return Err(io::Error::other("not TLS")),
             Some(_) => {
-                self.transport
-                    .set_tls(Tls::Accepted(ServerTls::new(config.tls.clone())?));
+                self.transport.tls = Tls::Accepted(ServerTls::new(config.tls.clone())?);
                 self.stage = Stage::Handshake;
-                self.transport.handshake(received)?;
+                self.handshake(received)?;
             }
         }
         Ok(None)
+    }
+
+    /// Continues the TLS handshake, with bytes that were read before.
+    fn handshake(&mut self, received: &mut [u8]) -> io::Result<()> {
+        if let Some((tls, socket)) = self.transport.accepted_tls() {
+            tls.handshake_with(socket, received)?;
+        }
+        self.begin_request();
+        Ok(())
     }
 
     fn begin_request(&mut self) {

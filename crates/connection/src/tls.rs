@@ -14,6 +14,7 @@ use rustls::unbuffered::{
 };
 use rustls::{ProtocolVersion, ServerConfig};
 
+use crate::byte_queue::ByteQueue;
 use crate::upgrade::TLS_BUFFER;
 
 /// The server's end of a TLS connection.
@@ -25,9 +26,9 @@ pub struct ServerTls {
     /// The start of a record.
     received: Vec<u8>,
     /// For the reader.
-    plaintext: Pending,
+    plaintext: ByteQueue,
     /// Records for the socket.
-    unsent: Pending,
+    unsent: ByteQueue,
     has_ended: bool,
     /// Bytes from the socket that were not reported yet.
     new_bytes: usize,
@@ -42,8 +43,8 @@ impl ServerTls {
         Ok(Self {
             connection: UnbufferedServerConnection::new(config).map_err(invalid)?,
             received: Vec::new(),
-            plaintext: Pending::default(),
-            unsent: Pending::default(),
+            plaintext: ByteQueue::default(),
+            unsent: ByteQueue::default(),
             has_ended: false,
             new_bytes: 0,
         })
@@ -220,52 +221,39 @@ impl ServerTls {
             self.flush(socket)?;
         }
         RECORDS.with_borrow_mut(|records| {
-            let count = self.encrypt(records, 0, |traffic, room| traffic.encrypt(part, room))?;
-            let records = &records[..count];
-            if self.wants_write() {
-                self.unsent.bytes.extend_from_slice(records);
-                match self.flush(socket) {
-                    Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
-                    Ok(()) | Err(_) => {}
-                }
-            } else {
-                let sent = send(socket, records)?;
-                self.unsent.bytes.extend_from_slice(&records[sent..]);
+            self.append(part, records)?;
+            match self.send(socket, records) {
+                Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
+                Ok(()) | Err(_) => Ok(part.len()),
             }
-            Ok(part.len())
         })
     }
 
-    /// Has `write` write records from `start` on, and returns their size.
+    /// Appends the records that `write` produces.
     fn encrypt(
         &mut self,
-        records: &mut Vec<u8>,
-        start: usize,
+        records: &mut Records,
         write: impl Fn(&mut Traffic<'_>, &mut [u8]) -> Result<usize, EncryptError>,
-    ) -> io::Result<usize> {
+    ) -> io::Result<()> {
         let state = self.connection.process_tls_records(&mut []).state;
         let Ok(ConnectionState::WriteTraffic(mut traffic)) = state else {
             return Err(ErrorKind::BrokenPipe.into());
         };
-        loop {
-            match write(&mut traffic, &mut records[start..]) {
-                Ok(count) => return Ok(count),
+        records.used += loop {
+            match write(&mut traffic, &mut records.buffer[records.used..]) {
+                Ok(count) => break count,
                 Err(EncryptError::InsufficientSize(InsufficientSizeError { required_size })) => {
-                    records.resize(start + required_size, 0);
+                    records.buffer.resize(records.used + required_size, 0);
                 }
                 Err(error @ EncryptError::EncryptExhausted) => return Err(io::Error::other(error)),
             }
-        }
+        };
+        Ok(())
     }
 
     /// Encrypts all of `bytes` behind other records for this connection.
     pub(crate) fn append(&mut self, bytes: &[u8], records: &mut Records) -> io::Result<()> {
-        let start = records.used;
-        let count = self.encrypt(&mut records.buffer, start, |traffic, room| {
-            traffic.encrypt(bytes, room)
-        })?;
-        records.used += count;
-        Ok(())
+        self.encrypt(records, |traffic, room| traffic.encrypt(bytes, room))
     }
 
     /// Sends records that were [appended](Self::append). A part may wait for the socket.
@@ -274,13 +262,17 @@ impl ServerTls {
         socket: &mut impl Write,
         records: &mut Records,
     ) -> io::Result<()> {
-        let records = &records.buffer[..std::mem::take(&mut records.used)];
-        let sent = match self.wants_write() {
-            true => 0,
-            false => send(socket, records)?,
-        };
+        let records = records.take();
+        if self.wants_write() {
+            self.unsent.bytes.extend_from_slice(records);
+            return self.flush(socket);
+        }
+        let sent = send(socket, records)?;
         self.unsent.bytes.extend_from_slice(&records[sent..]);
-        self.flush(socket)
+        match self.wants_write() {
+            true => Err(ErrorKind::WouldBlock.into()),
+            false => Ok(()),
+        }
     }
 
     /// The memory of bytes that wait for the socket. It is freed when the last one has left.
@@ -313,10 +305,9 @@ impl ServerTls {
     /// Queues the close alert. Nothing can be written after it.
     pub fn queue_close_alert(&mut self) {
         RECORDS.with_borrow_mut(|records| {
-            let alert = self.encrypt(records, 0, |traffic, room| traffic.queue_close_notify(room));
             // After an error of TLS there was another alert.
-            let count = alert.unwrap_or(0);
-            self.unsent.bytes.extend_from_slice(&records[..count]);
+            let _ = self.encrypt(records, |traffic, room| traffic.queue_close_notify(room));
+            self.unsent.bytes.extend_from_slice(records.take());
         });
     }
 }
@@ -340,36 +331,13 @@ impl fmt::Debug for ServerTls {
 #[derive(Debug, Default)]
 pub(crate) struct Records {
     buffer: Vec<u8>,
-    used: usize,
+    /// Bytes of the records, at the start of the buffer.
+    pub(crate) used: usize,
 }
 
 impl Records {
-    pub(crate) fn len(&self) -> usize {
-        self.used
-    }
-
-    pub(crate) fn clear(&mut self) {
-        self.used = 0;
-    }
-}
-
-/// Bytes that are taken from the front.
-#[derive(Default)]
-struct Pending {
-    bytes: Vec<u8>,
-    taken: usize,
-}
-
-impl Pending {
-    fn rest(&self) -> &[u8] {
-        &self.bytes[self.taken..]
-    }
-
-    fn advance(&mut self, count: usize) {
-        self.taken += count;
-        if self.taken == self.bytes.len() {
-            *self = Self::default();
-        }
+    fn take(&mut self) -> &[u8] {
+        &self.buffer[..std::mem::take(&mut self.used)]
     }
 }
 
@@ -411,7 +379,7 @@ fn invalid(error: rustls::Error) -> io::Error {
 
 thread_local! {
     /// The records of one write.
-    static RECORDS: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static RECORDS: RefCell<Records> = RefCell::default();
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ pub(crate) struct Sink<'a, S> {
 impl TlsBatch {
     pub(crate) fn sink<'a, S>(&'a mut self, transport: &'a mut Transport<S>) -> Sink<'a, S> {
         // An error of TLS may have left some of another connection.
-        self.records.clear();
+        self.records.used = 0;
         let room = WAITING_MAX.saturating_sub(self.waiting) / 4;
         Sink {
             transport,
@@ -40,7 +40,7 @@ impl<S: Socket> Sink<'_, S> {
     /// Sends what was encrypted.
     fn send(&mut self) -> io::Result<()> {
         match self.transport.accepted_tls() {
-            Some((tls, socket)) if self.records.len() > 0 => tls.send(socket, self.records),
+            Some((tls, socket)) if self.records.used > 0 => tls.send(socket, self.records),
             Some(_) | None => Ok(()),
         }
     }
@@ -48,13 +48,13 @@ impl<S: Socket> Sink<'_, S> {
 
 impl<S: Socket> FrameSink for Sink<'_, S> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.records.len() >= self.most {
+        if self.records.used >= self.most {
             self.send()?;
         }
         let Some((tls, socket)) = self.transport.accepted_tls() else {
             return self.transport.write(bytes);
         };
-        if self.records.len() == 0 {
+        if self.records.used == 0 {
             // Such as the session tickets.
             tls.flush(socket)?;
         }

@@ -26,7 +26,7 @@ pub trait Socket: Read + Write {
 /// A connection to the other end.
 #[derive(Debug)]
 pub struct Transport<S> {
-    tls: Tls,
+    pub(crate) tls: Tls,
     socket: S,
     masking: Option<Box<MaskBuffer>>,
     /// The TLS close alert was queued.
@@ -154,18 +154,13 @@ impl<S: Socket> Transport<S> {
 
     /// Bytes that TLS of an accepted connection has read since the last call.
     pub(crate) fn take_new_bytes(&mut self) -> usize {
-        match &mut self.tls {
-            Tls::Accepted(tls) => tls.take_new_bytes(),
-            Tls::Dialed(_) | Tls::None => 0,
-        }
+        let tls = self.accepted_tls();
+        tls.map_or(0, |(tls, _)| tls.take_new_bytes())
     }
 
     /// The memory of bytes that TLS of an accepted connection has encrypted, and that wait for the socket.
-    pub(crate) fn unsent(&self) -> usize {
-        match &self.tls {
-            Tls::Accepted(tls) => tls.unsent(),
-            Tls::Dialed(_) | Tls::None => 0,
-        }
+    pub(crate) fn unsent(&mut self) -> usize {
+        self.accepted_tls().map_or(0, |(tls, _)| tls.unsent())
     }
 
     /// TLS of an accepted connection, and its socket.
@@ -174,20 +169,6 @@ impl<S: Socket> Transport<S> {
             Tls::Accepted(tls) => Some((tls, &mut self.socket)),
             Tls::Dialed(_) | Tls::None => None,
         }
-    }
-
-    /// Starts TLS with the bytes that were read before, and continues its handshake. Call it again, without bytes, if the
-    /// socket is not ready.
-    pub(crate) fn handshake(&mut self, received: &mut [u8]) -> io::Result<()> {
-        match &mut self.tls {
-            Tls::Accepted(tls) => tls.handshake_with(&mut self.socket, received),
-            Tls::Dialed(_) | Tls::None => Ok(()),
-        }
-    }
-
-    /// Adds TLS to an accepted connection.
-    pub(crate) fn set_tls(&mut self, tls: Tls) {
-        self.tls = tls;
     }
 
     /// Closes TLS and ends the writing side. Call it again if the socket was full.
@@ -206,16 +187,13 @@ impl<S: Socket> Transport<S> {
 
     /// Encrypts all masked bytes.
     fn put_masked(&mut self) -> io::Result<()> {
-        let Some(mut masking) = self.masking.take() else {
-            return Ok(());
-        };
-        let mut put = Ok(0);
-        while put.is_ok() && !masking.masked().is_empty() {
-            put = self.tls.write(&mut self.socket, masking.masked());
-            masking.advance(*put.as_ref().unwrap_or(&0));
+        while let Some(masking) = &mut self.masking
+            && !masking.masked().is_empty()
+        {
+            let count = self.tls.write(&mut self.socket, masking.masked())?;
+            masking.advance(count);
         }
-        self.masking = Some(masking);
-        put.map(drop)
+        Ok(())
     }
 }
 

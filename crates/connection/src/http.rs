@@ -199,11 +199,8 @@ fn path(target: &str) -> Option<&str> {
         target
     } else {
         let (scheme, rest) = target.split_once("://")?;
-        let schemes = ["https", "http", "wss", "ws"];
-        if !schemes
-            .iter()
-            .any(|known| scheme.eq_ignore_ascii_case(known))
-        {
+        let scheme = scheme.to_ascii_lowercase();
+        if !matches!(&*scheme, "https" | "http" | "wss" | "ws") {
             return None;
         }
         &rest[rest.find(['/', '?']).unwrap_or(rest.len())..]

@@ -77,48 +77,47 @@ impl<'c> RequestHead<'c> {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         self.head.extend_from_slice(bytes);
-        let parsed = http::parse_head(&self.head);
-        let refusal = match (&parsed, self.check) {
-            (Ok(Some((request, _))), Some(check)) => check(request),
-            (Ok(_) | Err(_), _) => None,
-        };
-        let parsed = refusal.map_or(parsed, Err);
-        let (answer, dialer, used) = match parsed {
-            Ok(Some((request, _))) if self.web && !request.is_upgrade_to_mles() => {
-                let received = std::mem::take(&mut self.head);
-                return Ok(Some(UpgradeOutcome::Web { received }));
-            }
-            Ok(Some((request, used))) => match http::respond(&request, availability(), health) {
-                // Only a valid request occupies a session.
-                upgrade @ Answer::Upgrade { .. } => match start_session().refusal() {
-                    Some(refusal) => (refusal.answer(true), None, used),
-                    None => (upgrade, http::nonce(&request), used),
-                },
-                answer @ Answer::Close { .. } => (answer, None, used),
-            },
+        let (request, used) = match http::parse_head(&self.head) {
+            Ok(Some(parsed)) => parsed,
             Ok(None) => return Ok(None),
-            Err(refusal) => (refusal.answer(true), None, 0),
+            Err(refusal) => return Ok(Some(refused(refusal))),
         };
-        Ok(Some(match answer {
-            Answer::Close { response, status } => UpgradeOutcome::Answer {
-                response: http::dated(response),
-                status,
-            },
-            Answer::Upgrade { mut response } => {
-                let mut role = Role::Accepted;
-                if let Some(dialer) = dialer {
-                    let acceptor = random::nonce()?;
-                    http::add_nonce(&mut response, acceptor);
-                    role = Role::Peer(Nonces { dialer, acceptor });
-                }
-                UpgradeOutcome::Session {
-                    response,
-                    rest: self.head.split_off(used),
-                    role,
-                }
-            }
+        if let Some(refusal) = self.check.and_then(|check| check(&request)) {
+            return Ok(Some(refused(refusal)));
+        }
+        if self.web && !request.is_upgrade_to_mles() {
+            let received = std::mem::take(&mut self.head);
+            return Ok(Some(UpgradeOutcome::Web { received }));
+        }
+        let mut response = match http::respond(&request, availability(), health) {
+            Answer::Upgrade { response } => response,
+            Answer::Close { response, status } => return Ok(Some(answer(response, status))),
+        };
+        // Only a valid request occupies a session.
+        if let Some(refusal) = start_session().refusal() {
+            return Ok(Some(refused(refusal)));
+        }
+        let mut role = Role::Accepted;
+        if let Some(dialer) = http::nonce(&request) {
+            let acceptor = random::nonce()?;
+            http::add_nonce(&mut response, acceptor);
+            role = Role::Peer(Nonces { dialer, acceptor });
+        }
+        Ok(Some(UpgradeOutcome::Session {
+            response,
+            rest: self.head.split_off(used),
+            role,
         }))
     }
+}
+
+fn refused(refusal: Refusal) -> UpgradeOutcome {
+    answer(refusal.response(), refusal.status())
+}
+
+fn answer(response: Vec<u8>, status: u16) -> UpgradeOutcome {
+    let response = http::dated(response);
+    UpgradeOutcome::Answer { response, status }
 }
 
 /// How a connection ended.

@@ -88,11 +88,36 @@ impl Listener {
     }
 }
 
+/// A listening socket that another thread may close.
+#[derive(Debug)]
+pub(crate) struct SharedListener {
+    pub(crate) socket: Listener,
+    is_closed: AtomicBool,
+}
+
+impl SharedListener {
+    pub(crate) fn new(socket: Listener) -> Arc<Self> {
+        let is_closed = AtomicBool::new(false);
+        Arc::new(Self { socket, is_closed })
+    }
+
+    /// Accepts a connection; `None` if the socket is closed.
+    pub(crate) fn accept(&self) -> Option<io::Result<(TcpStream, IpAddr)>> {
+        let accepted = self.socket.accept();
+        (!self.is_closed.load(Ordering::Relaxed)).then_some(accepted)
+    }
+
+    /// Stops listening, and wakes the thread that accepts. Returns whether the system supports that.
+    pub(crate) fn close(&self) -> bool {
+        self.is_closed.store(true, Ordering::Relaxed);
+        SockRef::from(&self.socket).shutdown(Shutdown::Both).is_ok()
+    }
+}
+
 /// A listening socket with its thread.
 #[derive(Debug)]
 pub struct Listening {
-    listener: Arc<Listener>,
-    closed: Arc<AtomicBool>,
+    listener: Arc<SharedListener>,
     thread: JoinHandle<()>,
 }
 
@@ -105,40 +130,24 @@ impl Listening {
         listener: Listener,
         take: impl Fn(TcpStream, IpAddr) -> io::Result<()> + Send + 'static,
     ) -> io::Result<Self> {
-        let (listener, closed) = (Arc::new(listener), Arc::new(AtomicBool::new(false)));
-        let (inner, ends) = (listener.clone(), closed.clone());
-        let thread = spawn("accept", SERVICE, move || accept(&inner, &ends, take))?;
-        Ok(Self {
-            listener,
-            closed,
-            thread,
-        })
+        let listener = SharedListener::new(listener);
+        let shared = listener.clone();
+        let thread = spawn("accept", SERVICE, move || accept(&shared, take))?;
+        Ok(Self { listener, thread })
     }
 
     /// Stops listening before it returns.
     pub fn close(self) {
-        self.closed.store(true, Ordering::Relaxed);
-        // This wakes the thread. Where it is not supported, the thread ends with the process.
-        if SockRef::from(&*self.listener)
-            .shutdown(Shutdown::Both)
-            .is_ok()
-        {
+        // Where closing does not wake the thread, it ends with the process.
+        if self.listener.close() {
             let _ = self.thread.join();
         }
     }
 }
 
-fn accept(
-    listener: &Listener,
-    closed: &AtomicBool,
-    take: impl Fn(TcpStream, IpAddr) -> io::Result<()>,
-) {
+fn accept(listener: &SharedListener, take: impl Fn(TcpStream, IpAddr) -> io::Result<()>) {
     let mut backoff = AcceptBackoff::new();
-    loop {
-        let accepted = listener.accept();
-        if closed.load(Ordering::Relaxed) {
-            return;
-        }
+    while let Some(accepted) = listener.accept() {
         match accepted {
             Ok((stream, address)) => {
                 backoff.accepted();
@@ -147,7 +156,7 @@ fn accept(
                     Err(error) => std::thread::sleep(backoff.no_thread(&error)),
                 }
             }
-            Err(error) => std::thread::sleep(backoff.accept_failed(listener, &error)),
+            Err(error) => std::thread::sleep(backoff.accept_failed(&listener.socket, &error)),
         }
     }
 }

@@ -140,16 +140,18 @@ impl Admission {
         let source = limits::Source::of(client);
         let now = self.start.elapsed();
         let identified = lock(&self.limiter).identify(known.id, source, now);
-        if let Err(refused) = identified {
-            lock(&self.counters).refused(refused);
-            refusals::log_refusal(client.to_canonical(), refused);
-        }
         connection.set(AdmittedConnection {
             source,
             address: client,
             ..known
         });
-        identified
+        identified.inspect_err(|refused| self.refuse(client, *refused))
+    }
+
+    /// Counts and logs a refusal.
+    fn refuse(&self, address: IpAddr, why: Refused) {
+        lock(&self.counters).refused(why);
+        refusals::log_refusal(address.to_canonical(), why);
     }
 
     /// Identifies the client of a request that came through a trusted proxy. Returns a refusal if it has too many
@@ -180,15 +182,10 @@ impl Admission {
             true => Ok(lock(&self.limiter).admit_proxy(id, source)),
             false => lock(&self.limiter).admit(id, source, now),
         };
-        match admitted {
-            Ok(Admitted { evict: None }) => {}
-            Ok(Admitted { evict: Some(_) }) => lock(&self.counters).refused(Refused::NotPending),
-            Err(refused) => {
-                lock(&self.counters).refused(refused);
-                refusals::log_refusal(address.to_canonical(), refused);
-            }
+        let Admitted { evict } = admitted.inspect_err(|refused| self.refuse(address, *refused))?;
+        if evict.is_some() {
+            lock(&self.counters).refused(Refused::NotPending);
         }
-        let admitted = admitted?;
         self.loads[thread].fetch_add(1, Ordering::Relaxed);
         let connection = AdmittedConnection {
             id,
@@ -196,7 +193,7 @@ impl Admission {
             address,
             from_proxy,
         };
-        Ok((connection, admitted.evict))
+        Ok((connection, evict))
     }
 
     /// Number of sessions, including those in which this server is the client.

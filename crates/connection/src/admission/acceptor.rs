@@ -1,22 +1,20 @@
 //! Accepts connections within the limits, on a thread that waits for other sockets, too.
 
 use std::io::{self, ErrorKind};
-use std::net::Shutdown;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use socket2::SockRef;
 
 use super::{Accepted, Admission};
-use crate::accept::{AcceptBackoff, Listener};
+use crate::accept::{AcceptBackoff, Listener, SharedListener};
 
 /// A listening socket that does not block.
 #[derive(Debug)]
 pub struct Acceptor {
-    shared: Arc<Shared>,
+    listener: Arc<SharedListener>,
     admission: Arc<Admission>,
     /// Whether clients begin with TLS.
     has_tls: bool,
@@ -25,13 +23,7 @@ pub struct Acceptor {
 
 /// Closes a listening socket.
 #[derive(Debug)]
-pub struct AcceptorHandle(Arc<Shared>);
-
-#[derive(Debug)]
-struct Shared {
-    listener: Listener,
-    is_closed: AtomicBool,
-}
+pub struct AcceptorHandle(Arc<SharedListener>);
 
 /// The result of an attempt.
 #[derive(Debug)]
@@ -55,17 +47,14 @@ impl Acceptor {
         admission: &Arc<Admission>,
     ) -> io::Result<(Self, AcceptorHandle)> {
         SockRef::from(&listener).set_nonblocking(true)?;
-        let shared = Arc::new(Shared {
-            listener,
-            is_closed: AtomicBool::new(false),
-        });
+        let listener = SharedListener::new(listener);
         let acceptor = Self {
-            shared: shared.clone(),
+            listener: listener.clone(),
             admission: admission.clone(),
             has_tls,
             backoff: AcceptBackoff::new(),
         };
-        Ok((acceptor, AcceptorHandle(shared)))
+        Ok((acceptor, AcceptorHandle(listener)))
     }
 
     /// Accepts a connection if one waits.
@@ -74,11 +63,9 @@ impl Acceptor {
         if lock(&self.admission.sockets).evicted.len() >= EVICTED_MAX {
             return Attempt::Pause(EVICTION);
         }
-        let listener = &self.shared.listener;
-        let accepted = listener.accept();
-        if self.shared.is_closed.load(Ordering::Relaxed) {
+        let Some(accepted) = self.listener.accept() else {
             return Attempt::Closed;
-        }
+        };
         match accepted {
             Ok((stream, address)) => {
                 self.backoff.accepted();
@@ -86,23 +73,21 @@ impl Acceptor {
                 Attempt::Accepted(Accepted::admit(admission, stream, address, self.has_tls))
             }
             Err(error) if error.kind() == ErrorKind::WouldBlock => Attempt::Empty,
-            Err(error) => Attempt::Pause(self.backoff.accept_failed(listener, &error)),
+            Err(error) => Attempt::Pause(self.backoff.accept_failed(&self.listener.socket, &error)),
         }
     }
 }
 
 impl AsFd for Acceptor {
     fn as_fd(&self) -> BorrowedFd<'_> {
-        self.shared.listener.as_fd()
+        self.listener.socket.as_fd()
     }
 }
 
 impl AcceptorHandle {
     /// Stops listening before it returns, where the system supports it.
     pub fn close(self) {
-        self.0.is_closed.store(true, Ordering::Relaxed);
-        // This wakes the thread that accepts.
-        let _ = SockRef::from(&self.0.listener).shutdown(Shutdown::Both);
+        self.0.close();
     }
 }
 

@@ -223,10 +223,7 @@ impl Limiter {
         client: Source,
         now: Duration,
     ) -> Result<(), Refused> {
-        let known = self.connections.get(&connection);
-        if known.is_none_or(|known| known.pending.is_none()) {
-            return Err(Refused::NotPending);
-        }
+        self.pending_source(connection).ok_or(Refused::NotPending)?;
         self.closed(connection);
         self.check_source(client, now)?;
         let Admitted { evict } = self.insert(connection, client);
@@ -236,10 +233,8 @@ impl Limiter {
 
     /// Applies the limits for each source to a new connection.
     fn check_source(&mut self, source: Source, now: Duration) -> Result<(), Refused> {
-        if self
-            .rate
-            .as_mut()
-            .is_some_and(|rate| !rate.take(source, now))
+        if let Some(rate) = &mut self.rate
+            && !rate.take(source, now)
         {
             return Err(Refused::Rate);
         }
@@ -254,23 +249,31 @@ impl Limiter {
 
     fn insert(&mut self, connection: u64, source: Source) -> Admitted {
         let full = self.pending >= self.limits.filelimit.max(1);
-        let evict = if full {
-            self.choose_evicted(source)
-        } else {
-            None
-        };
+        let evict = full.then(|| self.choose_evicted(source)).flatten();
         if let Some(evicted) = evict {
             self.closed(evicted);
         }
         let place = self.place(true);
-        let pending = Some(place);
+        self.set(connection, source, Some(place));
+        Admitted { evict }
+    }
+
+    /// Adds a connection or changes it. `pending` is `None` for a session.
+    fn set(&mut self, connection: u64, source: Source, pending: Option<Place>) {
+        self.closed(connection);
         self.connections
             .insert(connection, Connection { source, pending });
-        self.change(source, |connections| {
-            connections.pending.insert(place, connection);
+        self.pending += u32::from(pending.is_some());
+        self.change(source, |connections| match pending {
+            Some(place) => drop(connections.pending.insert(place, connection)),
+            None => connections.sessions += 1,
         });
-        self.pending += 1;
-        Admitted { evict }
+    }
+
+    /// The source of a connection, if it is pending.
+    fn pending_source(&self, connection: u64) -> Option<Source> {
+        let known = self.connections.get(&connection)?;
+        known.pending.map(|_| known.source)
     }
 
     /// The last place.
@@ -284,17 +287,9 @@ impl Limiter {
     /// their source.
     pub fn set_idle(&mut self, connection: u64, idle: bool) {
         let place = self.place(!idle);
-        let Some(Connection { source, pending }) = self.connections.get_mut(&connection) else {
-            return;
-        };
-        let (source, Some(before)) = (*source, pending.as_mut()) else {
-            return;
-        };
-        let before = std::mem::replace(before, place);
-        self.change(source, |connections| {
-            connections.pending.remove(&before);
-            connections.pending.insert(place, connection);
-        });
+        if let Some(source) = self.pending_source(connection) {
+            self.set(connection, source, Some(place));
+        }
     }
 
     /// Turns a pending connection into a session. Call it before the upgrade is answered.
@@ -302,23 +297,11 @@ impl Limiter {
     /// # Errors
     /// [`Refused::Sessions`]: answer 503; it stays pending. [`Refused::NotPending`]: it was evicted; close it.
     pub fn start_session(&mut self, connection: u64) -> Result<(), Refused> {
-        let sessions = self.sessions();
-        let Some(Connection { source, pending }) = self.connections.get_mut(&connection) else {
-            return Err(Refused::NotPending);
-        };
-        let source = *source;
-        let Some(place) = *pending else {
-            return Err(Refused::NotPending);
-        };
-        if sessions >= self.limits.max_sessions {
+        let source = self.pending_source(connection).ok_or(Refused::NotPending)?;
+        if self.sessions() >= self.limits.max_sessions {
             return Err(Refused::Sessions);
         }
-        *pending = None;
-        self.pending -= 1;
-        self.change(source, |connections| {
-            connections.pending.remove(&place);
-            connections.sessions += 1;
-        });
+        self.set(connection, source, None);
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use mles_common::io::network::Network;
 use ppp::v2::Addresses as Binary;
-use ppp::{HeaderResult, PartialResult, v1, v2};
+use ppp::{HeaderResult, v1, v2};
 
 use crate::http::Head;
 
@@ -80,11 +80,7 @@ impl ProxyHeader {
         if !starts(v1::PROTOCOL_PREFIX.as_bytes()) && !starts(v2::PROTOCOL_PREFIX) {
             return Self::None;
         }
-        let header = HeaderResult::parse(received);
-        if header.is_incomplete() {
-            return Self::Invalid;
-        }
-        match header {
+        match HeaderResult::parse(received) {
             HeaderResult::V1(Ok(header)) => Self::Complete {
                 length: header.header.len(),
                 client: match header.addresses {

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
@@ -99,7 +99,7 @@ pub fn add_json_fields() {
 }
 
 static FIELDS: AtomicBool = AtomicBool::new(false);
-static WINDOW: Mutex<LogWindow> = Mutex::new(LogWindow::new());
+static WINDOW: LazyLock<Mutex<LogWindow>> = LazyLock::new(Mutex::default);
 static ADVICE: Mutex<AdviceLog> = Mutex::new(AdviceLog(BTreeMap::new()));
 
 /// `is_guess` is for wrong keys.
@@ -189,15 +189,6 @@ struct LogWindow {
 }
 
 impl LogWindow {
-    const fn new() -> Self {
-        Self {
-            start: None,
-            sources: BTreeMap::new(),
-            lines: 0,
-            omitted: 0,
-        }
-    }
-
     /// Resets the window when it is over; returns the number of omitted lines.
     fn end(&mut self, now: Instant) -> u64 {
         match self.start {
@@ -250,7 +241,7 @@ mod tests {
     #[test]
     fn lines_are_limited_per_source_and_in_total() {
         let start = Instant::now();
-        let mut window = LogWindow::new();
+        let mut window = LogWindow::default();
         let taken = |window: &mut LogWindow, source, count| -> usize {
             (0..count)
                 .filter(|_| window.take(source, false, start))

@@ -62,21 +62,16 @@ pub fn descriptors(
 
 /// Raises `RLIMIT_NOFILE` as [`descriptors`] computes. If the system refuses, the limits follow from the old value.
 pub fn raise_descriptors(max_sessions: Option<u32>, filelimit: u32) -> Descriptors {
-    let limit = getrlimit(Resource::Nofile);
-    let plan = descriptors(limit.current, limit.maximum, max_sessions, filelimit);
-    match plan.raise_to {
-        None => plan,
-        Some(soft) => match setrlimit(
-            Resource::Nofile,
-            Rlimit {
-                current: Some(soft),
-                maximum: limit.maximum,
-            },
-        ) {
-            Ok(()) => plan,
-            Err(_) => descriptors(limit.current, limit.current, max_sessions, filelimit),
-        },
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let plan = descriptors(current, maximum, max_sessions, filelimit);
+    let raised = Rlimit {
+        current: plan.raise_to,
+        maximum,
+    };
+    if plan.raise_to.is_some() && setrlimit(Resource::Nofile, raised).is_err() {
+        return descriptors(current, current, max_sessions, filelimit);
     }
+    plan
 }
 
 /// Descriptors for listeners, files and the runtime.

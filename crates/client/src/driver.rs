@@ -170,7 +170,7 @@ impl Driver {
             events = open.interest(room > 0 && !open.has_input());
             // The end of a connection is reported even if no events are requested, which would make this loop spin.
             if !events.is_empty() {
-                socket = open.as_fd();
+                socket = open.stream.as_fd();
             }
         }
         if is_busy {

@@ -127,7 +127,7 @@ impl Client {
     /// it waits instead if a retry may help. [`next`](Self::next) then explains why it took so long; to show that in
     /// time, use [`start`](Self::start).
     pub async fn connect(url: &str, options: Options) -> Result<Self, Error> {
-        let retries = options.retries();
+        let retries = options.inner.config.patient;
         let client = Self::start(url, options)?;
         let name = client.name();
         let joined = |cx: &mut Context<'_>| {

@@ -17,7 +17,7 @@ use crate::Error;
 /// ```
 #[derive(Clone, Debug)]
 pub struct Options {
-    inner: Inner,
+    pub(crate) inner: Inner,
     /// How errors name the settings for trust.
     pub(crate) hints: TrustHints,
     empty_key: bool,
@@ -77,13 +77,7 @@ impl Options {
     }
 
     fn trust_if_valid(mut self, trust: Result<Trust, String>) -> Self {
-        self.trust_error = match trust {
-            Ok(trust) => {
-                self.inner.trust = trust;
-                None
-            }
-            Err(error) => Some(error),
-        };
+        self.trust_error = trust.map(|trust| self.inner.trust = trust).err();
         self
     }
 
@@ -114,10 +108,6 @@ impl Options {
     pub fn hints(mut self, hints: TrustHints) -> Self {
         self.hints = hints;
         self
-    }
-
-    pub(crate) fn retries(&self) -> bool {
-        self.inner.config.patient
     }
 
     pub(crate) fn check(self) -> Result<Inner, Error> {

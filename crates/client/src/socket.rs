@@ -2,7 +2,6 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -30,7 +29,7 @@ pub(crate) struct Target {
 }
 
 pub(crate) struct Socket {
-    stream: TcpStream,
+    pub(crate) stream: TcpStream,
     tls: ClientConnection,
     /// Until the server has accepted it.
     upgrade: Option<UpgradeRequest>,
@@ -126,15 +125,13 @@ impl Socket {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
             read => read,
         };
-        self.end = match count.and_then(|count| self.decrypt(count)) {
-            Ok(true) => None,
-            Ok(false) => Some(Ok(())),
-            Err(error) => Some(Err(error)),
-        };
+        if let Err(error) = count.and_then(|count| self.decrypt(count)) {
+            self.end = Some(Err(error));
+        }
     }
 
-    /// Decrypts the first bytes of the buffer. Returns false after the close alert of TLS.
-    fn decrypt(&mut self, count: usize) -> io::Result<bool> {
+    /// Decrypts the first bytes of the buffer, up to the close alert of TLS.
+    fn decrypt(&mut self, count: usize) -> io::Result<()> {
         let mut cipher = &self.buffer[..count];
         while !cipher.is_empty() {
             self.tls.read_tls(&mut cipher)?;
@@ -148,10 +145,11 @@ impl Socket {
                 .resize(start + state.plaintext_bytes_to_read(), 0);
             self.tls.reader().read_exact(&mut self.plain[start..])?;
             if state.peer_has_closed() {
-                return Ok(false);
+                self.end = Some(Ok(()));
+                break;
             }
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Whether [`next`](Self::next) has something to parse.
@@ -270,12 +268,6 @@ impl Socket {
         };
         // Without a thread, it is closed at once.
         let _ = spawn("close", linger);
-    }
-}
-
-impl AsFd for Socket {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.stream.as_fd()
     }
 }
 

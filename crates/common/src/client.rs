@@ -117,16 +117,6 @@ impl Progress {
         std::mem::take(&mut lock(&self.left_out))
     }
 
-    fn leave_out(&self, numbers: Vec<u64>) {
-        if !numbers.is_empty() {
-            lock(&self.left_out).extend(numbers);
-        }
-    }
-
-    fn renamed(&self, name: &Name) {
-        *lock(&self.name) = name.clone();
-    }
-
     /// Checks the size of a message.
     ///
     /// # Errors

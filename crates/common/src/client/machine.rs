@@ -14,6 +14,7 @@ use super::{Event, Progress};
 use crate::client::dial::DialFailure;
 use crate::io::clock::Clock;
 use crate::io::random;
+use crate::io::thread::lock;
 use crate::tls::client_trust::TrustHints;
 
 /// What the runtime has to do.
@@ -61,7 +62,6 @@ pub struct Machine {
     heard: ActivityFlag,
     /// Consecutive connections that the server closed without a code and without a message.
     mute: u32,
-    ended: bool,
     actions: VecDeque<Action>,
 }
 
@@ -86,7 +86,6 @@ impl Machine {
             hints: TrustHints::LIBRARY,
             heard: ActivityFlag::default(),
             mute: 0,
-            ended: false,
             actions: VecDeque::new(),
         })
     }
@@ -127,7 +126,7 @@ impl Machine {
     /// Whether [`Event::Ended`] was reported.
     #[must_use]
     pub fn has_ended(&self) -> bool {
-        self.ended
+        self.progress.has_ended()
     }
 
     /// Time of the next [`ClientEvent::Timeout`], possibly in the past.
@@ -195,23 +194,16 @@ impl Machine {
         if self.heard.take() {
             self.machine.received(now);
         }
-        match &event {
-            ClientEvent::Frame { .. } => self.mute = 0,
-            ClientEvent::Closed { how, .. } => match how {
-                Goodbye::Close(1005) => self.mute += 1,
-                Goodbye::Close(_) | Goodbye::Lost => {}
-            },
-            ClientEvent::Opened { .. }
-            | ClientEvent::Failed { .. }
-            | ClientEvent::Written { .. }
-            | ClientEvent::Send { .. }
-            | ClientEvent::Finish
-            | ClientEvent::Timeout => {}
+        let mut closed = false;
+        if let ClientEvent::Frame { .. } = event {
+            self.mute = 0;
+        } else if let ClientEvent::Closed { how, .. } = event {
+            self.mute += u32::from(how == Goodbye::Close(1005));
+            closed = true;
         }
-        let closed = matches!(event, ClientEvent::Closed { .. });
         let actions = self.machine.handle(now, event).collect();
         if closed {
-            self.progress.renamed(&self.machine.config().uid);
+            *lock(&self.progress.name) = self.machine.config().uid.clone();
         }
         self.follow(actions);
     }
@@ -221,7 +213,10 @@ impl Machine {
         // Before the user can see an event that depends on it.
         let accepted = self.machine.accepted();
         self.progress.accepted.store(accepted, Ordering::Relaxed);
-        self.progress.leave_out(self.machine.take_left_out());
+        let left_out = self.machine.take_left_out();
+        if !left_out.is_empty() {
+            lock(&self.progress.left_out).extend(left_out);
+        }
         for action in actions {
             self.execute(action);
         }
@@ -259,6 +254,7 @@ impl Machine {
             ClientNotice::Connected => Event::Connected,
             ClientNotice::Waiting { after, delay } => {
                 let what = match after {
+                    None if self.failure.is_empty() => "the server does not answer".to_owned(),
                     None => std::mem::take(&mut self.failure),
                     Some(Goodbye::Lost) => "the connection is lost".to_owned(),
                     Some(Goodbye::Close(1012)) => "the server restarts".to_owned(),
@@ -275,18 +271,12 @@ impl Machine {
                         format!("the server has closed the connection ({code})")
                     }
                 };
-                let what = if what.is_empty() {
-                    "the server does not answer".to_owned()
-                } else {
-                    what
-                };
                 let why = format!("{what}; trying again in {:.1} s", delay.as_secs_f64());
                 Event::Waiting { why }
             }
             ClientNotice::Resumed { gap_possible } => Event::Resumed { gap_possible },
             ClientNotice::CaughtUp { resent } => Event::CaughtUp { resent },
             ClientNotice::Ended(end) => {
-                self.ended = true;
                 self.progress.ended.store(true, Ordering::Release);
                 let why = match end {
                     End::Unreachable if !self.failure.is_empty() => {

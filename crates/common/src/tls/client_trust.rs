@@ -7,7 +7,7 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::crypto::CryptoProvider;
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime, alg_id};
 use rustls::server::ParsedCertificate;
 use rustls::{
@@ -109,26 +109,17 @@ pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String 
         ca, fingerprint, ..
     } = hints;
     use CertificateError as E;
-    if let E::NotValidForNameContext { presented, .. } = error {
-        if presented.is_empty() {
-            return format!(
-                "the server's certificate is for no name (it has no subjectAltName): tell who runs it, or give {fingerprint}"
-            );
-        }
-        // rustls reports DnsName("mles.example") or IpAddress(192.0.2.1), and there may be many.
-        let names: Vec<_> = presented
-            .iter()
-            .take(5)
-            .map(|name| name.split(['"', '(', ')']).rfind(|part| !part.is_empty()))
-            .map(|name| name.unwrap_or_default().escape_default())
-            .map(|name| name.to_string())
-            .collect();
-        let names = names.join(", ");
-        return format!(
-            "the server's certificate is for other names ({names}): use one of them in the address, or give {fingerprint}"
-        );
-    }
     let what = match error {
+        E::NotValidForNameContext { presented, .. } if presented.is_empty() => format!(
+            "is for no name (it has no subjectAltName): tell who runs it, or give {fingerprint}"
+        ),
+        E::NotValidForNameContext { presented, .. } => {
+            let names: Vec<_> = presented.iter().take(5).map(|it| bare_name(it)).collect();
+            let names = names.join(", ");
+            format!(
+                "is for other names ({names}): use one of them in the address, or give {fingerprint}"
+            )
+        }
         E::UnknownIssuer => format!(
             "is not signed by an authority that this machine trusts: give its PEM file with {ca}, or {fingerprint} with what the server prints"
         ),
@@ -160,6 +151,12 @@ pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String 
     format!("the server's certificate {what}")
 }
 
+/// The name in what rustls reports, such as `DnsName("mles.example")` or `IpAddress(192.0.2.1)`.
+fn bare_name(reported: &str) -> String {
+    let name = reported.split(['"', '(', ')']).rfind(|it| !it.is_empty());
+    name.unwrap_or_default().escape_default().to_string()
+}
+
 /// A [`Trust`] with its certificates loaded.
 #[derive(Debug)]
 struct Verifier {
@@ -170,7 +167,7 @@ struct Verifier {
     authorities: Option<Arc<WebPkiServerVerifier>>,
     /// The names (DER) of the authorities whose keys are not [common](is_common).
     uncommon: Vec<Vec<u8>>,
-    provider: Arc<CryptoProvider>,
+    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
@@ -202,8 +199,7 @@ impl Verifier {
         let uncommon = roots.roots.iter();
         let uncommon = uncommon.filter(|root| !is_common(&root.subject_public_key_info));
         let uncommon = uncommon.map(|root| root.subject.to_vec()).collect();
-        let provider = provider();
-        let roots = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone());
+        let roots = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider());
         let authorities = match roots.build() {
             Err(error) if is_useless => {
                 let ca = hints.ca;
@@ -218,7 +214,7 @@ impl Verifier {
             known,
             authorities,
             uncommon,
-            provider,
+            algorithms: provider().signature_verification_algorithms,
         })
     }
 }
@@ -262,8 +258,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.provider.signature_verification_algorithms;
-        rustls::crypto::verify_tls12_signature(message, certificate, signed, algorithms)
+        rustls::crypto::verify_tls12_signature(message, certificate, signed, &self.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -272,14 +267,11 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.provider.signature_verification_algorithms;
-        rustls::crypto::verify_tls13_signature(message, certificate, signed, algorithms)
+        rustls::crypto::verify_tls13_signature(message, certificate, signed, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider
-            .signature_verification_algorithms
-            .supported_schemes()
+        self.algorithms.supported_schemes()
     }
 }
 
@@ -331,23 +323,14 @@ pub const UNCOMMON: &str = "SHA-1, RSA of 1024 bits, ECDSA P-521 or the like";
 
 /// Explains missing system certificates. Some package managers set variables with a wrong path.
 fn no_authorities(hints: TrustHints, is_set: impl Fn(&str) -> bool) -> String {
-    let TrustHints {
-        ca, fingerprint, ..
-    } = hints;
-    let variable = ["SSL_CERT_FILE", "SSL_CERT_DIR"]
-        .into_iter()
-        .find(|name| is_set(name));
-    let (what, remedy) = match variable {
-        Some(name) => (
-            format!("there are no certificates of authorities where {name} points"),
-            format!("unset {name}"),
-        ),
-        None => (
-            "this machine has no certificates of authorities".to_owned(),
-            "install ca-certificates".to_owned(),
-        ),
+    let variables = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
+    let problem = match variables.into_iter().find(|name| is_set(name)) {
+        Some(name) => {
+            format!("there are no certificates of authorities where {name} points: unset {name}")
+        }
+        None => "this machine has no certificates of authorities: install ca-certificates".into(),
     };
-    format!("{what}: {remedy}, or give {ca} or {fingerprint}")
+    format!("{problem}, or give {} or {}", hints.ca, hints.fingerprint)
 }
 
 /// The SHA-256 fingerprint of a certificate: upper-case hex with colons, as browsers and OpenSSL show it.

@@ -29,17 +29,13 @@ pub fn connect(
 
 /// Alternates between IPv6 and IPv4, each in the resolver's order (RFC 8305 section 4).
 fn interleaved(found: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
-    let found: Vec<_> = found.collect();
-    let first = found.first().map(SocketAddr::is_ipv6);
-    let (ours, theirs): (Vec<_>, Vec<_>) = found
-        .into_iter()
-        .partition(|address| Some(address.is_ipv6()) == first);
-    let (mut ours, mut theirs) = (ours.into_iter(), theirs.into_iter());
-    let pairs = std::iter::from_fn(|| {
-        let pair = [ours.next(), theirs.next()];
-        pair.iter().any(Option::is_some).then_some(pair)
-    });
-    pairs.flatten().flatten().collect()
+    let mut found = found.peekable();
+    let first = found.peek().map(SocketAddr::is_ipv6);
+    let (mut all, others): (Vec<_>, Vec<_>) = found.partition(|it| Some(it.is_ipv6()) == first);
+    for (index, other) in others.into_iter().enumerate() {
+        all.insert(all.len().min(2 * index + 1), other);
+    }
+    all
 }
 
 /// A connection attempt.
@@ -63,13 +59,9 @@ fn connect_first(
         if now >= deadline || is_cancelled() {
             return Err(failure.unwrap_or_else(|| ErrorKind::TimedOut.into()));
         }
-        attempts.retain(|attempt| {
-            let waits = attempt.until > now;
-            if !waits {
-                failure.get_or_insert_with(|| ErrorKind::TimedOut.into());
-            }
-            waits
-        });
+        for _ in attempts.extract_if(.., |attempt| attempt.until <= now) {
+            failure.get_or_insert_with(|| ErrorKind::TimedOut.into());
+        }
         if (now >= next || attempts.is_empty())
             && let Some(address) = addresses.next()
         {

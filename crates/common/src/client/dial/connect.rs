@@ -79,7 +79,11 @@ fn connect_first(
         if attempts.is_empty() {
             return Err(failure.unwrap_or_else(|| ErrorKind::NotFound.into()));
         }
-        for number in ready(&attempts, next.min(deadline))?.into_iter().rev() {
+        // After the last address, `next` stays in the past.
+        let next_start = (addresses.len() > 0).then_some(next);
+        let times = attempts.iter().map(|it| it.until).chain(next_start);
+        let until = times.fold(deadline, Instant::min);
+        for number in ready(&attempts, until)?.into_iter().rev() {
             let Attempt { socket, .. } = attempts.swap_remove(number);
             match finish(socket) {
                 Ok(stream) => return Ok(stream),
@@ -235,5 +239,20 @@ mod tests {
         let in_time = Instant::now() + Duration::from_millis(20);
         assert_eq!(kind(&[dead], in_time, false), ErrorKind::TimedOut);
         assert_eq!(kind(&[dead], soon(), true), ErrorKind::TimedOut);
+    }
+
+    /// Each iteration asks whether the dial is cancelled.
+    #[test]
+    fn sleeps_while_the_last_address_is_silent() {
+        let (dead, _full) = silent();
+        let iterations = std::cell::Cell::new(0);
+        let is_cancelled = || {
+            iterations.set(iterations.get() + 1);
+            false
+        };
+        let deadline = Instant::now() + 3 * ATTEMPT_DELAY;
+        let error = connect_first(&[dead], deadline, &is_cancelled).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::TimedOut);
+        assert!(iterations.get() < 20, "{}", iterations.get());
     }
 }

@@ -1,7 +1,7 @@
 //! The upper end of the link between a node and the backbone.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::Bound::{Excluded, Unbounded};
 
 use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
 use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Violation, auth, header};
@@ -59,73 +59,63 @@ impl Adapter {
 
     /// Handles one event and returns the resulting actions. After [`Action::Close`] there are none.
     pub fn handle(&mut self, event: Event) -> Vec<Action> {
-        let mut actions = Vec::new();
         if self.closed {
-            return actions;
+            return Vec::new();
         }
-        let handled = match event {
-            Event::Frame(frame) => self.handle_frame(frame, &mut actions),
+        let actions = match event {
+            Event::Frame(frame) => self.handle_frame(frame),
             Event::Ping => {
                 let channels = self.next_to_check();
-                actions.push(Action::Check { channels });
-                Ok(())
+                vec![Action::Check { channels }]
             }
-            Event::Read { channel, snapshot } => {
-                self.handle_read(&channel, snapshot, &mut actions);
-                Ok(())
-            }
-            Event::Checked { counts } => self.handle_counts(&counts, &mut actions),
+            Event::Read { channel, snapshot } => self.handle_read(channel, snapshot),
             Event::Published {
                 channel,
                 count,
                 entry,
-            } => self.handle_published(&channel, count, &entry, &mut actions),
-            Event::Lost => Err(Closing::Restarting),
+            } => Vec::from_iter(self.handle_published(&channel, count, &entry)),
+            Event::Checked { counts } if self.agrees_with(&counts) => vec![Action::Pong],
+            Event::Checked { .. } | Event::Lost => vec![Action::Close(Closing::Restarting)],
         };
-        if let Err(why) = handled {
-            self.closed = true;
-            actions.push(Action::Close(why));
-        }
+        self.closed = matches!(actions.last(), Some(Action::Close(_)));
         actions
     }
 
-    fn handle_frame(&mut self, frame: Frame, actions: &mut Vec<Action>) -> Result<(), Closing> {
+    fn handle_frame(&mut self, frame: Frame) -> Vec<Action> {
         if let Some(label) = self.awaited_payload.take() {
-            self.add(label, frame, actions);
-            return Ok(());
+            return Vec::from_iter(self.add(label, frame));
         }
-        let fault = Closing::Violation(Violation::LinkFrame);
-        match (wire::parse(&frame).ok_or(fault)?, self.node) {
-            (LinkFrame::Handshake(handshake), None) => {
-                let reply = LinkFrame::Handshake(self.own_handshake()).compose();
-                actions.push(Action::Send(reply.into()));
+        match (wire::parse(&frame), self.node) {
+            (Some(LinkFrame::Handshake(handshake)), None) => {
+                let reply = send(&LinkFrame::Handshake(self.own_handshake()));
                 if handshake.probe {
-                    return Err(Closing::Unneeded); // O1.10
+                    return vec![reply, Action::Close(Closing::Unneeded)]; // O1.10
                 }
                 self.node = Some(Node {
                     id: handshake.uid,
                     max_payload: handshake.max,
                 });
+                vec![reply]
             }
-            (LinkFrame::Message(label), Some(_)) => self.awaited_payload = Some(label),
-            (LinkFrame::Join { channel, have, .. }, Some(_)) => {
+            (Some(LinkFrame::Message(label)), Some(_)) => {
+                self.awaited_payload = Some(label);
+                Vec::new()
+            }
+            (Some(LinkFrame::Join { channel, have, .. }), Some(_)) => {
                 self.channels.insert(channel.clone(), Joined::Reading);
                 // The subscription comes first, so that no message is missed between the two.
-                actions.push(Action::Subscribe {
+                let subscribe = Action::Subscribe {
                     channel: channel.clone(),
-                });
-                actions.push(Action::Read { channel, have });
+                };
+                vec![subscribe, Action::Read { channel, have }]
             }
-            (LinkFrame::Leave { channel, .. }, Some(_)) => {
-                if self.channels.remove(&channel).is_some() {
-                    actions.push(Action::Unsubscribe { channel });
-                }
+            (Some(LinkFrame::Leave { channel, .. }), Some(_)) => {
+                let joined = self.channels.remove(&channel);
+                Vec::from_iter(joined.map(|_| Action::Unsubscribe { channel }))
             }
-            // G2.3: a backbone can't be turned.
-            (LinkFrame::Handshake(_) | LinkFrame::Path { .. } | LinkFrame::Done { .. }, _)
-            | (_, None) => return Err(fault),
+            // G2.3: a backbone can't be turned, so `path` is a violation, too.
+            _ => vec![Action::Close(Closing::Violation(Violation::LinkFrame))],
         }
-        Ok(())
     }
 
     fn own_handshake(&self) -> Handshake {
@@ -144,110 +134,91 @@ impl Adapter {
     }
 
     /// The node sent a message. Without an answer of the engine the channel is not joined (C1.6).
-    fn add(&self, label: Label, frame: Frame, actions: &mut Vec<Action>) {
-        if let Some(Joined::Live(_)) = self.channels.get(&label.channel) {
-            let announces = header::announces(&frame, &label.uid, &label.channel);
-            let entry = Entry {
+    fn add(&self, label: Label, frame: Frame) -> Option<Action> {
+        let is_joined = matches!(self.channels.get(&label.channel), Some(Joined::Live(_)));
+        is_joined.then(|| Action::Add {
+            announces: header::announces(&frame, &label.uid, &label.channel),
+            channel: label.channel,
+            entry: Entry {
                 origin: label.origin,
                 seq: label.seq,
                 ts: label.ts,
                 uid: label.uid,
                 frame,
-            };
-            actions.push(Action::Add {
-                channel: label.channel,
-                entry,
-                announces,
-            });
-        }
+            },
+        })
     }
 
     /// Answers a join: what the engine has, the messages that the node lacks, and `done` (C1.5,
     /// S3.1).
-    fn handle_read(&mut self, channel: &Name, snapshot: Snapshot, actions: &mut Vec<Action>) {
-        let Some(joined) = self.channels.get_mut(channel) else {
-            return;
+    fn handle_read(&mut self, channel: Name, snapshot: Snapshot) -> Vec<Action> {
+        let Some(joined) = self.channels.get_mut(&channel) else {
+            return Vec::new();
         };
         *joined = Joined::Live(snapshot.count);
         let uid = self.opening.backbone;
-        let frame = |frame: LinkFrame| Action::Send(frame.compose().into());
-        actions.push(frame(LinkFrame::Join {
+        let mut actions = vec![send(&LinkFrame::Join {
             uid,
             channel: channel.clone(),
             have: snapshot.have,
-        }));
-        for entry in &snapshot.entries {
-            self.send(channel, entry, actions);
-        }
-        let channel = channel.clone();
-        actions.push(frame(LinkFrame::Done { uid, channel }));
+        })];
+        let entries = snapshot.entries.iter();
+        actions.extend(entries.filter_map(|entry| self.forward(&channel, entry)));
+        actions.push(send(&LinkFrame::Done { uid, channel }));
+        actions
     }
 
-    fn handle_published(
-        &mut self,
-        channel: &Name,
-        count: u64,
-        entry: &Entry,
-        actions: &mut Vec<Action>,
-    ) -> Result<(), Closing> {
+    fn handle_published(&mut self, channel: &Name, count: u64, entry: &Entry) -> Option<Action> {
         let Some(Joined::Live(known)) = self.channels.get_mut(channel) else {
-            return Ok(());
+            return None;
         };
         *known += 1;
         if *known != count {
-            return Err(Closing::Restarting); // A message is missing, here or in the engine.
+            // A message is missing, here or in the engine.
+            return Some(Action::Close(Closing::Restarting));
         }
-        self.send(channel, entry, actions);
-        Ok(())
+        self.forward(channel, entry)
     }
 
     /// Sends a message to the node, unless the node accepted it itself, or does not take one of its
     /// size (F1.5).
-    fn send(&self, channel: &Name, entry: &Entry, actions: &mut Vec<Action>) {
-        let wanted = |node: Node| {
-            entry.origin != node.id && entry.frame.payload.len() as u64 <= node.max_payload
-        };
-        if self.node.is_some_and(wanted) {
-            let label = LinkFrame::Message(Label {
-                uid: entry.uid.clone(),
-                channel: channel.clone(),
-                origin: entry.origin,
-                seq: entry.seq,
-                ts: entry.ts,
-            });
-            let frames = Frames::Pair(label.compose(), entry.frame.clone());
-            actions.push(Action::Send(frames));
+    fn forward(&self, channel: &Name, entry: &Entry) -> Option<Action> {
+        let node = self.node?;
+        if entry.origin == node.id || entry.frame.payload.len() as u64 > node.max_payload {
+            return None;
         }
+        let label = LinkFrame::Message(Label {
+            uid: entry.uid.clone(),
+            channel: channel.clone(),
+            origin: entry.origin,
+            seq: entry.seq,
+            ts: entry.ts,
+        });
+        let frames = Frames::Pair(label.compose(), entry.frame.clone());
+        Some(Action::Send(frames))
     }
 
     /// The channels to check with this ping.
     fn next_to_check(&mut self) -> Vec<Name> {
         let most = self.channels.len().div_ceil(PINGS_PER_CHECK);
-        let from = match self.checked.take() {
-            Some(last) => Bound::Excluded(last),
-            None => Bound::Unbounded,
-        };
-        let next = self.channels.range((from, Bound::Unbounded)).take(most);
+        let from = self.checked.take().map_or(Unbounded, Excluded);
+        let next = self.channels.range((from, Unbounded)).take(most);
         let next: Vec<Name> = next.map(|(name, _)| name.clone()).collect();
         self.checked = next.last().cloned();
         next
     }
 
-    /// Compares the counts of the engine with what has arrived here. A subscription can fall silent
-    /// without an error.
-    fn handle_counts(
-        &self,
-        counts: &[(Name, u64)],
-        actions: &mut Vec<Action>,
-    ) -> Result<(), Closing> {
-        for (channel, count) in counts {
-            if let Some(Joined::Live(known)) = self.channels.get(channel)
-                && known != count
-            {
-                return Err(Closing::Restarting);
-            }
-        }
-        actions.push(Action::Pong);
-        Ok(())
+    /// Whether the counts of the engine are those that have arrived here. A subscription can fall
+    /// silent without an error.
+    fn agrees_with(&self, counts: &[(Name, u64)]) -> bool {
+        let differs = |(channel, count): &(Name, u64)| {
+            let joined = self.channels.get(channel);
+            matches!(joined, Some(Joined::Live(known)) if known != count)
+        };
+        !counts.iter().any(differs)
     }
+}
+
+fn send(frame: &LinkFrame) -> Action {
+    Action::Send(frame.compose().into())
 }

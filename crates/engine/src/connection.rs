@@ -1,5 +1,5 @@
-//! The connection to the engine: a socket, TLS if there is any, and buffers. Nothing here blocks but
-//! [`Connection::answer`].
+//! A connection to the engine or to the node: a socket, TLS if there is any, and buffers. Only functions with a deadline
+//! block.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::time::Instant;
@@ -13,13 +13,14 @@ use socket2::Socket;
 
 use crate::resp::{self, Value};
 
-/// An open connection to the engine.
+/// An open connection.
 pub(crate) struct Connection {
     pub(crate) socket: Socket,
     tls: Option<Box<ClientConnection>>,
-    received: BytesMut,
-    /// Requests that are not written yet.
-    pub(crate) requests: Vec<u8>,
+    /// Bytes that are not parsed yet.
+    pub(crate) received: BytesMut,
+    /// Bytes that are not written yet.
+    pub(crate) output: Vec<u8>,
 }
 
 impl Connection {
@@ -33,11 +34,11 @@ impl Connection {
             socket,
             tls: tls.map(Box::new),
             received: BytesMut::new(),
-            requests: Vec::new(),
+            output: Vec::new(),
         })
     }
 
-    /// The next value that has arrived.
+    /// The next value that has arrived from the engine.
     ///
     /// # Errors
     /// The other end does not speak RESP3.
@@ -46,18 +47,18 @@ impl Connection {
         resp::take(&mut self.received).map_err(malformed)
     }
 
-    /// Reads what has arrived, up to a limit. Returns the number of bytes.
+    /// Reads what has arrived, up to a limit.
     ///
     /// # Errors
     /// The connection is closed or broken.
-    pub(crate) fn read(&mut self) -> io::Result<usize> {
+    pub(crate) fn read(&mut self) -> io::Result<()> {
         let mut buffer = [0; READ];
         let count = ready(match &mut self.tls {
             Some(tls) => Stream::new(&mut **tls, &mut self.socket).read(&mut buffer),
             None => self.socket.read(&mut buffer),
         })?;
         self.received.extend_from_slice(&buffer[..count]);
-        Ok(count)
+        Ok(())
     }
 
     /// Writes what the socket takes.
@@ -66,17 +67,17 @@ impl Connection {
     /// The connection is closed or broken.
     pub(crate) fn write(&mut self) -> io::Result<()> {
         let Some(tls) = &mut self.tls else {
-            return write(&mut self.socket, &mut self.requests);
+            return write(&mut self.socket, &mut self.output);
         };
         let mut stream = Stream::new(&mut **tls, &mut self.socket);
-        write(&mut stream, &mut self.requests)?;
+        write(&mut stream, &mut self.output)?;
         ready(stream.flush().map(|()| 1)).map(drop)
     }
 
     /// Whether the socket was full.
     pub(crate) fn wants_write(&self) -> bool {
         let tls = self.tls.as_ref();
-        !self.requests.is_empty() || tls.is_some_and(|tls| tls.wants_write())
+        !self.output.is_empty() || tls.is_some_and(|tls| tls.wants_write())
     }
 
     /// Waits for the next value.
@@ -88,14 +89,22 @@ impl Connection {
             if let Some(value) = self.next()? {
                 return Ok(value);
             }
-            self.write()?;
-            if Instant::now() >= deadline {
-                return Err(ErrorKind::TimedOut.into());
-            }
-            let events = interest(true, self.wants_write());
-            wait(&mut [PollFd::new(&self.socket, events)], Some(deadline))?;
-            self.read()?;
+            self.transfer(deadline)?;
         }
+    }
+
+    /// Writes, waits until the socket is ready, and reads.
+    ///
+    /// # Errors
+    /// The connection is closed or broken, or the deadline has passed.
+    pub(crate) fn transfer(&mut self, deadline: Instant) -> io::Result<()> {
+        self.write()?;
+        if Instant::now() >= deadline {
+            return Err(ErrorKind::TimedOut.into());
+        }
+        let events = interest(true, self.wants_write());
+        wait(&mut [PollFd::new(&self.socket, events)], Some(deadline))?;
+        self.read()
     }
 }
 
@@ -103,7 +112,7 @@ impl Connection {
 ///
 /// # Errors
 /// The stream is broken, or at its end.
-pub(crate) fn ready(read: io::Result<usize>) -> io::Result<usize> {
+fn ready(read: io::Result<usize>) -> io::Result<usize> {
     match read {
         Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
         Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {
@@ -117,7 +126,7 @@ pub(crate) fn ready(read: io::Result<usize>) -> io::Result<usize> {
 ///
 /// # Errors
 /// The stream is broken.
-pub(crate) fn write(stream: &mut impl Write, bytes: &mut Vec<u8>) -> io::Result<()> {
+fn write(stream: &mut impl Write, bytes: &mut Vec<u8>) -> io::Result<()> {
     let mut written = 0;
     while written < bytes.len() {
         match ready(stream.write(&bytes[written..]))? {
@@ -130,4 +139,4 @@ pub(crate) fn write(stream: &mut impl Write, bytes: &mut Vec<u8>) -> io::Result<
 }
 
 /// Bytes for one read.
-pub(crate) const READ: usize = 64 << 10;
+const READ: usize = 64 << 10;

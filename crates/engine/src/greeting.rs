@@ -58,7 +58,7 @@ pub(crate) fn greet(
     }
     hello.extend([b"SETNAME" as &[u8], b"mles"]);
     let mut ask = |arguments: &[&[u8]]| {
-        request(&mut engine.requests, arguments);
+        request(&mut engine.output, arguments);
         match engine.answer(deadline) {
             Ok(Value::Error(error)) => Err(explain(&error)),
             Ok(value) => Ok(value),

@@ -25,8 +25,10 @@ use mles_common::client::dial::{connect, prepare_for_server};
 use mles_common::io::deadline::connect_tls;
 use mles_common::io::random;
 use mles_common::tls::client_trust::TrustHints;
+use mles_common::websocket::{ControlPayload, Reader};
 use mles_connection::connections::Opened;
 use mles_connection::transport::Tls;
+use mles_sansio::peering::wire::LINK_HEADER_MAX;
 use mles_sansio::{Key, Nonces, Role, Source};
 use mles_server::config::Config;
 use mles_server::config::engine_address::{EngineAddress, Place};
@@ -35,7 +37,6 @@ use mles_server::peers::registry::{
     BACKBONE, DIAL_TIMEOUT, DialFailure, PeerRegistry, unreachable, untrusted,
 };
 use mles_server::tls::peer_trust::SystemRoots;
-use node_stream::NodeStream;
 use requests::{Limits, Requests};
 use rustls::ClientConfig;
 use socket2::{Domain, SockAddr, SockRef, Socket, Type};
@@ -46,7 +47,6 @@ pub mod dial;
 mod entry;
 mod greeting;
 mod link;
-mod node_stream;
 mod requests;
 mod resp;
 #[cfg(test)]
@@ -117,6 +117,7 @@ impl Backbone {
         };
         let (stream, upper) = UnixStream::pair().map_err(failed)?;
         let (address, clock) = (self.address.clone(), greeting.clock);
+        let max_payload = usize::try_from(self.max_payload).unwrap_or(usize::MAX);
         let link = Link {
             adapter: Adapter::new(Opening {
                 backbone: greeting.backbone,
@@ -127,7 +128,9 @@ impl Backbone {
             }),
             engine,
             requests: Requests::new(greeting, self.limits, self.address.database),
-            node: NodeStream::new(upper, self.max_payload).map_err(failed)?,
+            node: Connection::new(upper.into(), None).map_err(failed)?,
+            reader: Reader::new(max_payload.max(LINK_HEADER_MAX)),
+            ping: ControlPayload::EMPTY,
             clock,
             opened: Instant::now(),
             ahead: BTreeSet::new(),

@@ -4,16 +4,18 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
+use bytes::Buf;
 use mles_backbone::{Action, Adapter, Event};
 use mles_common::client::dial::wait;
 use mles_common::io::socket::interest;
-use mles_common::websocket::Incoming;
+use mles_common::websocket::{
+    ControlPayload, Incoming, Reader, encode_header, put_close, put_pong,
+};
 use mles_sansio::{Closing, Name};
 use rustix::event::PollFd;
 
 use crate::advice::{ahead, lost};
 use crate::connection::Connection;
-use crate::node_stream::NodeStream;
 use crate::requests::Requests;
 use crate::resp::Value;
 
@@ -22,7 +24,11 @@ pub(crate) struct Link {
     pub(crate) adapter: Adapter,
     pub(crate) engine: Connection,
     pub(crate) requests: Requests,
-    pub(crate) node: NodeStream,
+    /// WebSocket frames over a local socket, as a server without TLS writes and reads them.
+    pub(crate) node: Connection,
+    pub(crate) reader: Reader,
+    /// The payload of the node's last ping. Pongs for earlier ones have it, too.
+    pub(crate) ping: ControlPayload,
     /// The engine's clock when the link opened, in microseconds since 1970.
     pub(crate) clock: u64,
     pub(crate) opened: Instant,
@@ -62,11 +68,15 @@ impl Link {
                 let _ = self.handle(Event::Lost);
             }
         }
-        self.finish();
+        // Sends the last frames, and waits until the node closes the stream.
+        let deadline = Instant::now() + CLOSE_TIMEOUT;
+        while self.node.transfer(deadline).is_ok() {
+            self.node.received.clear();
+        }
     }
 
     fn iterate(&mut self) -> Result<(), End> {
-        let reads_engine = self.node.frames.len() < WAITING_MAX;
+        let reads_engine = self.node.output.len() < WAITING_MAX;
         let reads_node = self.has_room();
         if !reads_engine {
             self.heard = Instant::now();
@@ -77,7 +87,7 @@ impl Link {
             return Err(broken(io::ErrorKind::TimedOut.into()));
         }
         let engine = interest(reads_engine, self.engine.wants_write());
-        let node = interest(reads_node, !self.node.frames.is_empty());
+        let node = interest(reads_node, self.node.wants_write());
         let mut sockets = [
             PollFd::new(&self.engine.socket, engine),
             PollFd::new(&self.node.socket, node),
@@ -95,11 +105,11 @@ impl Link {
         if engine && reads_engine {
             self.read_engine()?;
         }
-        if node && reads_node && self.node.is_read() {
+        if node && reads_node && self.node.received.is_empty() {
             self.node.read().map_err(|_| End::Node)?;
         }
         self.read_node()?;
-        self.requests.finish_batch(&mut self.engine.requests);
+        self.requests.finish_batch(&mut self.engine.output);
         self.engine.write().map_err(broken)?;
         self.node.write().map_err(|_| End::Node)
     }
@@ -117,13 +127,13 @@ impl Link {
         }
         let now = self.now();
         for channel in std::mem::take(&mut self.ahead) {
-            let out = &mut self.engine.requests;
+            let out = &mut self.engine.output;
             self.requests.correct_dates(&channel, now, out);
         }
     }
 
     fn has_room(&self) -> bool {
-        self.requests.has_room() && self.engine.requests.len() < WAITING_MAX
+        self.requests.has_room() && self.engine.output.len() < WAITING_MAX
     }
 
     fn read_engine(&mut self) -> Result<(), End> {
@@ -133,7 +143,7 @@ impl Link {
         while let Some(value) = self.engine.next().map_err(broken)? {
             self.receive(value)?;
         }
-        read.map(drop).map_err(broken)
+        read.map_err(broken)
     }
 
     fn receive(&mut self, value: Value) -> Result<(), End> {
@@ -151,20 +161,21 @@ impl Link {
     }
 
     fn read_node(&mut self) -> Result<(), End> {
-        while self.has_room()
-            && let Some(item) = self.node.next().map_err(|_| End::Node)?
-        {
-            match item {
-                Incoming::Message(frame) => self.handle(Event::Frame(frame))?,
-                Incoming::Ping(_) => {
+        while self.has_room() && !self.node.received.is_empty() {
+            let (used, item) = self.reader.read(&mut self.node.received);
+            self.node.received.advance(used);
+            match item.transpose().map_err(|_| End::Node)? {
+                Some(Incoming::Message(frame)) => self.handle(Event::Frame(frame))?,
+                Some(Incoming::Ping(payload)) => {
+                    self.ping = payload;
                     self.correct_dates();
                     self.handle(Event::Ping)?;
                 }
-                Incoming::Pong => {}
-                Incoming::Close { .. } => {
+                Some(Incoming::Pong) | None => {}
+                Some(Incoming::Close { .. }) => {
                     // The answer acknowledges everything before it.
                     self.drain()?;
-                    self.node.close(Closing::Answer);
+                    self.close(Closing::Answer);
                     return Err(End::Node);
                 }
             }
@@ -175,48 +186,41 @@ impl Link {
     fn handle(&mut self, event: Event) -> Result<(), End> {
         for action in self.adapter.handle(event) {
             match action {
-                Action::Send(frames) => self.node.send(&frames),
-                Action::Pong => self.node.pong(),
+                Action::Send(frames) => {
+                    for frame in frames.iter() {
+                        let (header, used) = encode_header(frame.kind, frame.payload.len());
+                        self.node.output.extend_from_slice(&header[..used]);
+                        self.node.output.extend_from_slice(&frame.payload);
+                    }
+                }
+                Action::Pong => put_pong(&mut self.node.output, &self.ping),
                 Action::Close(why) => {
-                    self.node.close(why);
+                    self.close(why);
                     return Err(End::Adapter(why));
                 }
                 Action::Subscribe { .. }
                 | Action::Unsubscribe { .. }
                 | Action::Read { .. }
                 | Action::Add { .. }
-                | Action::Check { .. } => {
-                    self.requests.send(&action, &mut self.engine.requests);
-                }
+                | Action::Check { .. } => self.requests.send(&action, &mut self.engine.output),
             }
         }
         Ok(())
     }
 
+    fn close(&mut self, why: Closing) {
+        put_close(&mut self.node.output, why.code(), why.reason());
+    }
+
     /// Waits until the engine has answered all requests.
     fn drain(&mut self) -> Result<(), End> {
-        self.requests.finish_batch(&mut self.engine.requests);
+        self.requests.finish_batch(&mut self.engine.output);
         let deadline = Instant::now() + CLOSE_TIMEOUT;
         while self.requests.oldest().is_some() {
             let value = self.engine.answer(deadline).map_err(broken)?;
             self.receive(value)?;
         }
         Ok(())
-    }
-
-    /// Sends the last frames, and waits until the node closes the stream.
-    fn finish(&mut self) {
-        let deadline = Instant::now() + CLOSE_TIMEOUT;
-        while Instant::now() < deadline && self.node.write().is_ok() {
-            let events = interest(true, !self.node.frames.is_empty());
-            let waited = wait(
-                &mut [PollFd::new(&self.node.socket, events)],
-                Some(deadline),
-            );
-            if waited.is_err() || self.node.read().is_err() {
-                return;
-            }
-        }
     }
 }
 

@@ -93,7 +93,7 @@ impl Engine {
             .iter()
             .map(|argument| argument.as_bytes())
             .collect();
-        request(&mut connection.requests, &arguments);
+        request(&mut connection.output, &arguments);
         connection.answer(soon()).unwrap()
     }
 

@@ -37,12 +37,12 @@ impl Real {
     }
 
     fn ask(&mut self, action: &Action) -> (Value, Option<Event>) {
-        self.requests.send(action, &mut self.connection.requests);
+        self.requests.send(action, &mut self.connection.output);
         self.answer()
     }
 
     fn answer(&mut self) -> (Value, Option<Event>) {
-        self.requests.finish_batch(&mut self.connection.requests);
+        self.requests.finish_batch(&mut self.connection.output);
         let value = self.connection.answer(soon()).unwrap();
         (value.clone(), self.requests.receive(value).unwrap())
     }
@@ -56,7 +56,7 @@ impl Real {
                 entry,
                 announces,
             };
-            self.requests.send(&action, &mut self.connection.requests);
+            self.requests.send(&action, &mut self.connection.output);
         }
         let (count, _) = self.answer();
         if count == Value::Null {
@@ -237,7 +237,7 @@ fn dates_of_a_wrong_clock_are_corrected() {
         real.add(&room, &dated(seq, ts), seq == 4);
     }
     let correct = |real: &mut Real| {
-        let out = &mut real.connection.requests;
+        let out = &mut real.connection.output;
         real.requests.correct_dates(&room, now, out);
         real.answer();
     };

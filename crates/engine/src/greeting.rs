@@ -1,6 +1,5 @@
 //! What a new connection asks the engine before it is used.
 
-use std::io;
 use std::time::Instant;
 
 use mles_common::io::random;
@@ -9,7 +8,7 @@ use mles_server::config::engine_address::EngineAddress;
 
 use crate::advice::{OTHER_SERVER, explain, lost};
 use crate::connection::Connection;
-use crate::requests::SCRIPTS;
+use crate::requests::{CHECK, SCRIPTS};
 use crate::resp::{Value, request};
 
 /// What the engine answered.
@@ -34,13 +33,13 @@ pub(crate) fn identity(info: &str) -> String {
 }
 
 /// The request whose answer [`identity`] reads.
-pub(crate) const IDENTITY: &[&[u8]] = &[b"INFO", b"server", b"replication"];
+pub(crate) const IDENTITY: &[&str] = &["INFO", "server", "replication"];
 
 /// The key of the backbone's id.
-const BACKBONE: &[u8] = b"mles:backbone";
+const BACKBONE: &str = "mles:backbone";
 
 /// A topic that no channel uses, because each has a name.
-const TOPIC: &[u8] = b"{mles:}";
+const TOPIC: &str = "{mles:}";
 
 /// Logs in, and checks that the engine can be used.
 ///
@@ -51,13 +50,13 @@ pub(crate) fn greet(
     address: &EngineAddress,
     deadline: Instant,
 ) -> Result<Greeting, String> {
-    let mut hello: Vec<&[u8]> = vec![b"HELLO", b"3"];
+    let mut hello = vec!["HELLO", "3"];
     if let Some(password) = &address.password {
         let user = address.user.as_deref().unwrap_or("default");
-        hello.extend([b"AUTH", user.as_bytes(), password.as_bytes()]);
+        hello.extend(["AUTH", user, password]);
     }
-    hello.extend([b"SETNAME" as &[u8], b"mles"]);
-    let mut ask = |arguments: &[&[u8]]| {
+    hello.extend(["SETNAME", "mles"]);
+    let mut ask = |arguments: &[&str]| {
         request(&mut engine.output, arguments);
         match engine.answer(deadline) {
             Ok(Value::Error(error)) => Err(explain(&error)),
@@ -66,8 +65,8 @@ pub(crate) fn greet(
         }
     };
     ask(&hello)?;
-    ask(&[b"SELECT", address.database.to_string().as_bytes()])?;
-    let info = ask(&[b"INFO"])?.text();
+    ask(&["SELECT", &address.database.to_string()])?;
+    let info = ask(&["INFO"])?.text();
     let version = field(&info, "redis_version").and_then(|it| it.split('.').next()?.parse().ok());
     if version.is_none_or(|major: u32| major < 7) || field(&info, "redis_mode") == Some("cluster") {
         return Err(OTHER_SERVER.to_owned());
@@ -77,19 +76,19 @@ pub(crate) fn greet(
     }
     let mut scripts = SCRIPTS.map(str::to_owned);
     for script in &mut scripts {
-        *script = ask(&[b"SCRIPT", b"LOAD", script.as_bytes()])?.text();
+        *script = ask(&["SCRIPT", "LOAD", script])?.text();
     }
     // A link needs these later. A missing command or permission shows now.
-    ask(&[b"EVALSHA", scripts[2].as_bytes(), b"0", b"0"])?;
-    ask(&[b"SSUBSCRIBE", TOPIC])?;
-    ask(&[b"SUNSUBSCRIBE", TOPIC])?;
-    let drawn = random::nonce().map_err(|error: io::Error| error.to_string())? as u64;
-    ask(&[b"SETNX", BACKBONE, format!("{drawn:016x}").as_bytes()])?;
-    let id = u64::from_str_radix(&ask(&[b"GET", BACKBONE])?.text(), 16);
+    ask(&["EVALSHA", &scripts[CHECK], "0", "0"])?;
+    ask(&["SSUBSCRIBE", TOPIC])?;
+    ask(&["SUNSUBSCRIBE", TOPIC])?;
+    let drawn = random::nonce().map_err(|error| error.to_string())? as u64;
+    ask(&["SETNX", BACKBONE, &format!("{drawn:016x}")])?;
+    let id = u64::from_str_radix(&ask(&["GET", BACKBONE])?.text(), 16);
     let id = id.map_err(
         |_| "its key mles:backbone has no id: delete that key, or give another database",
     )?;
-    let Value::List(time) = ask(&[b"TIME"])? else {
+    let Value::List(time) = ask(&["TIME"])? else {
         return Err(OTHER_SERVER.to_owned());
     };
     let mut time = time.iter().map(|part| part.text().parse().unwrap_or(0));

@@ -5,6 +5,7 @@
 //! none of this may change.
 
 use std::collections::VecDeque;
+use std::slice;
 use std::time::Instant;
 
 use mles_backbone::{Action, Event, Snapshot};
@@ -12,7 +13,7 @@ use mles_sansio::{Entry, Name, NodeId};
 
 use crate::entry;
 use crate::greeting::{Greeting, IDENTITY, identity};
-use crate::resp::{Value, begin, put, request};
+use crate::resp::{Value, request};
 
 /// Adds entries, reads a channel, reads the counts of many, and corrects dates: [`Greeting::scripts`] has their hashes.
 pub(crate) const SCRIPTS: [&str; 4] = [
@@ -22,6 +23,15 @@ pub(crate) const SCRIPTS: [&str; 4] = [
     include_str!("correct.lua"),
 ];
 
+/// Positions in [`SCRIPTS`].
+const ADD: usize = 0;
+const READ: usize = 1;
+pub(crate) const CHECK: usize = 2;
+const CORRECT: usize = 3;
+
+/// The keys of a channel, as the scripts get them.
+const KEYS: [&str; 3] = ["state", "log", "uids"];
+
 /// What the engine keeps of a channel, as `add.lua` gets it: entries (M3.3, J3.7), bytes of them (M3.6), origins (S2.2),
 /// and seconds after which it deletes a channel that no server has joined (L1.3).
 pub(crate) type Limits = [u64; 4];
@@ -30,7 +40,7 @@ pub(crate) type Limits = [u64; 4];
 #[derive(Debug)]
 pub(crate) struct Requests {
     greeting: Greeting,
-    limits: [String; 4],
+    limits: [Vec<u8>; 4],
     topic_end: String,
     /// Entries that [`Requests::finish_batch`] will request to add.
     batch: Option<Batch>,
@@ -52,9 +62,13 @@ pub(crate) struct Requests {
 struct Batch {
     channel: Name,
     entries: usize,
-    /// The arguments for the entries.
-    arguments: Vec<u8>,
+    /// Bytes of the arguments for the entries.
+    bytes: usize,
+    command: Command,
 }
+
+/// A command with its arguments.
+type Command = Vec<Vec<u8>>;
 
 #[derive(Debug)]
 enum Awaited {
@@ -71,7 +85,7 @@ impl Requests {
     pub(crate) fn new(greeting: Greeting, limits: Limits, database: u32) -> Self {
         Self {
             greeting,
-            limits: limits.map(|limit| limit.to_string()),
+            limits: limits.map(|limit| limit.to_string().into()),
             topic_end: format!("}}:{database}"),
             batch: None,
             awaited: VecDeque::new(),
@@ -99,105 +113,99 @@ impl Requests {
     /// Appends the commands for an action of the adapter, if it is for the engine. Entries to add may wait for
     /// [`Requests::finish_batch`].
     pub(crate) fn send(&mut self, action: &Action, out: &mut Vec<u8>) {
-        if let Action::Add {
-            channel,
-            entry,
-            announces,
-        } = action
-        {
-            return self.add(channel, entry, *announces, out);
+        if !matches!(action, Action::Add { .. }) {
+            self.finish_batch(out);
         }
-        self.finish_batch(out);
-        let [_, read, check, _] = &self.greeting.scripts;
-        let awaited = match action {
-            Action::Subscribe { channel } => {
-                // The answer is a push.
-                return request(out, &[b"SSUBSCRIBE", self.topic(channel).as_bytes()]);
-            }
+        match action {
+            Action::Add {
+                channel,
+                entry,
+                announces,
+            } => self.add(channel, entry, *announces, out),
+            // The answers to these two are pushes.
+            Action::Subscribe { channel } => request(out, &["SSUBSCRIBE", &self.topic(channel)]),
             Action::Unsubscribe { channel } => {
-                return request(out, &[b"SUNSUBSCRIBE", self.topic(channel).as_bytes()]);
+                request(out, &["SUNSUBSCRIBE", &self.topic(channel)])
             }
             Action::Read { channel, have } => {
-                evaluate(out, read, 2, [channel], 2 * have.len());
+                let mut command = self.script(READ, &KEYS[..2], slice::from_ref(channel));
                 for (origin, seq) in have {
-                    put(out, &[origin.to_string().as_bytes()]);
-                    put(out, &[entry::number(*seq).as_bytes()]);
+                    command.extend([origin.to_string().into(), entry::number(*seq).into()]);
                 }
                 self.reads += 1;
-                Awaited::Snapshot(channel.clone())
+                self.ask(&command, Awaited::Snapshot(channel.clone()), out);
             }
             Action::Check { channels } => {
                 for part in channels.chunks(CHECK_MAX) {
-                    evaluate(out, check, 3, part, 1);
-                    put(out, &[self.limits[3].as_bytes()]);
-                    let counts = Awaited::Counts(part.to_vec());
-                    self.awaited.push_back((Instant::now(), counts));
+                    let mut command = self.script(CHECK, &KEYS, part);
+                    command.push(self.limits[3].clone());
+                    self.ask(&command, Awaited::Counts(part.to_vec()), out);
                 }
-                request(out, IDENTITY);
-                Awaited::Identity
+                self.ask(IDENTITY, Awaited::Identity, out);
             }
-            Action::Add { .. } | Action::Send(_) | Action::Pong | Action::Close(_) => return,
-        };
-        self.expect(awaited);
+            Action::Send(_) | Action::Pong | Action::Close(_) => {}
+        }
     }
 
     fn add(&mut self, channel: &Name, entry: &Entry, announces: bool, out: &mut Vec<u8>) {
         let is_open = |batch: &Batch| {
-            batch.channel == *channel
-                && batch.entries < BATCH_ENTRIES
-                && batch.arguments.len() < BATCH_BYTES
+            batch.channel == *channel && batch.entries < BATCH_ENTRIES && batch.bytes < BATCH_BYTES
         };
         if !self.batch.as_ref().is_some_and(is_open) {
             self.finish_batch(out);
         }
-        let batch = self.batch.get_or_insert_with(|| Batch {
+        let mut batch = self.batch.take().unwrap_or_else(|| self.new_batch(channel));
+        let stored = [entry::head(entry).as_bytes(), &entry.frame.payload].concat();
+        let uid = if announces { &*entry.uid } else { "" };
+        batch.entries += 1;
+        batch.bytes += stored.len() + uid.len();
+        batch.command.extend([stored, uid.into()]);
+        self.batch = Some(batch);
+    }
+
+    fn new_batch(&self, channel: &Name) -> Batch {
+        let mut command = self.script(ADD, &KEYS, slice::from_ref(channel));
+        command.push(self.topic(channel).into());
+        command.extend_from_slice(&self.limits);
+        Batch {
             channel: channel.clone(),
             entries: 0,
-            arguments: Vec::new(),
-        });
-        batch.entries += 1;
-        let head = entry::head(entry);
-        put(
-            &mut batch.arguments,
-            &[head.as_bytes(), &entry.frame.payload],
-        );
-        let uid = if announces { &*entry.uid } else { "" };
-        put(&mut batch.arguments, &[uid.as_bytes()]);
+            bytes: 0,
+            command,
+        }
     }
 
     /// Appends the command that adds the waiting entries.
     pub(crate) fn finish_batch(&mut self, out: &mut Vec<u8>) {
-        let Some(batch) = self.batch.take() else {
-            return;
-        };
-        let arguments = 5 + 2 * batch.entries;
-        evaluate(
-            out,
-            &self.greeting.scripts[0],
-            3,
-            [&batch.channel],
-            arguments,
-        );
-        put(out, &[self.topic(&batch.channel).as_bytes()]);
-        let limits = self.limits.iter();
-        limits.for_each(|limit| put(out, &[limit.as_bytes()]));
-        out.extend_from_slice(&batch.arguments);
-        let bytes = batch.arguments.len();
-        self.adding += bytes;
-        self.expect(Awaited::Count(bytes));
+        if let Some(batch) = self.batch.take() {
+            self.adding += batch.bytes;
+            self.ask(&batch.command, Awaited::Count(batch.bytes), out);
+        }
     }
 
     /// Appends the command that corrects dates which are more than an hour ahead of `now`, in microseconds since 1970.
     pub(crate) fn correct_dates(&mut self, channel: &Name, now: u64, out: &mut Vec<u8>) {
         self.finish_batch(out);
-        evaluate(out, &self.greeting.scripts[3], 3, [channel], 2);
-        for date in [now, now + AHEAD_MAX] {
-            put(out, &[entry::number(date).as_bytes()]);
-        }
-        self.expect(Awaited::Count(0));
+        let mut command = self.script(CORRECT, &KEYS, slice::from_ref(channel));
+        command.extend([now, now + AHEAD_MAX].map(|date| entry::number(date).into()));
+        self.ask(&command, Awaited::Count(0), out);
     }
 
-    fn expect(&mut self, answer: Awaited) {
+    /// The command that runs one of [`SCRIPTS`] with these keys of each channel. The script's own arguments follow.
+    fn script(&self, script: usize, keys: &[&str], channels: &[Name]) -> Command {
+        let count = (keys.len() * channels.len()).to_string();
+        let start = ["EVALSHA", &self.greeting.scripts[script], &count];
+        let mut command = Vec::from(start.map(Vec::from));
+        for channel in channels {
+            let name = |key| format!("{{mles:{channel}}}:{key}").into();
+            command.extend(keys.iter().map(name));
+        }
+        command
+    }
+
+    /// Appends a command that has an answer.
+    fn ask(&mut self, command: &[impl AsRef<[u8]>], answer: Awaited, out: &mut Vec<u8>) {
+        request(out, command);
         self.awaited.push_back((Instant::now(), answer));
     }
 
@@ -272,27 +280,6 @@ impl Requests {
             count,
             entry,
         }))
-    }
-}
-
-/// Appends the beginning of a script, with the first `keys` keys of each channel. So many `arguments` have to follow.
-fn evaluate<'a>(
-    out: &mut Vec<u8>,
-    hash: &str,
-    keys: usize,
-    channels: impl IntoIterator<Item = &'a Name, IntoIter: ExactSizeIterator>,
-    arguments: usize,
-) {
-    let channels = channels.into_iter();
-    let count = keys * channels.len();
-    begin(out, 3 + count + arguments);
-    for argument in ["EVALSHA", hash, &count.to_string()] {
-        put(out, &[argument.as_bytes()]);
-    }
-    for channel in channels {
-        for key in &[":state", ":log", ":uids"][..keys] {
-            put(out, &[b"{mles:", channel.as_bytes(), b"}", key.as_bytes()]);
-        }
     }
 }
 

@@ -134,23 +134,14 @@ const SIZE_MAX: i64 = 1 << 32;
 /// No answer nests deeper.
 const DEPTH_MAX: u8 = 8;
 
-/// Appends a request of this many arguments, to follow with [`put`]. The first one is the command.
-pub(crate) fn begin(out: &mut Vec<u8>, arguments: usize) {
-    out.extend_from_slice(format!("*{arguments}\r\n").as_bytes());
-}
-
-/// Appends an argument, given in parts.
-pub(crate) fn put(out: &mut Vec<u8>, parts: &[&[u8]]) {
-    let len: usize = parts.iter().map(|part| part.len()).sum();
-    out.extend_from_slice(format!("${len}\r\n").as_bytes());
-    parts.iter().for_each(|part| out.extend_from_slice(part));
-    out.extend_from_slice(b"\r\n");
-}
-
-/// Appends a whole request.
-pub(crate) fn request(out: &mut Vec<u8>, arguments: &[&[u8]]) {
-    begin(out, arguments.len());
-    arguments.iter().for_each(|argument| put(out, &[argument]));
+/// Appends a request. The first argument is the command.
+pub(crate) fn request(out: &mut Vec<u8>, arguments: &[impl AsRef<[u8]>]) {
+    out.extend_from_slice(format!("*{}\r\n", arguments.len()).as_bytes());
+    for argument in arguments.iter().map(AsRef::as_ref) {
+        out.extend_from_slice(format!("${}\r\n", argument.len()).as_bytes());
+        out.extend_from_slice(argument);
+        out.extend_from_slice(b"\r\n");
+    }
 }
 
 #[cfg(test)]

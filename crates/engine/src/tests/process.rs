@@ -89,11 +89,7 @@ impl Engine {
     /// Sends one command, as an operator would.
     pub(super) fn command(&self, arguments: &[&str]) -> Value {
         let mut connection = self.connect();
-        let arguments: Vec<_> = arguments
-            .iter()
-            .map(|argument| argument.as_bytes())
-            .collect();
-        request(&mut connection.output, &arguments);
+        request(&mut connection.output, arguments);
         connection.answer(soon()).unwrap()
     }
 

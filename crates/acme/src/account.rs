@@ -12,11 +12,23 @@ use crate::store::{KeptAccount, Store, VERSION};
 
 /// Opens the account that is kept, or one of the public server, or creates one.
 pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Account, Failure> {
-    if let Some(kept) = store.account()
+    if let Some(mut kept) = store.account()
         && kept.directory == settings.directory
         && let Ok(key) = BASE64URL_NOPAD.decode(kept.key.as_bytes())
     {
-        return reopen(settings, store, http, kept, key);
+        let (url, directory) = (kept.account.clone(), kept.directory.clone());
+        let account = block_on(builder(http).from_parts(url, key.into(), directory))?;
+        if kept.contacts != settings.contacts {
+            match block_on(account.update_contacts(&contacts(settings))) {
+                Ok(()) => {
+                    kept.contacts.clone_from(&settings.contacts);
+                    store.save_account(&kept).map_err(Failure::authority)?;
+                }
+                // A failed update must not stop renewals.
+                Err(error) => tracing::warn!("can't change the contacts of the account: {error}"),
+            }
+        }
+        return Ok(account);
     }
     let (account, key, contacts) = match take_over(settings, http)? {
         // Which contacts it has is unknown.
@@ -35,32 +47,6 @@ pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Ac
         contacts,
     };
     store.save_account(&kept).map_err(Failure::authority)?;
-    Ok(account)
-}
-
-fn reopen(
-    settings: &Settings,
-    store: &Store,
-    http: &Http,
-    mut kept: KeptAccount,
-    key: Vec<u8>,
-) -> Result<Account, Failure> {
-    let account = block_on(builder(http).from_parts(
-        kept.account.clone(),
-        PrivatePkcs8KeyDer::from(key),
-        settings.directory.clone(),
-    ))?;
-    if kept.contacts != settings.contacts {
-        let contacts = contacts(settings);
-        match block_on(account.update_contacts(&contacts)) {
-            Ok(()) => {
-                kept.contacts.clone_from(&settings.contacts);
-                store.save_account(&kept).map_err(Failure::authority)?;
-            }
-            // A failed update must not stop renewals.
-            Err(error) => tracing::warn!("can't change the contacts of the account: {error}"),
-        }
-    }
     Ok(account)
 }
 

@@ -11,7 +11,6 @@ use crate::account;
 use crate::certificate::{date, unix};
 use crate::challenges::Challenges;
 use crate::clock::{Clock, SystemClock, Wake};
-use crate::failure::Failure;
 use crate::http::Http;
 use crate::legacy;
 use crate::name::Name;
@@ -31,6 +30,9 @@ pub struct Acme {
     /// Whether the clock was wrong at the last look.
     wrong_clock: bool,
 }
+
+/// Gets all certificates after each change.
+type Publish<'p> = dyn FnMut(Vec<Identity>) + 'p;
 
 impl Acme {
     /// Reads the folder. It uses no network, and writes nothing.
@@ -74,11 +76,9 @@ impl Acme {
 
     /// For a server that does not listen on port 80: if the authority can't connect there, the log says why.
     #[must_use]
-    pub fn without_port_80(self) -> Self {
-        Self {
-            port_80: false,
-            ..self
-        }
+    pub fn without_port_80(mut self) -> Self {
+        self.port_80 = false;
+        self
     }
 
     /// The certificates to serve at once, in the order of the settings. They may have expired. A name without one has
@@ -133,7 +133,7 @@ impl Acme {
     }
 
     /// Does what is due. Returns the time of the next step.
-    fn work(&mut self, clock: &mut dyn Clock, publish: &mut impl FnMut(Vec<Identity>)) -> u64 {
+    fn work(&mut self, clock: &mut dyn Clock, publish: &mut Publish<'_>) -> u64 {
         let now = unix(clock.now());
         if !self.check_clock(now) {
             return now + MINUTE;
@@ -154,40 +154,25 @@ impl Acme {
         let failure = self.names[first].record.failure.as_ref();
         let turn = failure.map_or(0, |failure| failure.count as usize % due.len());
         due.rotate_left(turn);
-        match Http::new(&self.settings.trust) {
-            Ok(http) => self.work_on(&due, clock, &http, publish),
-            Err(error) => {
-                let failure = Failure::authority(error);
-                for index in due {
-                    self.names[index].failed(now, &failure, None);
-                }
-            }
-        }
+        self.work_on(&due, clock, publish);
         unix(clock.now())
     }
 
     /// Does the next step of these names.
-    fn work_on(
-        &mut self,
-        due: &[usize],
-        clock: &mut dyn Clock,
-        http: &Http,
-        publish: &mut impl FnMut(Vec<Identity>),
-    ) {
+    fn work_on(&mut self, due: &[usize], clock: &mut dyn Clock, publish: &mut Publish<'_>) {
+        let http = &Http::new(&self.settings.trust);
         let mut account = account::open(&self.settings, &self.store, http);
         for index in due {
             let name = &mut self.names[*index];
             let done = match &account {
-                Ok(account) => {
-                    let orders = Orders {
-                        account,
-                        http,
-                        challenges: &self.challenges,
-                        port_80: self.port_80,
-                        profile: self.settings.profile.as_deref(),
-                    };
-                    name.step(clock, &orders)
-                }
+                Ok(account) => name.step(&mut Orders {
+                    account,
+                    http,
+                    clock,
+                    challenges: &self.challenges,
+                    port_80: self.port_80,
+                    profile: self.settings.profile.as_deref(),
+                }),
                 Err(failure) => Err(failure.clone()),
             };
             match done {

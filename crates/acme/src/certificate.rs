@@ -47,10 +47,7 @@ pub(crate) fn date(unix: u64) -> String {
 /// A number that is random, but belongs to the certificate.
 pub(crate) fn seed(certificate: &CertificateDer<'_>) -> u32 {
     let hash = digest(&SHA256, certificate);
-    hash.as_ref()
-        .iter()
-        .take(4)
-        .fold(0, |seed, byte| seed << 8 | u32::from(*byte))
+    u32::from_be_bytes(std::array::from_fn(|index| hash.as_ref()[index]))
 }
 
 #[cfg(test)]

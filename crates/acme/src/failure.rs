@@ -5,10 +5,9 @@ use std::net::IpAddr;
 
 use instant_acme::{Error, Problem};
 
-use crate::http::Unreachable;
 use crate::plan::{Cause, Method};
 
-/// A failed order. The text is for the log.
+/// A failed order. The text is for the log. The HTTP client returns its failures inside an [`Error`].
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) cause: Cause,
@@ -17,17 +16,22 @@ pub(crate) struct Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        let Error::Api(problem) = &error else {
-            if let Error::Json(error) = error {
-                // Such as the page of a captive portal.
-                let text = format!("the authority's answer is not understood: {error}");
-                return Self::authority(text);
-            }
-            return match is_unreachable(&error) {
-                true => Self::authority(error.to_string()),
-                false => Self::refused(error.to_string()),
-            };
-        };
+        if let Error::Api(problem) = &error {
+            Self::of(problem)
+        } else if let Error::Json(error) = error {
+            // Such as the page of a captive portal.
+            Self::authority(format!("the authority's answer is not understood: {error}"))
+        } else if is_unreachable(&error) {
+            Self::authority(error.to_string())
+        } else {
+            Self::refused(error.to_string())
+        }
+    }
+}
+
+impl Failure {
+    /// The authority answered a request with this error.
+    fn of(problem: &Problem) -> Self {
         let kind = kind(problem);
         let cause = match kind {
             "accountDoesNotExist" => Cause::Account,
@@ -43,17 +47,13 @@ impl From<Error> for Failure {
             "invalidContact" | "unsupportedContact" => "check --email",
             "invalidProfile" => "check --acme-profile",
             "rejectedIdentifier" => "the authority signs no certificate for this name",
-            "caa" => "a CAA record of the domain forbids this authority: add it there",
+            "caa" => CAA,
             _ => "",
         };
-        Self {
-            cause,
-            text: join(&detail(problem), hint),
-        }
+        let text = join(&detail(problem), hint);
+        Self { cause, text }
     }
-}
 
-impl Failure {
     /// The authority refused, or something is missing here.
     pub(crate) fn refused(text: String) -> Self {
         let cause = Cause::Refused;
@@ -89,6 +89,8 @@ impl fmt::Display for Failure {
     }
 }
 
+impl std::error::Error for Failure {}
+
 /// The likely reason why a name can't be validated.
 fn hint(method: Method, problem: &Problem, listens: bool) -> String {
     let detail = problem.detail.as_deref().unwrap_or_default();
@@ -98,7 +100,7 @@ fn hint(method: Method, problem: &Problem, listens: bool) -> String {
     };
     match kind(problem) {
         "dns" => "make a DNS record (A or AAAA) that points this name to this server's address".into(),
-        "caa" => "a CAA record of the domain forbids this authority: add it there".into(),
+        "caa" => CAA.into(),
         "connection" if method == Method::Http01 && !listens => {
             "this server does not listen on port 80: give --redirect".into()
         }
@@ -165,10 +167,12 @@ pub(crate) fn is_of(error: &Error, expected: &str) -> bool {
     matches!(error, Error::Api(problem) if kind(problem) == expected)
 }
 
+/// Whether the authority did not answer, or not in ACME.
 pub(crate) fn is_unreachable(error: &Error) -> bool {
-    matches!(error, Error::Other(error) if error.is::<Unreachable>())
+    matches!(error, Error::Other(error) if error.is::<Failure>())
 }
 
+const CAA: &str = "a CAA record of the domain forbids this authority: add it there";
 const NO_REASON: &str = "the authority gives no reason";
 
 #[cfg(test)]

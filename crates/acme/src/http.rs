@@ -18,12 +18,13 @@ use rustls::pki_types::CertificateDer;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::failure::detail;
+use crate::failure::{Failure, detail};
 
 /// The HTTP client. Clones share their connections.
 #[derive(Clone)]
 pub(crate) struct Http {
-    agent: Agent,
+    /// `None` if no certificate could be trusted.
+    agent: Option<Agent>,
     last: Arc<Mutex<Last>>,
 }
 
@@ -34,16 +35,9 @@ struct Last {
     retry_after: Option<HeaderValue>,
 }
 
-/// The authority did not answer, or not in ACME. The text is a clause.
-#[derive(Debug)]
-pub(crate) struct Unreachable(String);
-
 impl Http {
     /// `trust` are the certificates of the authorities that may sign the server's; none stands for the system's.
-    ///
-    /// # Errors
-    /// One line that says what to do.
-    pub(crate) fn new(trust: &[CertificateDer<'static>]) -> Result<Self, String> {
+    pub(crate) fn new(trust: &[CertificateDer<'static>]) -> Self {
         let system = match trust.is_empty() {
             true => rustls_native_certs::load_native_certs().certs,
             false => Vec::new(),
@@ -53,12 +47,7 @@ impl Http {
             .chain(&system)
             .map(|certificate| Certificate::from_der(certificate).to_owned())
             .collect();
-        if roots.is_empty() {
-            return Err(
-                "this machine has no certificates of authorities: install ca-certificates, or give --acme-ca"
-                    .to_owned(),
-            );
-        }
+        let has_roots = !roots.is_empty();
         let tls = TlsConfig::builder()
             .root_certs(RootCerts::Specific(Arc::new(roots)))
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
@@ -70,10 +59,10 @@ impl Http {
             .proxy(None)
             .timeout_global(Some(TIMEOUT))
             .build();
-        Ok(Self {
-            agent: config.into(),
+        Self {
+            agent: has_roots.then(|| config.into()),
             last: Arc::default(),
-        })
+        }
     }
 
     /// The time until the next order, if the last response was an error that asks to wait. In other responses
@@ -96,18 +85,20 @@ impl Http {
         }
     }
 
-    fn send(&self, mut request: Request<Vec<u8>>) -> Result<BytesResponse, Unreachable> {
-        let agent = concat!("mles/", env!("CARGO_PKG_VERSION"), " instant-acme");
+    /// The error is a clause: the authority did not answer, or not in ACME.
+    fn send(&self, mut request: Request<Vec<u8>>) -> Result<BytesResponse, String> {
+        let agent = self.agent.as_ref().ok_or(NO_ROOTS)?;
+        let program = concat!("mles/", env!("CARGO_PKG_VERSION"), " instant-acme");
         let headers = request.headers_mut();
-        headers.insert(USER_AGENT, HeaderValue::from_static(agent));
+        headers.insert(USER_AGENT, HeaderValue::from_static(program));
         *lock(&self.last) = Last::default();
         let is_post = request.method() == Method::POST;
         let host = request.uri().host().unwrap_or_default().to_owned();
-        let fail = |error: &dyn fmt::Display| Unreachable(format!("can't reach {host}: {error}"));
+        let fail = |error: &dyn fmt::Display| format!("can't reach {host}: {error}");
 
         let response = match request.body().is_empty() {
-            true => self.agent.run(request.map(drop)),
-            false => self.agent.run(request),
+            true => agent.run(request.map(drop)),
+            false => agent.run(request),
         };
         let (parts, body) = response
             .map_err(|error| fail(&explain(&error)))?
@@ -122,7 +113,7 @@ impl Http {
             retry_after: parts.headers.get(RETRY_AFTER).cloned(),
         };
         if let Some(why) = fault(is_post, parts.status, &bytes) {
-            return Err(Unreachable(format!("{host} answered {why}")));
+            return Err(format!("{host} answered {why}"));
         }
         Ok(Response::from_parts(parts, BodyWrapper::from(bytes)).into())
     }
@@ -137,13 +128,10 @@ impl HttpClient for Http {
         Box::pin(async move {
             let (parts, body) = request.into_parts();
             // The parts of an `instant-acme` body are always at hand.
-            let body = BytesResponse::from(Response::new(body))
-                .body
-                .into_bytes()
-                .await;
-            let body = body.map_err(Error::Other)?;
+            let mut body = BytesResponse::from(Response::new(body)).body;
+            let body = body.into_bytes().await.map_err(Error::Other)?;
             http.send(Request::from_parts(parts, body.to_vec()))
-                .map_err(|error| Error::Other(Box::new(error)))
+                .map_err(|text| Error::Other(Box::new(Failure::authority(text))))
         })
     }
 }
@@ -171,14 +159,6 @@ fn explain(error: &ureq::Error) -> String {
     )
 }
 
-impl fmt::Display for Unreachable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Unreachable {}
-
 /// Runs a future of `instant-acme`. It never waits for a waker, because [`Http`] blocks.
 pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     let mut future = pin!(future);
@@ -191,6 +171,9 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
+const NO_ROOTS: &str =
+    "this machine has no certificates of authorities: install ca-certificates, or give --acme-ca";
+
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Bytes of a response: a certificate chain has a few thousand.
 const MAX_BODY: u64 = 1 << 20;
@@ -198,6 +181,20 @@ const MAX_BODY: u64 = 1 << 20;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn without_trusted_certificates_no_order_is_possible() {
+        let http = Http {
+            agent: None,
+            last: Arc::default(),
+        };
+        let request = Request::new(BodyWrapper::from(Vec::new()));
+        let error = block_on(http.request(request)).err().unwrap();
+        let failure = Failure::from(error);
+        assert_eq!(failure.cause, crate::plan::Cause::Authority);
+        assert!(failure.to_string().ends_with("give --acme-ca"), "{failure}");
+        assert_eq!(http.order_after(SystemTime::now()), None);
+    }
 
     #[test]
     fn only_the_response_to_an_order_refuses_it() {

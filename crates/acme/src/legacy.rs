@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::BASE64URL_NOPAD;
 use instant_acme::LetsEncrypt;
 use mles_common::tls::client_trust::contains;
-use ring::digest::{Context, SHA256};
+use ring::digest::{SHA256, digest};
 
 /// Contents of the certificate files, in PEM format: key first. Those for other lists of domains come last, without
 /// certificates of the staging authority.
@@ -45,13 +45,9 @@ fn files(cache: &Path, kind: &str, exact: &str, directory: &str) -> Vec<(PathBuf
 
 /// The name of the file for these domains or contacts.
 fn file_name(kind: &str, parts: &[&str], directory: &str) -> String {
-    let mut hash = Context::new(&SHA256);
-    for part in parts {
-        hash.update(part.as_bytes());
-        hash.update(&[0]);
-    }
-    hash.update(directory.as_bytes());
-    format!("{kind}{}", BASE64URL_NOPAD.encode(hash.finish().as_ref()))
+    let text = [parts, &[directory]].concat().join("\0");
+    let hash = digest(&SHA256, text.as_bytes());
+    format!("{kind}{}", BASE64URL_NOPAD.encode(hash.as_ref()))
 }
 
 /// Whether the issuer's name says so. It is readable text in the certificate.

@@ -8,7 +8,6 @@ use mles_server::tls::Identity;
 use rustls::pki_types::DnsName;
 
 use crate::certificate::{self, date, unix};
-use crate::clock::Clock;
 use crate::failure::Failure;
 use crate::http::block_on;
 use crate::order::Orders;
@@ -66,27 +65,23 @@ impl Name {
     }
 
     /// Does what is due. Returns whether there is a new certificate.
-    pub(crate) fn step(
-        &mut self,
-        clock: &mut dyn Clock,
-        orders: &Orders<'_>,
-    ) -> Result<bool, Failure> {
-        let now = unix(clock.now());
+    pub(crate) fn step(&mut self, orders: &mut Orders<'_>) -> Result<bool, Failure> {
+        let now = unix(orders.clock.now());
         if self.next(now) == Step::Ask {
-            self.ask(clock, orders);
+            self.ask(orders);
             // If this fails, it asks again after a restart.
             drop(self.store.save_record(&self.name, &self.record));
         }
         if self.next(now) != Step::Order {
             return Ok(false);
         }
-        self.order(clock, orders)?;
+        self.order(orders)?;
         Ok(true)
     }
 
     /// Asks when to renew. Without an answer the certificate's life decides.
-    fn ask(&mut self, clock: &dyn Clock, orders: &Orders<'_>) {
-        let now = unix(clock.now());
+    fn ask(&mut self, orders: &Orders<'_>) {
+        let now = unix(orders.clock.now());
         let Some(identity) = &self.identity else {
             return;
         };
@@ -108,19 +103,15 @@ impl Name {
             }
         };
         let before = self.next_order();
-        let again = orders.http.retry_after(clock.now());
-        let again = again.map(|time| time.as_secs());
+        let again = orders.retry_after().map(|time| time.as_secs());
         self.record.advised(&validity, now, at, again);
         if self.next_order() < before {
-            tracing::info!(
-                "{}: the authority asks for an earlier renewal, from {}",
-                self.name,
-                date(self.next_order())
-            );
+            let (name, from) = (&self.name, date(self.next_order()));
+            tracing::info!("{name}: the authority asks for an earlier renewal, from {from}");
         }
     }
 
-    fn order(&mut self, clock: &mut dyn Clock, orders: &Orders<'_>) -> Result<(), Failure> {
+    fn order(&mut self, orders: &mut Orders<'_>) -> Result<(), Failure> {
         let name = &self.name;
         let (methods, failures) = self.record.methods();
         // Kept as failed until it is done, so that a server that crashes and restarts does not order each time. If this
@@ -128,18 +119,17 @@ impl Name {
         let mut unfinished = self.record.clone();
         let cause = Cause::Validation(failures);
         let error = "the server stopped during the order".to_owned();
-        unfinished.failed(unix(clock.now()), cause, None, error);
+        unfinished.failed(unix(orders.clock.now()), cause, None, error);
         let kept = self.store.save_record(name, &unfinished);
         kept.map_err(Failure::authority)?;
 
         tracing::info!("{name}: ordering a certificate");
         let before = self.identity.as_ref().map(Identity::certificate);
         let replaces = before.and_then(|it| CertificateIdentifier::try_from(it).ok());
-        let (pem, method) = orders.order(clock, name, replaces, methods, failures)?;
-        let identity =
-            certificate::identity(pem.as_bytes(), &self.domain, clock.now()).map_err(|error| {
-                Failure::refused(format!("the authority's answer is wrong: {error}"))
-            })?;
+        let (pem, method) = orders.order(name, replaces, methods, failures)?;
+        let wrong = |error| Failure::refused(format!("the authority's answer is wrong: {error}"));
+        let identity = certificate::identity(pem.as_bytes(), &self.domain, orders.clock.now());
+        let identity = identity.map_err(wrong)?;
 
         self.record = Record {
             method: method.or(self.record.method),
@@ -153,10 +143,8 @@ impl Name {
             );
         }
         self.identity = Some(identity);
-        tracing::info!(
-            "{name}: new certificate {}",
-            self.summary().unwrap_or_default()
-        );
+        let summary = self.summary().unwrap_or_default();
+        tracing::info!("{name}: new certificate {summary}");
         Ok(())
     }
 

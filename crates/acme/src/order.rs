@@ -16,6 +16,7 @@ use crate::plan::{Cause, Method};
 pub(crate) struct Orders<'a> {
     pub(crate) account: &'a Account,
     pub(crate) http: &'a Http,
+    pub(crate) clock: &'a mut dyn Clock,
     pub(crate) challenges: &'a Challenges,
     /// Whether this server listens on port 80.
     pub(crate) port_80: bool,
@@ -26,8 +27,7 @@ impl Orders<'_> {
     /// Orders a certificate for one name. Returns its private key and chain in PEM format, and the method that worked;
     /// none if the authority remembered an earlier validation. At most `failures` methods may fail.
     pub(crate) fn order(
-        &self,
-        clock: &mut dyn Clock,
+        &mut self,
         name: &str,
         replaces: Option<CertificateIdentifier<'_>>,
         methods: [Method; 2],
@@ -47,8 +47,8 @@ impl Orders<'_> {
                 pending = Some(order);
                 continue;
             }
-            match self.validate(clock, &mut order, name, method) {
-                Ok(used) => return Ok((self.finish(clock, &mut order)?, used)),
+            match self.validate(&mut order, name, method) {
+                Ok(used) => return Ok((self.finish(&mut order)?, used)),
                 Err(failure) => {
                     let Cause::Validation(_) = failure.cause else {
                         return Err(failure);
@@ -95,8 +95,7 @@ impl Orders<'_> {
 
     /// Returns when the order is ready.
     fn validate(
-        &self,
-        clock: &mut dyn Clock,
+        &mut self,
         order: &mut Order,
         name: &str,
         method: Method,
@@ -104,6 +103,7 @@ impl Orders<'_> {
         if order.state().status != OrderStatus::Pending {
             return Ok(None);
         }
+        let challenges = self.challenges;
         let mut served = Vec::new();
         let mut refused = None;
         let mut authorizations = order.authorizations();
@@ -113,15 +113,11 @@ impl Orders<'_> {
                 continue;
             };
             let answer = challenge.key_authorization();
-            served.push(match method {
-                Method::TlsAlpn01 => self
-                    .challenges
-                    .serve_tls(name, answer.digest().as_ref())
-                    .map_err(Failure::refused)?,
-                Method::Http01 => self
-                    .challenges
-                    .serve_http(&challenge.token, answer.as_str()),
-            });
+            let answered = match method {
+                Method::TlsAlpn01 => challenges.serve_tls(name, answer.digest().as_ref()),
+                Method::Http01 => Ok(challenges.serve_http(&challenge.token, answer.as_str())),
+            };
+            served.push(answered.map_err(Failure::refused)?);
             match block_on(challenge.set_ready()) {
                 Ok(()) => {}
                 // Perhaps the authority was quick, and this is the result.
@@ -130,7 +126,7 @@ impl Orders<'_> {
             }
         }
         for _ in 0..POLLS {
-            clock.sleep(self.pause(clock));
+            self.pause();
             match block_on(order.refresh())?.status {
                 OrderStatus::Pending => {
                     if let Some(error) = refused {
@@ -162,12 +158,12 @@ impl Orders<'_> {
     }
 
     /// Sends the signing request, and gets the certificate.
-    fn finish(&self, clock: &mut dyn Clock, order: &mut Order) -> Result<String, Failure> {
+    fn finish(&mut self, order: &mut Order) -> Result<String, Failure> {
         let key = block_on(order.finalize())?;
         for _ in 0..POLLS {
             match block_on(order.certificate())? {
                 Some(chain) => return Ok(key + &chain),
-                None => clock.sleep(self.pause(clock)),
+                None => self.pause(),
             }
         }
         Err(Failure::authority(
@@ -175,10 +171,15 @@ impl Orders<'_> {
         ))
     }
 
-    /// Time until the next look at an order.
-    fn pause(&self, clock: &dyn Clock) -> Duration {
-        let asked = self.http.retry_after(clock.now()).unwrap_or(PAUSE);
-        asked.clamp(PAUSE, PAUSE_MAX)
+    /// The time that the last response asked to wait.
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
+        self.http.retry_after(self.clock.now())
+    }
+
+    /// Waits until the next look at an order.
+    fn pause(&mut self) {
+        let asked = self.retry_after().unwrap_or(PAUSE);
+        self.clock.sleep(asked.clamp(PAUSE, PAUSE_MAX));
     }
 }
 

@@ -61,17 +61,15 @@ impl Store {
     }
 
     pub(crate) fn save_account(&self, account: &KeptAccount) -> Result<(), String> {
-        self.write("account.json", &json(account)?)
+        self.write_json("account.json", account)
     }
 
     /// Forgets the account. The file stays, under another name.
     pub(crate) fn drop_account(&self) {
         if let Some(folder) = &self.0 {
             // Without a file there is nothing to forget.
-            drop(fs::rename(
-                folder.join("account.json"),
-                folder.join("account-before.json"),
-            ));
+            let before = folder.join("account-before.json");
+            drop(fs::rename(folder.join("account.json"), before));
         }
     }
 
@@ -88,7 +86,7 @@ impl Store {
             version: plan::VERSION,
             ..record.clone()
         };
-        self.write(&format!("{name}.state.json"), &json(&record)?)
+        self.write_json(&format!("{name}.state.json"), &record)
     }
 
     /// Private key and chain in PEM format.
@@ -97,32 +95,29 @@ impl Store {
     }
 
     pub(crate) fn save_certificate(&self, name: &str, pem: &str) -> Result<(), String> {
-        self.write(&format!("{name}.pem"), pem.as_bytes())
+        self.write(&format!("{name}.pem"), pem)
     }
 
     fn read(&self, file: &str) -> Option<Vec<u8>> {
         fs::read(self.0.as_ref()?.join(file)).ok()
     }
 
+    fn write_json(&self, file: &str, value: &impl Serialize) -> Result<(), String> {
+        let text = serde_json::to_string_pretty(value).map_err(|error| error.to_string())?;
+        self.write(file, &(text + "\n"))
+    }
+
     /// Replaces a file atomically. Only this user can read it.
-    fn write(&self, file: &str, content: &[u8]) -> Result<(), String> {
+    fn write(&self, file: &str, content: &str) -> Result<(), String> {
         let Some(folder) = &self.0 else {
             return Ok(());
         };
         let path = folder.join(file);
-        replace(&path, content).map_err(|error| {
-            format!(
-                "can't write '{}': {error}: check free space and permissions",
-                path.display()
-            )
+        replace(&path, content.as_bytes()).map_err(|error| {
+            let path = path.display();
+            format!("can't write '{path}': {error}: check free space and permissions")
         })
     }
-}
-
-fn json(value: &impl Serialize) -> Result<Vec<u8>, String> {
-    let mut text = serde_json::to_vec_pretty(value).map_err(|error| error.to_string())?;
-    text.push(b'\n');
-    Ok(text)
 }
 
 /// The host of the authority, for people, and a hash of the whole URL.

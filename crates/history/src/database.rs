@@ -116,8 +116,7 @@ impl Database {
         if !has_tables {
             connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
         }
-        let last = "SELECT ifnull(max(id), 0) FROM entry";
-        let last_id = connection.query_row(last, [], |row| row.get(0))?;
+        let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             flusher: Flusher::new(path)?,
             connection,
@@ -185,13 +184,6 @@ impl Database {
         self.forgotten = rows.collect::<Result<_, _>>()?;
         let mut corrections = corrections.iter();
         corrections.try_for_each(|correction| self.correct_dates(correction))
-    }
-
-    fn pragma(&self, name: &str) -> Result<i64, Trouble> {
-        let value = self
-            .connection
-            .pragma_query_value(None, name, |row| row.get(0));
-        Ok(value?)
     }
 
     /// Whether users have deleted the channel after this entry.
@@ -282,13 +274,17 @@ impl Database {
     }
 
     /// Whether the file has too many entries, and none that is known to be dropped.
-    pub(crate) fn is_large(&self) -> Result<bool, Trouble> {
-        Ok(self.dropped.is_empty() && self.used()? > self.limit)
+    pub(crate) fn is_large(&self) -> bool {
+        self.dropped.is_empty() && self.used().is_ok_and(|used| used > self.limit)
+    }
+
+    fn free_pages(&self) -> Result<i64, Trouble> {
+        number(&self.connection, "PRAGMA freelist_count")
     }
 
     /// Bytes without the free ones.
     pub(crate) fn used(&self) -> Result<u64, Trouble> {
-        let pages = self.pragma("page_count")? - self.pragma("freelist_count")?;
+        let pages = number(&self.connection, "PRAGMA page_count")? - self.free_pages()?;
         Ok(pages as u64 * u64::from(PAGE_SIZE))
     }
 
@@ -300,7 +296,7 @@ impl Database {
         }
         let cost: u64 = new.iter().map(|(_, entry)| entry.cost()).sum();
         let pages = i64::try_from(cost / u64::from(PAGE_SIZE)).unwrap_or(i64::MAX);
-        while (self.pragma("freelist_count")? <= pages || self.used()? > self.limit)
+        while (self.free_pages()? <= pages || self.used()? > self.limit)
             && let Some(first) = self.dropped.pop()
         {
             // Neighbours together take less time.
@@ -339,6 +335,11 @@ fn identity(path: &Path) -> Option<(u64, u64)> {
     Some((file.dev(), file.ino()))
 }
 
+/// The result of a query for one number.
+fn number(connection: &Connection, query: &str) -> Result<i64, Trouble> {
+    Ok(connection.query_row(query, [], |row| row.get(0))?)
+}
+
 /// Opens a file to write.
 pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
@@ -349,10 +350,9 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
 
 /// Whether the file has the tables of this program. Without them, it is empty.
 pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
-    let number = |pragma| connection.pragma_query_value(None, pragma, |row| row.get(0));
-    let (application, version): (i64, i64) = (number("application_id")?, number("user_version")?);
-    let tables = "SELECT count(*) FROM sqlite_schema";
-    let tables: i64 = connection.query_row(tables, [], |row| row.get(0))?;
+    let application = number(connection, "PRAGMA application_id")?;
+    let version = number(connection, "PRAGMA user_version")?;
+    let tables = number(connection, "SELECT count(*) FROM sqlite_schema")?;
     match (application, version) {
         (0, 0) if tables == 0 => Ok(false),
         (APPLICATION, 1..=VERSION) => Ok(true),

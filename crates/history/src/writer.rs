@@ -98,7 +98,7 @@ impl Writer {
         let mut is_closed = false;
         loop {
             let is_due = match self.is_complete {
-                true => !is_closed && self.is_large(),
+                true => !is_closed && self.database.as_ref().is_some_and(Database::is_large),
                 false => is_closed || self.next_try <= Instant::now(),
             };
             if is_due {
@@ -170,12 +170,6 @@ impl Writer {
         let sync = now + SYNC_INTERVAL;
         self.next_flush = Some(self.next_flush.map_or(sync, |at| at.min(sync)));
         Ok(())
-    }
-
-    /// Whether the file has many entries that the node may have dropped.
-    fn is_large(&self) -> bool {
-        let database = self.database.as_ref();
-        database.is_some_and(|database| database.is_large().unwrap_or(false))
     }
 
     /// Compares the file with all that the node holds: adds what is missing, and if the file is too large, finds what

@@ -4,30 +4,17 @@ use std::io::{self, BufRead, Read, Write};
 
 use mles_connection::http::Framing;
 
-use crate::buffered::Buffered;
-use crate::connection::Connection;
+use crate::connection::Input;
 
 /// The body of a request, which may arrive while it is read.
 pub(crate) struct RequestBody<'b, 'i, 'c> {
-    input: &'b mut Buffered<&'i mut Connection<'c>>,
-    framing: Framing,
+    pub(crate) input: &'b mut Input<'i, 'c>,
+    pub(crate) framing: Framing,
     /// The client waits for `100 Continue`.
-    expects: bool,
+    pub(crate) expects: bool,
 }
 
-impl<'b, 'i, 'c> RequestBody<'b, 'i, 'c> {
-    pub(crate) fn new(
-        input: &'b mut Buffered<&'i mut Connection<'c>>,
-        framing: Framing,
-        expects: bool,
-    ) -> Self {
-        Self {
-            input,
-            framing,
-            expects: expects && !framing.is_complete(),
-        }
-    }
-
+impl RequestBody<'_, '_, '_> {
     /// Drops the rest of the body if it has arrived. Returns whether the next request follows.
     ///
     /// Otherwise the connection is closed: waiting for a body that nobody reads would delay the response.

@@ -10,8 +10,13 @@ use mles_connection::transport::Tls;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{SockRef, Socket, TcpKeepalive};
 
+use crate::buffered::Buffered;
+
 /// The connection to a client.
 pub type Connection<'c> = Transport<&'c TcpStream>;
+
+/// The connection to a client, with what was received and is not consumed.
+pub(crate) type Input<'i, 'c> = Buffered<&'i mut Connection<'c>>;
 
 /// A socket, with or without TLS.
 ///

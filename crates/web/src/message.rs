@@ -54,7 +54,7 @@ impl Body {
         match self {
             Self::Bytes(bytes) => Some(bytes.len() as u64),
             Self::File { length, .. } => Some(*length),
-            Self::Stream(body) => body.length(),
+            Self::Stream(body) => body.length,
             Self::Tunnel(_) => None,
         }
     }
@@ -66,12 +66,22 @@ impl From<Bytes> for Body {
     }
 }
 
+/// Whether the method is GET or HEAD.
+pub(crate) fn is_read(head: &Head<'_>) -> bool {
+    matches!(head.method(), "GET" | "HEAD")
+}
+
+/// The query with its question mark; empty if there is none.
+pub(crate) fn query(head: &Head<'_>) -> String {
+    let query = head.query().map(|query| format!("?{query}"));
+    query.unwrap_or_default()
+}
+
 /// Adds the slash to the name of a folder, without which relative links in its page lead elsewhere. The address is relative:
 /// a proxy may have cut off the beginning of the path.
 pub(crate) fn redirect_to_folder(head: &Head<'_>) -> Response {
     let name = head.path().rsplit('/').next().unwrap_or_default();
-    let query = head.query().map(|query| format!("?{query}"));
-    let location = format!("./{name}/{}", query.unwrap_or_default());
+    let location = format!("./{name}/{}", query(head));
     let location = percent_encode(location.as_bytes(), INVALID).to_string();
     Response::text(308, "The address of this folder ends with a slash.").with("Location", location)
 }

@@ -38,7 +38,7 @@ use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
 use mles_server::config::{Place, ProxyRule, Target};
 use rustls::ClientConfig;
 
-use crate::message::{Request, Response, redirect_to_folder};
+use crate::message::{Request, Response, is_read, query, redirect_to_folder};
 
 pub use exchange::UpstreamBody;
 pub(crate) use link::Link;
@@ -94,54 +94,37 @@ impl Proxy {
         }
         // With a path of its own, the upstream sees whether there is a slash, and redirects as it likes.
         let is_folder = rest.is_empty() && self.rule.target.base.is_empty();
-        if is_folder && matches!(head.method(), "GET" | "HEAD") && !head.is_upgrade() {
+        if is_folder && is_read(head) && !head.is_upgrade() {
             return Some(redirect_to_folder(head));
         }
-        let path = format!("{}{rest}", self.rule.target.base);
-        let path = match (&*path, head.query()) {
-            ("", None) => "/".to_owned(),
-            ("", Some(query)) => format!("/?{query}"),
-            (_, None) => path,
-            (_, Some(query)) => format!("{path}?{query}"),
-        };
-        Some(match exchange(self, request, &path) {
-            Ok(response) => response,
-            Err(failure) => self.refuse(failure),
-        })
+        let rest = if is_folder { "/" } else { rest };
+        let path = format!("{}{rest}{}", self.rule.target.base, query(head));
+        Some(exchange(self, request, &path).unwrap_or_else(|failure| self.refuse(failure)))
     }
 
     /// The path for the client, if the upstream redirects to one of its own. `host` is the name that the client asked for.
     fn local_location(&self, location: &str, host: &str) -> Option<String> {
         let absolute = location.strip_prefix("https://");
-        match absolute.or_else(|| location.strip_prefix("http://")) {
-            None if location.starts_with("//") => None,
-            None => self.local_path(location),
-            Some(url) => {
-                let path = url.find(['/', '?', '#']).unwrap_or(url.len());
-                let (authority, path) = url.split_at(path);
-                let slash = if path.starts_with('/') { "" } else { "/" };
-                let path = format!("{slash}{path}");
-                let is_own = self.is_own(authority, host);
-                is_own.then(|| self.local_path(&path)).flatten()
-            }
-        }
+        let Some(url) = absolute.or_else(|| location.strip_prefix("http://")) else {
+            let has_authority = location.starts_with("//");
+            return self.local_path(location).filter(|_| !has_authority);
+        };
+        let (authority, path) = url.split_at(url.find(['/', '?', '#']).unwrap_or(url.len()));
+        let path = self.local_path(&with_slash(path));
+        path.filter(|_| self.is_own(authority, host))
     }
 
     /// Whether this name in a redirect is that of the upstream: the one in `Host`, also with the upstream's port.
     fn is_own(&self, authority: &str, host: &str) -> bool {
-        let Target {
-            place, host: own, ..
-        } = &self.rule.target;
+        let target: &Target = &self.rule.target;
         let port = host.trim_end_matches(|c: char| c.is_ascii_digit());
         let name = port.strip_suffix(':').unwrap_or(host);
-        let inside = match place {
+        let inside = match target.place {
             Place::Tcp(_, port) => format!("{name}:{port}"),
             Place::Unix(_) => name.to_owned(),
         };
-        let names = [own, host, &inside];
-        names
-            .iter()
-            .any(|name| authority.eq_ignore_ascii_case(name))
+        let mut names = [&target.host, host, &inside].into_iter();
+        names.any(|name| authority.eq_ignore_ascii_case(name))
     }
 
     /// The path for the client that leads to this path of the upstream. One that begins with the prefix already is from
@@ -151,12 +134,7 @@ impl Proxy {
         let rest = below(path, &target.base).filter(|_| path.starts_with('/'))?;
         let is_known = target.base.is_empty() && below(path, prefix).is_some();
         let prefix = if is_known { "" } else { prefix };
-        let slash = if prefix.is_empty() && !rest.starts_with('/') {
-            "/"
-        } else {
-            ""
-        };
-        let path = format!("{prefix}{slash}{rest}");
+        let path = with_slash(&format!("{prefix}{rest}"));
         // `//name` would be another server, and browsers read a backslash as a slash.
         (!path[1..].starts_with(['/', '\\'])).then_some(path)
     }
@@ -192,10 +170,8 @@ impl Proxy {
             Failure::Timeout(cause) => (504, cause.into()),
         };
         self.log(&cause);
-        Response::text(
-            status,
-            "The server behind this address does not respond: try again later.",
-        )
+        let sentence = "The server behind this address does not respond: try again later.";
+        Response::text(status, sentence)
     }
 
     /// Logs what is wrong with the upstream, at most once in [`LOG_INTERVAL`].
@@ -219,6 +195,11 @@ impl Proxy {
 fn below<'p>(path: &'p str, prefix: &str) -> Option<&'p str> {
     let rest = path.strip_prefix(prefix)?;
     (rest.is_empty() || rest.starts_with(['/', '?', '#'])).then_some(rest)
+}
+
+/// The path with a slash at its beginning.
+fn with_slash(path: &str) -> String {
+    format!("/{}", path.strip_prefix('/').unwrap_or(path))
 }
 
 /// Whether an upstream can't take this path for one outside its base: some decode `%2e`, `%2f` and `\`, and some drop

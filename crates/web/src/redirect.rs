@@ -13,7 +13,7 @@ use mles_server::config::Listen;
 use mles_server::program::listen;
 
 use crate::connection::Connection;
-use crate::message::{Body, Request, Response};
+use crate::message::{Body, Request, Response, is_read, query};
 use crate::requests::{Service, Timeouts};
 use crate::spawn;
 
@@ -80,7 +80,7 @@ impl Redirect {
     #[must_use]
     pub fn respond(&self, request: &Request<'_, '_>) -> Response {
         let head = request.head;
-        let is_read = matches!(head.method(), "GET" | "HEAD");
+        let is_read = is_read(head);
         if let Some(answer) = (self.challenge)(head.path()).filter(|_| is_read) {
             return Response::new(200)
                 .with("Content-Type", "application/octet-stream")
@@ -94,12 +94,7 @@ impl Redirect {
             443 => String::new(),
             port => format!(":{port}"),
         };
-        let query = head.query().map(|query| format!("?{query}"));
-        let location = format!(
-            "https://{name}{port}{}{}",
-            head.path(),
-            query.unwrap_or_default()
-        );
+        let location = format!("https://{name}{port}{}{}", head.path(), query(head));
         // Clients may turn the POST into a GET after 301, but not after 308 (RFC 9110 section 15.4).
         Response::new(if is_read { 301 } else { 308 }).with("Location", location)
     }

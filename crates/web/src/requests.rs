@@ -10,7 +10,7 @@ use mles_connection::upgrade::HEAD_TIMEOUT;
 
 use crate::body::RequestBody;
 use crate::buffered::Buffered;
-use crate::connection::Connection;
+use crate::connection::{Connection, Input};
 use crate::message::{Body, Request, Response};
 use crate::outgoing::PIECE;
 use crate::tunnel;
@@ -47,7 +47,7 @@ impl Activity {
         match body {
             Body::Bytes(bytes) if bytes.len() <= PIECE => Self::Idle,
             Body::Bytes(_) | Body::File { .. } => Self::Request,
-            Body::Stream(body) if body.length().is_some() => Self::Request,
+            Body::Stream(body) if body.length.is_some() => Self::Request,
             Body::Stream(_) | Body::Tunnel(_) => Self::Stream,
         }
     }
@@ -106,10 +106,13 @@ impl Service<'_> {
                     (self.report)(Activity::Idle);
                     deadline = None;
                 }
-                Ok(None) => match self.receive(&mut input, &mut deadline)? {
-                    Ok(true) => {}
-                    Ok(false) => return Ok(None),
-                    Err(refusal) => break refusal,
+                Ok(None) => match self.receive(&mut input, &mut deadline) {
+                    Ok(1..) => {}
+                    Err(error) if error.kind() != ErrorKind::TimedOut => return Err(error),
+                    // The client has closed the connection between two requests, or was silent.
+                    Ok(0) | Err(_) if received.is_empty() => return Ok(None),
+                    Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
+                    Err(_) => break Refusal::HeadTimeout,
                 },
                 Err(refusal) => break refusal,
             }
@@ -120,38 +123,26 @@ impl Service<'_> {
         Ok(None)
     }
 
-    /// Receives more of a request head, which must be complete at `deadline`. Returns false if the client has closed the
-    /// connection, or was silent.
+    /// Receives more of a request head, which must be complete at `deadline`. Returns the number of bytes.
     fn receive(
         &self,
-        input: &mut Buffered<&mut Connection<'_>>,
+        input: &mut Input<'_, '_>,
         deadline: &mut Option<Instant>,
-    ) -> io::Result<Result<bool, Refusal>> {
-        let is_idle = input.rest().is_empty();
+    ) -> io::Result<usize> {
         let mut timeout = self.timeouts.idle;
-        if !is_idle {
+        if !input.rest().is_empty() {
             let deadline = deadline.get_or_insert_with(|| Instant::now() + self.timeouts.head);
             timeout = deadline.saturating_duration_since(Instant::now());
             if timeout.is_zero() {
-                return Ok(Err(Refusal::HeadTimeout));
+                return Err(ErrorKind::TimedOut.into());
             }
         }
         input.inner.set_timeout(timeout)?;
-        match input.read_more() {
-            Ok(0) if !is_idle => Err(ErrorKind::UnexpectedEof.into()),
-            Ok(count) => Ok(Ok(count > 0)),
-            Err(error) if error.kind() != ErrorKind::TimedOut => Err(error),
-            Err(_) if is_idle => Ok(Ok(false)),
-            Err(_) => Ok(Err(Refusal::HeadTimeout)),
-        }
+        input.read_more()
     }
 
     /// Answers one request. Returns whether another may follow.
-    fn exchange(
-        &self,
-        head: &Head<'_>,
-        input: &mut Buffered<&mut Connection<'_>>,
-    ) -> io::Result<bool> {
+    fn exchange(&self, head: &Head<'_>, input: &mut Input<'_, '_>) -> io::Result<bool> {
         input.inner.set_timeout(self.timeouts.stall)?;
         let Some(framing) = Framing::of(head) else {
             let mut response =
@@ -161,7 +152,11 @@ impl Service<'_> {
         };
         let encrypted = input.inner.is_encrypted();
         let expects = head.is_http11() && head.lists("expect", "100-continue");
-        let mut body = RequestBody::new(input, framing, expects);
+        let mut body = RequestBody {
+            input,
+            framing,
+            expects: expects && !framing.is_complete(),
+        };
         let mut response = (self.respond)(&mut Request {
             head,
             client: self.client,

@@ -18,21 +18,21 @@
 
 use std::collections::HashSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Mutex;
 
 use coding::Variant;
-use files::{Files, is_missing, regular};
+use files::Files;
 use headers::{Headers, METHODS};
 use mles_common::io::file::with_suffix;
 use mles_common::io::thread::lock;
+use mles_connection::http::Head;
 use mles_server::config::WebConfig;
-use root::{Folder, Root};
+use root::{Folder, Located, Root, is_missing};
 use rustix::io::Errno;
 use target::Target;
-use version::Version;
 
-use crate::message::{Request, Response, redirect_to_folder};
+use crate::message::{Request, Response, is_read, redirect_to_folder};
 
 mod cache;
 mod coding;
@@ -57,8 +57,8 @@ pub struct Sites {
 }
 
 /// What a site has for a request.
-enum Resource {
-    File(PathBuf, Version),
+enum Resource<'f> {
+    File(Located<'f>),
     /// A folder that was asked for without its slash.
     Folder,
 }
@@ -87,7 +87,7 @@ impl Sites {
     #[must_use]
     pub fn without_start_page(&self) -> Vec<String> {
         let folder = self.root.folder();
-        let has_page = |site: &&Path| matches!(start_page(&folder, site), Ok(Some(_)));
+        let has_page = |site: &&Path| matches!(folder.start_page(site), Ok(Some(_)));
         let (with, mut without): (Vec<_>, Vec<_>) = folder.sites().partition(has_page);
         // In a folder that is a site itself, others hold its pictures and the like.
         without.retain(|site| site.to_string_lossy().contains('.'));
@@ -98,13 +98,9 @@ impl Sites {
                 "'{root}' has neither an index.html nor a folder for a name, such as example.org: / shows the chat page"
             )];
         }
-        let line = |site: &Path| {
-            format!(
-                "{} has no index.html: / shows the chat page",
-                site.display()
-            )
-        };
-        without.into_iter().take(LOGGED_MAX).map(line).collect()
+        let sites = without.into_iter().take(LOGGED_MAX).map(Path::display);
+        let line = |site| format!("{site} has no index.html: / shows the chat page");
+        sites.map(line).collect()
     }
 
     /// Answers a request for a file. `None`: the site has nothing at this path, or there is no site for this `Host`.
@@ -116,14 +112,14 @@ impl Sites {
         let site = folder.site(host(request)?)?;
         let target = Target::parse(request.head.path());
         let response = self
-            .answer(request, &folder, site, &target)
+            .answer(request.head, &folder, site, &target)
             .unwrap_or_else(|error| self.refuse(&error, &site.join(target.path())))?;
         Some(self.headers.complete(response, request.encrypted))
     }
 
     fn answer(
         &self,
-        request: &Request<'_, '_>,
+        head: &Head<'_>,
         folder: &Folder,
         site: &Path,
         target: &Target,
@@ -139,24 +135,23 @@ impl Sites {
             }
             found => found,
         };
-        let (path, version) = match found {
+        let file = match found {
             None => return Ok(None),
-            Some(Resource::File(path, _)) if is_program(&path) => {
-                let path = self.root.path().join(path);
-                self.log_once(format!(
-                    "not served: '{}' is a program, which this server does not run; its text may have passwords",
-                    path.display()
-                ));
-                return Ok(None);
-            }
-            Some(Resource::Folder) => return Ok(Some(redirect_to_folder(request.head))),
-            Some(Resource::File(path, version)) => (path, version),
+            Some(Resource::Folder) => return Ok(Some(redirect_to_folder(head))),
+            Some(Resource::File(file)) => file,
         };
-        if matches!(request.head.method(), "GET" | "HEAD") {
-            return self.send(request, folder, &path, version);
+        if is_program(&file.path) {
+            self.log_once(format!(
+                "not served: '{}' is a program, which this server does not run; its text may have passwords",
+                self.root.path().join(file.path).display()
+            ));
+            return Ok(None);
         }
-        folder.open(&path)?; // Is it inside?
-        Ok(Some(match request.head.method() {
+        if is_read(head) {
+            return self.send(head, &file);
+        }
+        folder.open(&file.path)?; // Is it inside?
+        Ok(Some(match head.method() {
             "OPTIONS" => self.headers.options(),
             _ => Response::text(405, "A file can only be read.").with("Allow", METHODS),
         }))
@@ -165,31 +160,21 @@ impl Sites {
     /// The response if nothing else has one: the `404.html` of the site, or a sentence.
     #[must_use]
     pub fn not_found(&self, request: &Request<'_, '_>) -> Response {
-        let folder = self.root.folder();
-        let page =
-            host(request).and_then(|host| self.error_page(request, &folder, folder.site(host)?));
-        let response =
-            page.unwrap_or_else(|| Response::text(404, "There is nothing at this address."));
+        let plain = || Response::text(404, "There is nothing at this address.");
+        let response = self.error_page(request).unwrap_or_else(plain);
         self.headers.complete(response, request.encrypted)
     }
 
-    fn error_page(
-        &self,
-        request: &Request<'_, '_>,
-        folder: &Folder,
-        site: &Path,
-    ) -> Option<Response> {
-        let path = site.join("404.html");
-        let version = regular(folder, &path).ok()??;
-        let found = self
-            .files
-            .find(folder, &path, version, Variant::Plain)
-            .ok()??;
+    fn error_page(&self, request: &Request<'_, '_>) -> Option<Response> {
+        let folder = self.root.folder();
+        let site = folder.site(host(request)?)?;
+        let file = folder.locate([site.join("404.html")]).ok()??;
+        let found = self.files.find(&file, Variant::Plain).ok()??;
         let page = self.files.load(found).ok()??;
-        let content_type = self.files.content_type(folder, &path, version).ok()?;
+        let content_type = self.files.content_type(&file).ok()?;
         let response = Response::new(404).with("Content-Type", content_type);
         let response = response.with("Cache-Control", "no-cache");
-        matches!(request.head.method(), "GET" | "HEAD").then(|| response.body(page))
+        is_read(request.head).then(|| response.body(page))
     }
 
     /// The response if a file can't be read. `None`: there is none.
@@ -197,32 +182,28 @@ impl Sites {
         let path = self.root.path().join(path);
         let path = path.display();
         let (line, response) = match Errno::from_io_error(error) {
-            Some(Errno::XDEV) => (
-                format!("not served: '{path}' leads through a symbolic link out of --wwwroot"),
-                None,
-            ),
+            Some(Errno::XDEV) => {
+                self.log_once(format!(
+                    "not served: '{path}' leads through a symbolic link out of --wwwroot"
+                ));
+                return None;
+            }
             _ if is_missing(error) => return None,
             Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM) => (
                 format!("can't open files of the sites: {error}; raise the limit of open files"),
-                Some(
-                    Response::text(503, "The server is busy. Try again soon.")
-                        .with("Retry-After", "5"),
-                ),
+                Response::text(503, "The server is busy. Try again soon.").with("Retry-After", "5"),
             ),
             Some(Errno::ACCESS | Errno::PERM) => (
                 format!("can't read '{path}': {error}; give the server's user permission"),
-                Some(Response::text(
-                    403,
-                    "The server is not allowed to read this file.",
-                )),
+                Response::text(403, "The server is not allowed to read this file."),
             ),
             _ => (
                 format!("can't read '{path}': {error}"),
-                Some(Response::text(500, "The server can't read this file.")),
+                Response::text(500, "The server can't read this file."),
             ),
         };
         self.log_once(line);
-        response
+        Some(response)
     }
 
     fn log_once(&self, line: String) {
@@ -240,37 +221,20 @@ fn host<'h>(request: &Request<'h, '_>) -> Option<&'h str> {
 }
 
 /// Finds the file or folder that a target names. It may still be outside of the sites, through a link.
-fn find(folder: &Folder, site: &Path, target: &Target) -> io::Result<Option<Resource>> {
-    let path = match target {
-        Target::Folder(path) => {
-            let page = start_page(folder, &site.join(path))?;
-            return Ok(page.map(|(path, version)| Resource::File(path, version)));
-        }
-        Target::File(path) => site.join(path),
+fn find<'f>(folder: &'f Folder, site: &Path, target: &Target) -> io::Result<Option<Resource<'f>>> {
+    let path = site.join(target.path());
+    match target {
+        Target::File(_) => {}
+        Target::Folder(_) => return Ok(folder.start_page(&path)?.map(Resource::File)),
         Target::Hidden | Target::Malformed => return Ok(None),
-    };
-    if let Some(version) = regular(folder, &path)? {
-        return Ok(Some(Resource::File(path, version)));
     }
-    let page = with_suffix(&path, ".html");
-    if let Some(version) = regular(folder, &page)? {
-        return Ok(Some(Resource::File(page, version)));
+    if let Some(file) = folder.locate(["", ".html"].map(|end| with_suffix(&path, end)))? {
+        return Ok(Some(Resource::File(file)));
     }
     let is_folder = folder.metadata(&path).is_ok_and(|found| found.is_dir());
-    if is_folder && let Some((page, _)) = start_page(folder, &path)? {
-        folder.open(&page)?;
+    if is_folder && let Some(page) = folder.start_page(&path)? {
+        folder.open(&page.path)?;
         return Ok(Some(Resource::Folder));
-    }
-    Ok(None)
-}
-
-/// The page for the address of a folder.
-fn start_page(folder: &Folder, path: &Path) -> io::Result<Option<(PathBuf, Version)>> {
-    for name in START_PAGES {
-        let page = path.join(name);
-        if let Some(version) = regular(folder, &page)? {
-            return Ok(Some((page, version)));
-        }
     }
     Ok(None)
 }
@@ -291,18 +255,6 @@ fn is_program(path: &Path) -> bool {
         .unwrap_or(&name);
     PROGRAMS.iter().any(|end| name.ends_with(end))
 }
-
-/// Names of start pages, the usual one first. Windows keeps the case that somebody typed.
-const START_PAGES: [&str; 8] = [
-    "index.html",
-    "index.htm",
-    "Index.html",
-    "Index.htm",
-    "INDEX.HTML",
-    "INDEX.HTM",
-    "index.HTML",
-    "index.HTM",
-];
 
 /// Ends of the names of programs.
 const PROGRAMS: [&str; 8] = [

@@ -28,17 +28,16 @@ pub(super) enum Failure {
 
 impl Failure {
     fn connecting(error: io::Error) -> Self {
-        let advice = if is_timeout(&error) {
-            return Self::Timeout("no connection in time");
-        } else if matches!(
-            error.kind(),
-            ErrorKind::ConnectionRefused | ErrorKind::NotFound
-        ) {
-            ": start the server, or correct the address"
-        } else if is_untrusted(&error) {
-            ": let this system trust its authority"
-        } else {
-            ""
+        let tls = error.get_ref().and_then(|error| error.downcast_ref());
+        let advice = match (error.kind(), tls) {
+            _ if is_timeout(&error) => return Self::Timeout("no connection in time"),
+            (ErrorKind::ConnectionRefused | ErrorKind::NotFound, _) => {
+                ": start the server, or correct the address"
+            }
+            (_, Some(rustls::Error::InvalidCertificate(_))) => {
+                ": let this system trust its authority"
+            }
+            _ => "",
         };
         Self::Upstream(format!("{error}{advice}"))
     }
@@ -68,11 +67,6 @@ fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
 }
 
-fn is_untrusted(error: &io::Error) -> bool {
-    let error = error.get_ref().and_then(|error| error.downcast_ref());
-    matches!(error, Some(rustls::Error::InvalidCertificate(_)))
-}
-
 /// Sends a request and returns the response as soon as its head is complete.
 pub(super) fn exchange(
     upstream: &Proxy,
@@ -80,7 +74,6 @@ pub(super) fn exchange(
     path: &str,
 ) -> Result<Response, Failure> {
     let head = request.head;
-    let is_chunked = head.values("transfer-encoding").next().is_some();
     let has_body = head.has_body();
     let is_upgrade = head.is_upgrade() && head.lists("connection", "upgrade") && !has_body;
     let start = headers::request(request, &upstream.rule, path, is_upgrade);
@@ -92,25 +85,15 @@ pub(super) fn exchange(
         let is_reused = idle.is_some();
         let link = match idle {
             Some(link) => link,
-            None => Buffered::new(
-                Link::connect(upstream).map_err(Failure::connecting)?,
-                Vec::new(),
-            ),
+            None => Link::connect(upstream).map_err(Failure::connecting)?,
         };
         let mut exchange = Exchange {
             upstream,
             head,
             link,
         };
-        let sent = match has_body {
-            true => {
-                let out = Outgoing::new(start.clone(), head.content_length(), is_chunked);
-                exchange.send_with_body(out, request.body)
-            }
-            false => exchange.send(&start),
-        };
         // An upstream that has closed the connection may have answered before.
-        let sent = match sent {
+        let sent = match exchange.send(&start, request.body) {
             Err(Failure::Closed) => false,
             sent => sent?,
         };
@@ -129,25 +112,26 @@ struct Exchange<'e> {
 }
 
 impl Exchange<'_> {
-    fn send(&mut self, request: &[u8]) -> Result<bool, Failure> {
-        self.link.inner.write_all(request)?;
+    /// Sends the request, which begins with `start`. Returns false if the upstream refuses it before it was complete.
+    fn send(&mut self, start: &[u8], body: &mut dyn Read) -> Result<bool, Failure> {
+        if self.head.has_body() {
+            self.link.inner.socket.set_nonblocking(true)?;
+            let sent = self.send_pieces(start, body);
+            self.link.inner.socket.set_nonblocking(false)?;
+            if !sent? {
+                return Ok(false);
+            }
+        } else {
+            self.link.inner.write_all(start)?;
+        }
         self.link.inner.flush()?;
         Ok(true)
     }
 
-    /// Sends a request with its body. Returns false if the upstream refuses it before it was complete.
-    fn send_with_body(&mut self, out: Outgoing, body: &mut dyn Read) -> Result<bool, Failure> {
-        self.link.inner.socket.set_nonblocking(true)?;
-        let sent = self.send_pieces(out, body);
-        self.link.inner.socket.set_nonblocking(false)?;
-        match sent? {
-            true => self.send(&[]),
-            false => Ok(false),
-        }
-    }
-
     /// Without blocking, so that a response is seen while the upstream reads nothing.
-    fn send_pieces(&mut self, mut out: Outgoing, body: &mut dyn Read) -> Result<bool, Failure> {
+    fn send_pieces(&mut self, start: &[u8], body: &mut dyn Read) -> Result<bool, Failure> {
+        let is_chunked = self.head.values("transfer-encoding").next().is_some();
+        let mut out = Outgoing::new(start.to_vec(), self.head.content_length(), is_chunked);
         let mut status = None;
         loop {
             let count = out.read(body).map_err(Failure::Client)?;
@@ -235,10 +219,7 @@ impl Exchange<'_> {
             upstream: self.upstream.clone(),
             link: Some(self.link),
             framing: head.framing,
-            length: match head.status {
-                204 | 304 => Some(0),
-                _ => head.length,
-            },
+            length: head.length,
             keep: sent && head.keeps_alive,
         };
         body.release();
@@ -252,17 +233,13 @@ pub struct UpstreamBody {
     /// `None` after the end of the body.
     link: Option<Buffered<Link>>,
     framing: Framing,
-    length: Option<u64>,
+    /// The announced number of bytes. A response to HEAD has one without a body.
+    pub(crate) length: Option<u64>,
     /// Whether the connection can be used again.
     keep: bool,
 }
 
 impl UpstreamBody {
-    /// The announced number of bytes. A response to HEAD has one without a body.
-    pub(crate) fn length(&self) -> Option<u64> {
-        self.length
-    }
-
     /// Whether a read returns at once.
     pub(crate) fn is_ready(&self) -> bool {
         let link = self.link.as_ref();
@@ -310,16 +287,13 @@ impl Read for UpstreamBody {
         let Some(link) = &mut self.link else {
             return Ok(0);
         };
-        match self.framing.read(link, buffer) {
-            Ok(count) => {
-                self.release();
-                Ok(count)
-            }
-            Err(error) => {
-                self.upstream
-                    .log(&format!("it broke off its response ({error})"));
-                Err(error)
-            }
+        let read = self.framing.read(link, buffer);
+        match &read {
+            Ok(_) => self.release(),
+            Err(error) => self
+                .upstream
+                .log(&format!("it broke off its response ({error})")),
         }
+        read
     }
 }

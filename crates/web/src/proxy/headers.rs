@@ -132,8 +132,9 @@ impl ResponseHead {
         let (status, minor) = (response.code.unwrap_or(0), response.version.unwrap_or(0));
         let fields = &*response.headers;
         let length = http::response_length(fields)?;
-        let has_no_body = request.method() == "HEAD" || matches!(status, ..200 | 204 | 304);
-        let framing = match has_no_body {
+        let is_empty = matches!(status, 204 | 304);
+        let length = if is_empty { Some(0) } else { length };
+        let framing = match is_empty || status < 200 || request.method() == "HEAD" {
             true => Framing::Length(0),
             false => Framing::of_response(fields, length)?,
         };
@@ -154,11 +155,8 @@ impl ResponseHead {
                 "set-cookie" => Some(upstream.local_cookie(text)),
                 _ => None,
             });
-            push_line(
-                &mut lines,
-                name,
-                local.as_ref().map_or(value, String::as_bytes),
-            );
+            let value = local.as_ref().map_or(*value, String::as_bytes);
+            push_line(&mut lines, name, value);
         }
         let head = Self {
             status,

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::os::fd::AsFd;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use mles_common::io::socket::interest;
@@ -12,8 +12,8 @@ use mles_common::io::thread::lock;
 use mles_connection::transport::Tls;
 use mles_server::config::Place;
 use rustix::event::PollFlags;
+use rustls::ClientConnection;
 use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection};
 use socket2::{Domain, SockAddr, Socket, Type};
 
 use super::Proxy;
@@ -25,21 +25,22 @@ pub(crate) type Link = Transport<Socket>;
 
 impl Link {
     /// Connects within [`CONNECT_TIMEOUT`]. Later, reads and writes wait for the patience of the rule.
-    pub(super) fn connect(upstream: &Proxy) -> io::Result<Self> {
-        let (socket, tls) = match &upstream.rule.target.place {
-            Place::Unix(path) => (connect_unix(path)?, Tls::None),
-            Place::Tcp(host, port) => {
-                let socket = connect_tcp(host, *port)?;
-                let tls = match &upstream.tls {
-                    Some(config) => Tls::Dialed(handshake(&socket, host, config)?),
-                    None => Tls::None,
-                };
-                (socket.into(), tls)
-            }
+    pub(super) fn connect(upstream: &Proxy) -> io::Result<Buffered<Self>> {
+        let place = &upstream.rule.target.place;
+        let socket = match place {
+            Place::Unix(path) => connect_unix(path)?,
+            Place::Tcp(host, port) => connect_tcp(host, *port)?.into(),
         };
-        let mut link = Self::new(socket, tls);
+        let mut link = Self::new(socket, Tls::None);
+        if let (Place::Tcp(host, _), Some(config)) = (place, &upstream.tls) {
+            let name = ServerName::try_from(host.clone()).map_err(io::Error::other)?;
+            let mut tls = ClientConnection::new(config.clone(), name).map_err(io::Error::other)?;
+            link.set_timeout(CONNECT_TIMEOUT)?;
+            tls.complete_io(&mut link.socket)?;
+            link.tls = Tls::Dialed(Box::new(tls));
+        }
         link.set_timeout(upstream.patience)?;
-        Ok(link)
+        Ok(Buffered::new(link, Vec::new()))
     }
 
     /// Whether something has arrived, or the upstream has closed the connection.
@@ -103,10 +104,7 @@ fn connect_tcp(host: &str, port: u16) -> io::Result<TcpStream> {
             return Err(ErrorKind::TimedOut.into());
         }
         match TcpStream::connect_timeout(&address, left) {
-            Ok(socket) => {
-                socket.set_nodelay(true)?;
-                return Ok(socket);
-            }
+            Ok(socket) => return socket.set_nodelay(true).map(|()| socket),
             Err(error) => failed = error,
         }
     }
@@ -119,19 +117,6 @@ fn connect_unix(path: &Path) -> io::Result<Socket> {
     socket.set_write_timeout(Some(CONNECT_TIMEOUT))?;
     socket.connect(&SockAddr::unix(path)?)?;
     Ok(socket)
-}
-
-fn handshake(
-    mut socket: &TcpStream,
-    host: &str,
-    config: &Arc<ClientConfig>,
-) -> io::Result<Box<ClientConnection>> {
-    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-    let mut tls = ClientConnection::new(config.clone(), name).map_err(io::Error::other)?;
-    socket.set_read_timeout(Some(CONNECT_TIMEOUT))?;
-    socket.set_write_timeout(Some(CONNECT_TIMEOUT))?;
-    tls.complete_io(&mut socket)?;
-    Ok(Box::new(tls))
 }
 
 /// The idle connections to an upstream.

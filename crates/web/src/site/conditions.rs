@@ -16,8 +16,6 @@ pub(super) struct Validators {
 /// The part of a file that the client wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
-    /// All of it, also if the client asks for several parts.
-    Whole,
     /// 206: from the first byte to the last one, both included.
     Range(u64, u64),
     /// 416: the file ends before.
@@ -29,48 +27,33 @@ impl Validators {
     /// state, or 412 if it wants another one.
     pub(super) fn status(&self, head: &Head<'_>) -> u16 {
         let has = |name| head.values(name).next().is_some();
-        if has("if-match") {
-            if !self.is_listed(head, "if-match", true) {
-                return 412;
-            }
-        } else if let (Some(modified), Some(date)) =
-            (self.modified, date(head, "if-unmodified-since"))
-            && modified > date
-        {
+        // `None` if one of the two dates is missing.
+        let is_newer = |name| Some(self.modified? > date(head, name)?);
+        let has_failed = match has("if-match") {
+            true => !self.is_listed(head, "if-match", true),
+            false => is_newer("if-unmodified-since") == Some(true),
+        };
+        if has_failed {
             return 412;
         }
-        let is_known = if has("if-none-match") {
-            self.is_listed(head, "if-none-match", false)
-        } else {
-            let since = date(head, "if-modified-since");
-            self.modified
-                .zip(since)
-                .is_some_and(|(modified, date)| modified <= date)
+        let is_known = match has("if-none-match") {
+            true => self.is_listed(head, "if-none-match", false),
+            false => is_newer("if-modified-since") == Some(false),
         };
         if is_known { 304 } else { 200 }
     }
 
-    /// Which part of the `length` bytes a GET request asks for.
-    pub(super) fn part(&self, head: &Head<'_>, length: u64) -> Part {
-        let mut ranges = head.values("range");
-        let (Some(range), None) = (ranges.next(), ranges.next()) else {
-            return Part::Whole;
-        };
-        if let Some(condition) = head.values("if-range").next() {
-            let is_same = match condition.first() {
-                Some(b'"' | b'W') if condition.contains(&b'"') => {
-                    self.is_listed(head, "if-range", true)
-                }
-                _ => self.modified.is_some() && self.modified == date(head, "if-range"),
-            };
-            if !is_same {
-                return Part::Whole;
+    /// Which part of the `length` bytes a GET request asks for. `None`: all of them.
+    pub(super) fn part(&self, head: &Head<'_>, length: u64) -> Option<Part> {
+        let range = std::str::from_utf8(only(head.values("range"))?).ok()?;
+        let is_same = match head.values("if-range").next() {
+            None => true,
+            Some(tag @ [b'"' | b'W', ..]) if tag.contains(&b'"') => {
+                self.is_listed(head, "if-range", true)
             }
-        }
-        let range = std::str::from_utf8(range).ok();
-        range
-            .and_then(|range| parse_range(range, length))
-            .unwrap_or(Part::Whole)
+            Some(_) => self.modified? == date(head, "if-range")?,
+        };
+        parse_range(range, length).filter(|_| is_same)
     }
 
     /// Whether a list of entity tags has this one, or is `*`. A strong comparison ignores weak tags (section 8.8.3.2).
@@ -93,13 +76,8 @@ fn date(head: &Head<'_>, name: &str) -> Option<SystemTime> {
 /// The value of `Range` (section 14.1.2). `None`: invalid, another unit, or several ranges.
 fn parse_range(range: &str, length: u64) -> Option<Part> {
     let (unit, ranges) = range.split_once('=')?;
-    let mut ranges = ranges
-        .split(',')
-        .map(str::trim)
-        .filter(|range| !range.is_empty());
-    let (Some(range), None) = (ranges.next(), ranges.next()) else {
-        return None;
-    };
+    let ranges = ranges.split(',').map(str::trim);
+    let range = only(ranges.filter(|range| !range.is_empty()))?;
     if !unit.trim().eq_ignore_ascii_case("bytes") {
         return None;
     }
@@ -122,6 +100,11 @@ fn parse_range(range: &str, length: u64) -> Option<Part> {
             }
         }
     }
+}
+
+/// The item, if there is exactly one.
+fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
 }
 
 /// A decimal number. One that is too large is the largest one.

@@ -2,16 +2,14 @@
 
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::Path;
 
 use bytes::Bytes;
 use mles_common::io::file::with_suffix;
-use rustix::io::Errno;
 
 use super::cache::{Cache, Form, Key};
 use super::coding::Variant;
 use super::packer::{self, Packer};
-use super::root::Folder;
+use super::root::Located;
 use super::types;
 use super::version::Version;
 use crate::message::Body;
@@ -25,15 +23,9 @@ pub(super) struct Files {
 
 /// A file inside the sites.
 pub(super) struct Found {
-    key: Key,
+    pub(super) key: Key,
     /// From memory, or the open file.
     content: Body,
-}
-
-impl Found {
-    pub(super) fn version(&self) -> Version {
-        self.key.version
-    }
 }
 
 impl Files {
@@ -45,66 +37,49 @@ impl Files {
         }
     }
 
-    /// Finds a variant of the file at `path`. `None`: there is none.
-    pub(super) fn find(
-        &self,
-        folder: &Folder,
-        path: &Path,
-        version: Version,
-        variant: Variant,
-    ) -> io::Result<Option<Found>> {
+    /// Finds a variant of a file. `None`: there is none.
+    pub(super) fn find(&self, file: &Located<'_>, variant: Variant) -> io::Result<Option<Found>> {
         match variant {
-            Variant::Plain => self.open(folder, Key::new(path, version, Form::Plain)),
-            Variant::Packed if version.size > PACK_MAX.min(self.cache.largest()) => Ok(None),
-            Variant::Packed => self.open(folder, Key::new(path, version, Form::Packed)),
+            Variant::Plain => self.open(file, Form::Plain),
+            Variant::Packed if file.version.size > PACK_MAX.min(self.cache.largest()) => Ok(None),
+            Variant::Packed => self.open(file, Form::Packed),
             Variant::Ready(_, suffix) => {
-                let path = with_suffix(path, suffix);
-                let ready = regular(folder, &path)?;
-                let ready = ready.filter(|ready| ready.is_up_to_date_with(&version));
-                let key = ready.map(|ready| Key::new(&path, ready, Form::Plain));
+                let ready = file.folder.locate([with_suffix(&file.path, suffix)])?;
+                let ready = ready.filter(|ready| ready.version.is_up_to_date_with(&file.version));
                 // If it can't be read, the file itself will do.
-                Ok(key.and_then(|key| self.open(folder, key).unwrap_or(None)))
+                Ok(ready.and_then(|ready| self.open(&ready, Form::Plain).unwrap_or(None)))
             }
         }
     }
 
-    /// The value of `Content-Type` for the file at `path`. What it says about the encoding wins over
-    /// what a page says itself, so it is silent about old ones.
-    pub(super) fn content_type(
-        &self,
-        folder: &Folder,
-        path: &Path,
-        version: Version,
-    ) -> io::Result<String> {
-        let kind = types::of(path);
-        if !kind.is_text() {
-            return Ok(kind.name.to_owned());
-        }
-        let key = Key::new(path, version, Form::Utf8);
-        let utf8 = match self.cache.get(&key) {
-            Some(known) => known,
-            None => {
-                let text = read(folder.open(path)?, TEXT_MAX)?;
-                let utf8 = is_utf8(&text).then(Bytes::new);
-                self.cache.put(key, utf8.clone());
-                utf8
-            }
-        };
-        let charset = if utf8.is_some() {
-            "; charset=utf-8"
-        } else {
-            ""
-        };
-        Ok(format!("{}{charset}", kind.name))
+    /// The value of `Content-Type` for a file. What it says about the encoding wins over what a page says itself, so it is
+    /// silent about old ones.
+    pub(super) fn content_type(&self, file: &Located<'_>) -> io::Result<String> {
+        let kind = types::of(&file.path);
+        Ok(match kind.is_text() && self.is_in_utf8(file)? {
+            true => format!("{}; charset=utf-8", kind.name),
+            false => kind.name.to_owned(),
+        })
     }
 
-    /// The version in `key` is what is at this path now. If that is in memory, it was inside the folder.
-    fn open(&self, folder: &Folder, mut key: Key) -> io::Result<Option<Found>> {
+    fn is_in_utf8(&self, file: &Located<'_>) -> io::Result<bool> {
+        let key = Key::new(&file.path, file.version, Form::Utf8);
+        if let Some(known) = self.cache.get(&key) {
+            return Ok(known.is_some());
+        }
+        let is_utf8 = is_utf8(&read(file.folder.open(&file.path)?, TEXT_MAX)?);
+        self.cache.put(key, is_utf8.then(Bytes::new));
+        Ok(is_utf8)
+    }
+
+    /// If this version of the file is in memory, it was inside the folder.
+    fn open(&self, located: &Located<'_>, form: Form) -> io::Result<Option<Found>> {
+        let mut key = Key::new(&located.path, located.version, form);
         let content = match self.cache.get(&key) {
             Some(None) => return Ok(None),
             Some(Some(bytes)) => Body::Bytes(bytes),
             None => {
-                let file = folder.open(key.path())?;
+                let file = located.folder.open(&located.path)?;
                 let metadata = file.metadata()?;
                 if !metadata.is_file() {
                     return Ok(None);
@@ -142,30 +117,6 @@ impl Files {
         self.cache.put(key, bytes.clone());
         Ok(bytes.map(Body::Bytes))
     }
-}
-
-/// The version of a regular file at this path, which may be outside of the folder.
-pub(super) fn regular(folder: &Folder, path: &Path) -> io::Result<Option<Version>> {
-    match folder.metadata(path) {
-        Ok(metadata) => Ok(metadata.is_file().then(|| Version::of(&metadata))),
-        Err(error) if is_missing(&error) => Ok(None),
-        Err(error) => Err(error),
-    }
-}
-
-/// Whether the error says that there is no such file inside the folder.
-pub(super) fn is_missing(error: &io::Error) -> bool {
-    let missing = [
-        Errno::NOENT,
-        Errno::NOTDIR,
-        Errno::LOOP,
-        Errno::NAMETOOLONG,
-        // A link that leads out of the folder.
-        Errno::XDEV,
-        // A socket.
-        Errno::NXIO,
-    ];
-    Errno::from_io_error(error).is_some_and(|errno| missing.contains(&errno))
 }
 
 /// Whether the first [`TEXT_MAX`] bytes of a text are in UTF-8.

@@ -12,7 +12,6 @@ use mles_common::io::thread::lock;
 use rustix::fs::{Mode, OFlags};
 use rustix::io::Errno;
 
-use super::START_PAGES;
 use super::version::Version;
 
 /// The folder of `--wwwroot`. A folder that replaces it is found after [`CHECK_INTERVAL`].
@@ -62,6 +61,13 @@ pub(super) struct Folder {
     names: HashMap<String, PathBuf>,
     /// Whether there is a start page beside the folders.
     pub(super) has_index: bool,
+}
+
+/// A regular file that was looked up. It may be outside the folder, through a link: only [`Folder::open`] tells.
+pub(super) struct Located<'f> {
+    pub(super) folder: &'f Folder,
+    pub(super) path: PathBuf,
+    pub(super) version: Version,
 }
 
 impl Folder {
@@ -119,6 +125,33 @@ impl Folder {
         fs::metadata(self.path.join(path))
     }
 
+    /// The first of these paths at which there is a regular file.
+    pub(super) fn locate(
+        &self,
+        paths: impl IntoIterator<Item = PathBuf>,
+    ) -> io::Result<Option<Located<'_>>> {
+        for path in paths {
+            match self.metadata(&path) {
+                Ok(metadata) if metadata.is_file() => {
+                    let (folder, version) = (self, Version::of(&metadata));
+                    return Ok(Some(Located {
+                        folder,
+                        path,
+                        version,
+                    }));
+                }
+                Err(error) if !is_missing(&error) => return Err(error),
+                Ok(_) | Err(_) => {}
+            }
+        }
+        Ok(None)
+    }
+
+    /// The page for the address of a folder.
+    pub(super) fn start_page(&self, path: &Path) -> io::Result<Option<Located<'_>>> {
+        self.locate(START_PAGES.iter().map(|name| path.join(name)))
+    }
+
     /// Opens a file inside this folder. Symbolic links may lead anywhere inside it.
     pub(super) fn open(&self, path: &Path) -> io::Result<File> {
         #[cfg(target_os = "linux")]
@@ -152,6 +185,33 @@ impl Folder {
         Ok(file)
     }
 }
+
+/// Whether the error says that there is no such file inside the folder.
+pub(super) fn is_missing(error: &io::Error) -> bool {
+    let missing = [
+        Errno::NOENT,
+        Errno::NOTDIR,
+        Errno::LOOP,
+        Errno::NAMETOOLONG,
+        // A link that leads out of the folder.
+        Errno::XDEV,
+        // A socket.
+        Errno::NXIO,
+    ];
+    Errno::from_io_error(error).is_some_and(|errno| missing.contains(&errno))
+}
+
+/// Names of start pages, the usual one first. Windows keeps the case that somebody typed.
+const START_PAGES: [&str; 8] = [
+    "index.html",
+    "index.htm",
+    "Index.html",
+    "Index.htm",
+    "INDEX.HTML",
+    "INDEX.HTM",
+    "index.HTML",
+    "index.HTM",
+];
 
 /// `NONBLOCK`, because a pipe that replaces a file must not stop the thread.
 const FLAGS: OFlags = OFlags::RDONLY

@@ -3,27 +3,22 @@
 use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 
+use mles_connection::http::Head;
+
 use super::Sites;
 use super::coding::{self, Variant};
 use super::conditions::{Part, Validators};
-use super::root::Folder;
+use super::root::Located;
 use super::types::{self, Type};
-use super::version::Version;
-use crate::message::{Body, Request, Response};
+use crate::message::{Body, Response};
 
 impl Sites {
     /// Sends the first variant of a file that the client accepts and that fits its conditions.
-    pub(super) fn send(
-        &self,
-        request: &Request<'_, '_>,
-        folder: &Folder,
-        path: &Path,
-        version: Version,
-    ) -> io::Result<Option<Response>> {
-        let head = request.head;
+    pub(super) fn send(&self, head: &Head<'_>, file: &Located<'_>) -> io::Result<Option<Response>> {
+        let path = &file.path;
         let kind = types::of(path);
         let wants_part = head.method() == "GET" && head.values("range").next().is_some();
-        let variants = match kind.is_compressible && version.size > PACKET {
+        let variants = match kind.is_compressible && file.version.size > PACKET {
             true => coding::accepted(head),
             false => vec![Variant::Plain],
         };
@@ -33,12 +28,12 @@ impl Sites {
             if wants_part && variant == Variant::Packed {
                 continue;
             }
-            let Some(found) = self.files.find(folder, path, version, variant)? else {
+            let Some(found) = self.files.find(file, variant)? else {
                 continue;
             };
             let validators = Validators {
-                tag: format!("\"{}{}\"", found.version().tag(), variant.tag_suffix()),
-                modified: found.version().last_modified(),
+                tag: format!("\"{}{}\"", found.key.version.tag(), variant.tag_suffix()),
+                modified: found.key.version.last_modified(),
             };
             match validators.status(head) {
                 304 => return Ok(Some(self.describe(304, path, kind, &validators))),
@@ -51,22 +46,21 @@ impl Sites {
             let Some(content) = self.files.load(found)? else {
                 continue;
             };
-            let length = content.length().unwrap_or_default();
-            let part = match wants_part {
-                true => validators.part(head, length),
-                false => Part::Whole,
-            };
-            let content_type = self.files.content_type(folder, path, version)?;
             let mut response = self
                 .describe(200, path, kind, &validators)
-                .with("Content-Type", content_type);
+                .with("Content-Type", self.files.content_type(file)?);
             if let Some(coding) = variant.coding() {
                 response = response.with("Content-Encoding", coding);
             }
             if variant != Variant::Packed {
                 response = response.with("Accept-Ranges", "bytes");
             }
-            return cut(response, content, length, part).map(Some);
+            let length = content.length().unwrap_or_default();
+            let response = response.body(content);
+            return match validators.part(head, length).filter(|_| wants_part) {
+                Some(part) => cut(response, length, part).map(Some),
+                None => Ok(Some(response)),
+            };
         }
         Ok(has_failed.then(|| Response::text(412, "The file has changed.")))
     }
@@ -87,28 +81,22 @@ impl Sites {
     }
 }
 
-/// Adds the part of the file that the client wants.
-fn cut(mut response: Response, content: Body, length: u64, part: Part) -> io::Result<Response> {
-    let (first, last) = match part {
-        Part::Whole => return Ok(response.body(content)),
-        Part::Beyond => {
-            let response = Response::text(416, "The file ends before this range.");
-            return Ok(response.with("Content-Range", format!("bytes */{length}")));
-        }
-        Part::Range(first, last) => (first, last),
+/// Reduces a response with `whole` bytes to the part that the client wants.
+fn cut(mut response: Response, whole: u64, part: Part) -> io::Result<Response> {
+    let Part::Range(first, last) = part else {
+        let response = Response::text(416, "The file ends before this range.");
+        return Ok(response.with("Content-Range", format!("bytes */{whole}")));
     };
-    let content = match content {
-        Body::File { mut file, .. } => {
+    match &mut response.body {
+        Body::File { file, length } => {
             file.seek(SeekFrom::Start(first))?;
-            let length = last - first + 1;
-            Body::File { file, length }
+            *length = last - first + 1;
         }
-        Body::Bytes(bytes) => Body::Bytes(bytes.slice(first as usize..=last as usize)),
-        other @ (Body::Stream(_) | Body::Tunnel(_)) => other,
-    };
+        Body::Bytes(bytes) => *bytes = bytes.slice(first as usize..=last as usize),
+        Body::Stream(_) | Body::Tunnel(_) => {}
+    }
     response.status = 206;
-    let range = format!("bytes {first}-{last}/{length}");
-    Ok(response.with("Content-Range", range).body(content))
+    Ok(response.with("Content-Range", format!("bytes {first}-{last}/{whole}")))
 }
 
 /// Bytes of the largest file that is never compressed: with its headers it fits into one packet.

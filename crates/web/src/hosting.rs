@@ -9,9 +9,9 @@ use mles_acme::{Acme, Settings};
 use mles_server::config::AcmeConfig;
 use mles_server::program::startup::Startup;
 use mles_server::tls::self_signed::{data_directory, local_certificate};
-use mles_server::tls::{self, CertificateResolver, Identity};
+use mles_server::tls::{self, CertificateResolver};
 use rustls::ServerConfig;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{DnsName, ServerName};
 
 use crate::redirect::Redirect;
 use crate::{Web, spawn};
@@ -42,20 +42,20 @@ impl Hosting {
         }
         let acme = config.acme.as_ref().map(open).transpose()?;
         let challenges = acme.as_ref().map(Acme::challenges).unwrap_or_default();
+        let domains = config.acme.iter().flat_map(|acme| acme.domains.clone());
+        let domains: Vec<_> = domains.collect();
         let mut reload = None;
-        if let (Some(acme), Some(settings)) = (acme, &config.acme) {
+        if let Some(mut acme) = acme {
             tls = challenges.server_config(&tls);
-            let acme = match config.web.redirect {
-                Some(_) => acme,
-                None => acme.without_port_80(),
-            };
+            if config.web.redirect.is_none() {
+                acme = acme.without_port_80();
+            }
             let own = config.certificates.len();
-            reload = Some(start_orders(acme, settings, resolver, own)?);
+            reload = Some(start_orders(acme, &domains, resolver, own)?);
         }
         if let Some(port) = config.web.redirect {
             let tls_port = ready.bound.addresses.first().map_or(443, |it| it.port());
-            let domains = config.acme.iter().flat_map(|acme| acme.domains.clone());
-            let (domains, resolver) = (domains.collect::<Vec<_>>(), resolver.clone());
+            let resolver = resolver.clone();
             // There is or will be a certificate for these names.
             let is_known = move |name: &str| {
                 let mut domains = domains.iter();
@@ -75,13 +75,10 @@ impl Hosting {
 /// Reads the kept certificates.
 fn open(config: &AcmeConfig) -> Result<Acme, String> {
     let trust = config.ca.as_ref().map(tls::trusted_certificates);
+    let contacts = config.contacts.iter().map(|it| format!("mailto:{it}"));
     let settings = Settings {
         domains: config.domains.clone(),
-        contacts: config
-            .contacts
-            .iter()
-            .map(|it| format!("mailto:{it}"))
-            .collect(),
+        contacts: contacts.collect(),
         cache: config.cache.clone().or_else(usual_cache),
         directory: config.directory.clone(),
         trust: trust.transpose()?.unwrap_or_default(),
@@ -100,13 +97,16 @@ fn usual_cache() -> Option<PathBuf> {
 /// Serves the kept certificates after the `own` ones, and orders others on a thread.
 fn start_orders(
     acme: Acme,
-    config: &AcmeConfig,
+    domains: &[DnsName<'static>],
     resolver: &Arc<CertificateResolver>,
     own: usize,
 ) -> Result<Sender<()>, String> {
     let mut identities = acme.identities();
     if identities.is_empty() && own == 0 {
-        identities.push(temporary(config)?);
+        // A certificate until the first one comes: browsers warn, but see that the server is there.
+        let names: Vec<_> = domains.iter().cloned().map(ServerName::DnsName).collect();
+        let (temporary, _) = local_certificate(None, SystemTime::now(), None, &names)?;
+        identities.push(temporary);
     }
     resolver.replace_after(own, identities);
     let (sender, requests) = channel();
@@ -115,12 +115,4 @@ fn start_orders(
     let started = spawn(move || acme.run(publish, &requests));
     started.map_err(|error| format!("cannot start a thread for certificates: {error}"))?;
     Ok(sender)
-}
-
-/// A certificate until the first one comes: browsers warn, but see that the server is there.
-fn temporary(config: &AcmeConfig) -> Result<Identity, String> {
-    let names = config.domains.iter().cloned().map(ServerName::DnsName);
-    let names: Vec<_> = names.collect();
-    let made = local_certificate(None, SystemTime::now(), None, &names);
-    made.map(|(identity, _)| identity)
 }

@@ -164,8 +164,15 @@ impl Web {
         if let Some(response) = self.proxies.respond(request) {
             return response;
         }
+        // What the server responds without any site. Upgrades to Mles are not among these requests.
+        let built_in = |path| {
+            let found = http::built_in(request.head, path, availability, &self.health);
+            let mut response = Response::new(found.status).body(found.body.into());
+            response.lines = found.lines;
+            response
+        };
         let Some(sites) = &self.sites else {
-            return self.built_in(request, request.head.path(), availability);
+            return built_in(request.head.path());
         };
         if let Some(response) = sites.respond(request) {
             return response;
@@ -175,18 +182,10 @@ impl Web {
             Some(path) if path.starts_with('/') => path,
             Some(_) | None => request.head.path(),
         };
-        match self.built_in(request, path, availability) {
+        match built_in(path) {
             Response { status: 404, .. } => sites.not_found(request),
             response => response,
         }
-    }
-
-    /// What the server responds without any site. Upgrades to Mles are not among these requests.
-    fn built_in(&self, request: &Request<'_, '_>, path: &str, now: Availability) -> Response {
-        let found = http::built_in(request.head, path, now, &self.health);
-        let mut response = Response::new(found.status).body(found.body.into());
-        response.lines = found.lines;
-        response
     }
 }
 

@@ -4,18 +4,16 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::time::Duration;
 
-use mles_common::io::socket;
-use rustix::event::PollFlags;
+use mles_common::io::socket::interest;
 
 use crate::buffered::Buffered;
-use crate::connection::{Connection, probe, wait};
+use crate::connection::{Input, probe, wait};
 use crate::proxy::Link;
 
 /// Bytes on their way in one direction.
 struct Pipe {
+    /// What is not sent yet.
     buffer: Vec<u8>,
-    /// Bytes of the buffer that were sent.
-    sent: usize,
     has_ended: bool,
 }
 
@@ -23,31 +21,29 @@ impl Pipe {
     fn new(received: &[u8]) -> Self {
         Self {
             buffer: received.to_vec(),
-            sent: 0,
             has_ended: false,
         }
     }
 
-    fn is_empty(&self) -> bool {
-        self.sent == self.buffer.len()
+    /// Whether it waits for bytes to read.
+    fn reads(&self) -> bool {
+        self.buffer.is_empty() && !self.has_ended
     }
 
     /// Reads if the buffer is empty, and writes if it is not. Returns whether any byte has moved.
     fn step(&mut self, from: &mut impl Read, to: &mut impl Write) -> io::Result<bool> {
         let mut has_moved = false;
-        if self.is_empty() && !self.has_ended {
+        if self.reads() {
             self.buffer.resize(PIECE, 0);
-            self.sent = 0;
-            let count = ready(from.read(&mut self.buffer));
-            self.buffer
-                .truncate(*count.as_ref().ok().and_then(Option::as_ref).unwrap_or(&0));
-            self.has_ended = count? == Some(0);
-            has_moved = !self.is_empty() || self.has_ended;
+            let count = ready(from.read(&mut self.buffer))?;
+            self.buffer.truncate(count.unwrap_or(0));
+            self.has_ended = count == Some(0);
+            has_moved = count.is_some();
         }
-        if !self.is_empty()
-            && let Some(count) = ready(to.write(&self.buffer[self.sent..]))?
+        if !self.buffer.is_empty()
+            && let Some(count) = ready(to.write(&self.buffer))?
         {
-            self.sent += count;
+            self.buffer.drain(..count);
             has_moved = true;
         }
         Ok(has_moved)
@@ -68,10 +64,7 @@ fn ready<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 ///
 /// # Errors
 /// A connection is broken, or one side reads nothing for [`STALL_MAX`].
-pub(crate) fn run(
-    client: &mut Buffered<&mut Connection<'_>>,
-    upstream: &mut Buffered<Link>,
-) -> io::Result<()> {
+pub(crate) fn run(client: &mut Input<'_, '_>, upstream: &mut Buffered<Link>) -> io::Result<()> {
     let (mut up, mut down) = (Pipe::new(client.rest()), Pipe::new(upstream.rest()));
     let (client, upstream) = (&mut *client.inner, &mut upstream.inner);
     for socket in [&client.socket(), &upstream.socket()] {
@@ -84,14 +77,17 @@ pub(crate) fn run(
         if down.step(upstream, client)? || has_moved {
             continue;
         }
-        let client_waits = ready(client.flush())?.is_none() || !down.is_empty();
-        let upstream_waits = ready(upstream.flush())?.is_none() || !up.is_empty();
+        let client_waits = ready(client.flush())?.is_none() || !down.buffer.is_empty();
+        let upstream_waits = ready(upstream.flush())?.is_none() || !up.buffer.is_empty();
         if up.has_ended && !upstream_waits || down.has_ended && !client_waits {
             return client.socket().set_nonblocking(false);
         }
         let sockets = [
-            (client.socket.as_fd(), interest(&up, client_waits)),
-            (upstream.socket.as_fd(), interest(&down, upstream_waits)),
+            (client.socket.as_fd(), interest(up.reads(), client_waits)),
+            (
+                upstream.socket.as_fd(),
+                interest(down.reads(), upstream_waits),
+            ),
         ];
         let timeout = (client_waits || upstream_waits).then_some(STALL_MAX);
         // Without interest, a closed socket would still end the wait, again and again.
@@ -104,11 +100,6 @@ pub(crate) fn run(
             return Err(ErrorKind::TimedOut.into());
         }
     }
-}
-
-/// What to wait for at the side that `pipe` reads from.
-fn interest(pipe: &Pipe, has_output: bool) -> PollFlags {
-    socket::interest(pipe.is_empty() && !pipe.has_ended, has_output)
 }
 
 /// Bytes in each direction.

@@ -63,8 +63,7 @@ pub(crate) fn write(
             }
         }
         Body::Stream(body) => {
-            let out = Outgoing::new(out, length, is_chunked);
-            send_stream(body, out, connection)?;
+            send_stream(body, Outgoing::new(out, length, is_chunked), connection)?
         }
         Body::Tunnel(_) => connection.write_all(&out)?,
     }

@@ -12,7 +12,7 @@ use mles_common::io::text::{OWN_LINE, trimmed};
 use super::document::Document;
 use super::kind::Kind;
 use super::layer::RawValue;
-use super::report::{DEFAULT, Value, WRONG};
+use super::report::{DEFAULT, WRONG};
 use super::settings::{self, CONFIG};
 use super::{LogFormat, NamedFile, cli, units};
 
@@ -27,8 +27,8 @@ pub(super) struct Check {
     pub(super) mistakes: Vec<String>,
     /// Only `--check-config` looks for them.
     pub(super) warnings: Vec<String>,
-    /// The values that apply, for `--check-config`.
-    pub(super) values: Vec<Value>,
+    /// What `--check-config` shows in place of the default of the table, by key.
+    pub(super) values: BTreeMap<&'static str, String>,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
     incomplete: bool,
 }
@@ -38,26 +38,21 @@ impl Check {
     pub(super) fn of_server(options: &ArgMatches, env: Env<'_>) -> Check {
         let mut check = Check::default();
         check.add(CONFIG.key, cli::texts(options, CONFIG.key), env);
-        let mut document = check.document();
+        let mut document = Document::default();
+        match check.file(CONFIG.key).map(|file| Document::read(&file)) {
+            Some(Ok(read)) => document = read,
+            unread => {
+                check.mistakes.extend(unread.and_then(Result::err));
+                document.damaged = check.given(CONFIG.key).is_some();
+            }
+        }
         for key in settings::all().map(|setting| setting.key) {
             check.given.extend(document.take(key).map(|raw| (key, raw)));
             check.add(key, cli::texts(options, key), env);
         }
-        check.incomplete |= document.damaged;
+        check.incomplete = document.damaged;
         check.mistakes.extend(document.mistakes());
         check
-    }
-
-    /// Reads the configuration file, if there is one.
-    fn document(&mut self) -> Document {
-        let file = self.file(CONFIG.key);
-        let read = file.map(|file| Document::read(&file)).transpose();
-        let document = read.unwrap_or_else(|mistake| {
-            self.mistakes.push(mistake);
-            None
-        });
-        self.incomplete = document.is_none() && self.given(CONFIG.key).is_some();
-        document.unwrap_or_default()
     }
 
     /// Takes a setting from its option, which has one text for each time that it was given, or else from its variable.
@@ -115,9 +110,10 @@ impl Check {
         self.given.entry(key).or_insert(raw);
     }
 
-    /// Records the value that applies.
-    pub(super) fn report(&mut self, key: &'static str, value: &str, origin: &str) {
-        self.values.push(Value::new(key, value, origin));
+    /// Records the origin of a secret, without the secret itself.
+    pub(super) fn add_secret(&mut self, key: &'static str, origin: &str) {
+        let raw = RawValue::untyped(Vec::new(), origin.to_owned());
+        self.given.insert(key, raw);
     }
 
     /// Converts the value of a setting. `None` if it is not given, or wrong, which is reported.
@@ -128,21 +124,17 @@ impl Check {
         show: impl FnOnce(&T) -> String,
     ) -> Option<T> {
         let setting = settings::get(key);
-        let Some(raw) = self.given.get(key).cloned() else {
-            self.report(key, setting.default, DEFAULT);
-            return None;
-        };
-        let value = match setting.kind.accepts(raw.kind) {
-            true => convert(&raw),
-            false => Err(vec![format!(
-                "{} is not {}: give one, such as {}",
-                raw.kind.name(),
-                setting.kind.noun(),
-                setting.line()
-            )]),
+        let raw = self.given.get(key)?.clone();
+        let value = if setting.kind.accepts(raw.kind) {
+            convert(&raw)
+        } else {
+            let (found, noun, line) = (raw.kind.name(), setting.kind.noun(), setting.line());
+            Err(vec![format!(
+                "{found} is not {noun}: give one, such as {line}"
+            )])
         };
         let shown = value.as_ref().map_or_else(|_| WRONG.to_owned(), show);
-        self.report(key, &shown, &raw.origin);
+        self.values.insert(key, shown);
         let has_comment = |text: &OsString| text.to_string_lossy().contains(" # ");
         match &value {
             Ok(_) => {}
@@ -211,7 +203,7 @@ impl Check {
                 false => Err(mistakes),
             }
         };
-        let show = |values: &Vec<T>| values.iter().map(show).collect::<Vec<_>>().join(", ");
+        let show = |values: &Vec<T>| joined(values, show);
         self.read(key, convert, show).unwrap_or_default()
     }
 
@@ -243,15 +235,12 @@ impl Check {
         let default = settings::get(key).default_number().unwrap_or(all);
         self.set_default(key, units::show_size(default.min(all / 4)));
         let bytes = self.number(key);
-        let mut values = self.values.iter();
-        let of_all = values.find(|value| value.key == "history-bytes" && value.value != WRONG);
-        if let Some(Value { value, origin, .. }) = of_all
-            && bytes > all
-            && !self.incomplete
-        {
-            let bytes = units::show_size(bytes);
+        let of_all = self.values.get("history-bytes");
+        if bytes > all && of_all.is_none_or(|value| value != WRONG) && !self.incomplete {
+            let [bytes, all] = [bytes, all].map(units::show_size);
+            let origin = self.origin("history-bytes");
             let what = format!(
-                "{bytes} is more than --history-bytes, which is {value} ({origin}): lower it, or raise --history-bytes"
+                "{bytes} is more than --history-bytes, which is {all} ({origin}): lower it, or raise --history-bytes"
             );
             self.refuse(key, what);
         }
@@ -295,12 +284,14 @@ impl Check {
             let files = paths.into_iter().map(|path| NamedFile::new(&name, path));
             Ok(files.collect())
         };
-        let show = |files: &Vec<NamedFile>| {
-            let paths = files.iter().map(|file| file.path.display().to_string());
-            paths.collect::<Vec<_>>().join(", ")
-        };
+        let show = |files: &Vec<NamedFile>| joined(files, |file| file.path.display().to_string());
         self.read(key, convert, show).unwrap_or_default()
     }
+}
+
+/// Values with commas between them.
+pub(super) fn joined<T>(values: &[T], show: impl Fn(&T) -> String) -> String {
+    values.iter().map(show).collect::<Vec<_>>().join(", ")
 }
 
 /// The mistake in one of several texts, which may be several itself.

@@ -81,12 +81,8 @@ fn describe(argument: Arg, summary: &str, help: &str, details: &[String]) -> Arg
 
 /// A help text with options in place of keys in backticks.
 fn with_dashes(text: &str) -> String {
-    let parts = text.split('`').enumerate();
-    let parts = parts.map(|(number, part)| match number % 2 {
-        0 => part.to_owned(),
-        _ => format!("--{part}"),
-    });
-    parts.collect()
+    let parts = text.split('`').zip(["", "--"].into_iter().cycle());
+    parts.flat_map(|(part, dashes)| [dashes, part]).collect()
 }
 
 /// The text in lines of at most this many bytes, if no word is longer.

@@ -46,12 +46,11 @@ impl Document {
         let text = String::from_utf8_lossy(bytes);
         let (table, mut errors) = DeTable::parse_recoverable(&text);
         errors.sort_by_key(|error| error.span().map(|span| span.start));
-        document.damaged = !errors.is_empty();
         for error in &errors {
             document.syntax(&text, table.get_ref(), error);
         }
         for (key, value) in table.get_ref() {
-            let line = line_at(&text, key.span().start);
+            let (line, key) = (line_at(&text, key.span().start), key.get_ref());
             let [from, to] = [value.span().start, value.span().end].map(|at| line_at(&text, at));
             // What the parser made of an invalid line is not what was meant.
             let mut mistakes = document.mistakes.range(line.min(from)..=line.max(to));
@@ -61,16 +60,13 @@ impl Document {
             let written = text.get(value.span()).unwrap_or_default();
             if matches!(text, Cow::Owned(_)) && written.contains(char::REPLACEMENT_CHARACTER) {
                 document.mistakes.insert(line, NOT_UTF8.to_owned());
-                document.damaged = true;
                 continue;
             }
             let (texts, kind) = texts(value.get_ref());
             // Such as `\b`. Lists can have line ends and tabs.
             let is_code = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
             if written.contains('\\') && texts.iter().any(|text| text.contains(is_code)) {
-                let mistake = format!("{}: {ESCAPE}", key.get_ref());
-                document.mistakes.insert(line, mistake);
-                document.damaged = true;
+                document.mistakes.insert(line, format!("{key}: {ESCAPE}"));
                 continue;
             }
             let raw = RawValue {
@@ -79,9 +75,9 @@ impl Document {
                 kind,
                 directory: path.parent().unwrap_or(Path::new("")).to_owned(),
             };
-            let key = key.get_ref().to_string();
-            document.entries.insert(key, (line, raw));
+            document.entries.insert(key.to_string(), (line, raw));
         }
+        document.damaged = !document.mistakes.is_empty();
         document
     }
 

@@ -3,8 +3,7 @@
 
 use mles_common::io::address::Address;
 
-use super::check::Check;
-use super::key::PEER_KEY;
+use super::check::{Check, joined};
 use super::units::show_duration;
 use super::{AcmeConfig, KeySource, Peering};
 use crate::config::engine_address::Place;
@@ -13,12 +12,9 @@ use crate::tls;
 
 /// The line about certificates that the server gets by itself.
 pub(super) fn acme(acme: &AcmeConfig) -> String {
-    let names: Vec<_> = acme.domains.iter().map(|name| name.as_ref()).collect();
-    format!(
-        "certificates for {}: kept ones, or new ones from {}",
-        names.join(", "),
-        acme.directory
-    )
+    let names = joined(&acme.domains, |name| name.as_ref().to_owned());
+    let directory = &acme.directory;
+    format!("certificates for {names}: kept ones, or new ones from {directory}")
 }
 
 /// The lines for each bridge and each peer, then those about all peers, and the mistakes in the file of peers. Without
@@ -77,7 +73,7 @@ pub(super) fn peering(peering: &Peering, check: &Check) -> (Vec<String>, Vec<Str
         KeySource::File(file) => {
             format!("peer key: the first line of '{}'", file.path.display())
         }
-        KeySource::Environment(_) => format!("peer key: set ({})", PEER_KEY.variable),
+        KeySource::Environment(_) => format!("peer key: set ({})", origin("peer-key")),
     });
     lines.push(match (peering.takes(), peering.open) {
         (false, _) => "peers that connect: refused, there is no peer key".to_owned(),

@@ -5,7 +5,7 @@ use mles_sansio::Key;
 use unicode_normalization::is_nfc;
 
 use super::check::{Check, Env};
-use super::report::{DEFAULT, WRONG};
+use super::report::WRONG;
 use super::{Config, NamedFile};
 
 /// The longest key, in bytes: no passphrase is longer, but most other files are.
@@ -49,9 +49,10 @@ impl KeySource {
 /// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
 pub(super) struct Secret {
     /// What `--check-config` calls it.
-    key: &'static str,
-    pub(super) variable: &'static str,
-    file: &'static str,
+    pub(super) key: &'static str,
+    variable: &'static str,
+    /// The setting that names its file.
+    pub(super) file: &'static str,
     what: &'static str,
 }
 
@@ -71,14 +72,16 @@ pub(super) const PEER_KEY: Secret = Secret {
     what: "key of the servers",
 };
 
+pub(super) const SECRETS: [Secret; 2] = [SHARED_KEY, PEER_KEY];
+
 /// Whether this variable holds a key.
 pub(super) fn is_variable(name: &str) -> bool {
-    name == SHARED_KEY.variable || name == PEER_KEY.variable
+    SECRETS.iter().any(|secret| secret.variable == name)
 }
 
 /// Why the configuration file has no setting of this name, if it is that of a secret.
 pub(super) fn refusal(key: &str) -> Option<String> {
-    let Secret { variable, file, .. } = [SHARED_KEY, PEER_KEY].iter().find(|it| it.key == key)?;
+    let Secret { variable, file, .. } = SECRETS.iter().find(|it| it.key == key)?;
     Some(format!(
         "{key}: the secret does not belong here: put it on the first line of a file of its own and name that with {file}, or set {variable}"
     ))
@@ -88,7 +91,7 @@ impl Check {
     pub(super) fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
         let (variable, what) = (secret.variable, secret.what);
         let (source, origin) = match (env(variable), self.file(secret.file)) {
-            (None, None) => (Ok(KeySource::None), DEFAULT),
+            (None, None) => return KeySource::None,
             (None, Some(file)) => (Ok(KeySource::File(file)), secret.file),
             (Some(_), Some(file)) => {
                 let both = format!("{variable} and {} are both given", file.name);
@@ -101,12 +104,9 @@ impl Check {
                 (key.map_err(wrong), variable)
             }
         };
-        let value = match source {
-            Ok(KeySource::None) => "not set",
-            Ok(KeySource::Environment(_) | KeySource::File(_)) => "set",
-            Err(_) => WRONG,
-        };
-        self.report(secret.key, value, origin);
+        self.add_secret(secret.key, origin);
+        let value = if source.is_ok() { "set" } else { WRONG };
+        self.values.insert(secret.key, value.to_owned());
         source.unwrap_or_else(|mistake| {
             self.mistakes.push(mistake);
             KeySource::None

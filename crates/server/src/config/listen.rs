@@ -7,9 +7,8 @@ use mles_common::io::network::numeric_address;
 
 use super::Config;
 use super::behind_proxy::PlainAddress;
-use super::check::{Check, about_item};
+use super::check::{Check, about_item, joined};
 use super::layer::RawValue;
-use super::report::DEFAULT;
 
 /// The addresses to accept connections on, which this machine may not have. Port 0 takes a free one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,13 +52,6 @@ impl Listen {
             Listen::Everywhere { port } => vec![(Ipv6Addr::UNSPECIFIED, *port).into()],
             Listen::Addresses(all) => all.clone(),
         }
-    }
-
-    /// The addresses that other machines can reach.
-    pub(super) fn reachable(&self) -> Vec<SocketAddr> {
-        let mut addresses = self.addresses();
-        addresses.retain(|address| !address.ip().to_canonical().is_loopback());
-        addresses
     }
 
     /// The addresses of these texts; `port` is for those without one.
@@ -109,10 +101,8 @@ impl Check {
             true => Listen::Loopback { port },
             false => Listen::Everywhere { port },
         };
-        if self.given("listen").is_none() {
-            self.report("listen", &default.to_string(), DEFAULT);
-            return default;
-        }
+        // The table only describes the default.
+        self.values.insert("listen", default.to_string());
         let convert = |raw: &RawValue| Listen::parse(&raw.parts(), port);
         self.read("listen", convert, Listen::to_string)
             .unwrap_or(default)
@@ -175,8 +165,7 @@ fn collide(one: SocketAddr, other: SocketAddr) -> bool {
 
 impl fmt::Display for Listen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let all: Vec<_> = self.addresses().iter().map(SocketAddr::to_string).collect();
-        f.write_str(&all.join(", "))
+        f.write_str(&joined(&self.addresses(), SocketAddr::to_string))
     }
 }
 

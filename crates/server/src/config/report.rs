@@ -8,29 +8,14 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use super::check::Check;
+use super::key::SECRETS;
+use super::settings::{self, CONFIG};
 use super::{
-    AcmeConfig, CertificateFiles, Config, Exit, KeySource, NamedFile, Obstacle, explain, settings,
-    units, unknown_variables, variable_warnings,
+    AcmeConfig, CertificateFiles, Config, Exit, KeySource, NamedFile, Obstacle, explain, units,
+    unknown_variables, variable_warnings,
 };
 use crate::tls;
 use crate::tls::reload::ending;
-
-/// The value that applies for a setting, and where it was written.
-pub(super) struct Value {
-    pub(super) key: &'static str,
-    pub(super) value: String,
-    pub(super) origin: String,
-}
-
-impl Value {
-    pub(super) fn new(key: &'static str, value: &str, origin: &str) -> Value {
-        Value {
-            key,
-            value: one_line(value),
-            origin: one_line(origin),
-        }
-    }
-}
 
 /// The origin of a default.
 pub(super) const DEFAULT: &str = "default";
@@ -92,7 +77,7 @@ pub(super) fn check(
     let valid = is_valid.then_some(valid);
     Exit {
         code: if is_valid { 0 } else { 2 },
-        stdout: table(check.values)
+        stdout: table(&check)
             + &paragraph(orders.as_slice())
             + &paragraph(history.as_slice())
             + &paragraph(&peers)
@@ -151,16 +136,10 @@ impl Check {
 
 /// A warning if the history can't be kept in this file.
 fn no_directory(file: &Path) -> Option<String> {
-    let directory = file.parent().filter(|it| !it.as_os_str().is_empty());
-    let missing = directory.filter(|directory| !directory.is_dir());
-    let advice = match missing {
-        Some(missing) => format!(
-            "the directory '{}' does not exist: create it",
-            missing.display()
-        ),
-        None if file.is_dir() => {
-            format!("'{}' is a directory: give a file in it", file.display())
-        }
+    let is_missing = |it: &&Path| !it.as_os_str().is_empty() && !it.is_dir();
+    let advice = match file.parent().filter(is_missing).map(Path::display) {
+        Some(missing) => format!("the directory '{missing}' does not exist: create it"),
+        None if file.is_dir() => format!("'{}' is a directory: give a file in it", file.display()),
         None => return None,
     };
     Some(format!(
@@ -180,23 +159,23 @@ fn open_to_all(file: &NamedFile) -> Option<String> {
 }
 
 /// The values in the order of the settings, one line each, in columns.
-fn table(mut values: Vec<Value>) -> String {
-    let place = |key: &str| {
-        // The keys themselves are not settings of a layer.
-        let key = match key {
-            "key" => "key-file",
-            "peer-key" => "peer-key-file",
-            _ => key,
-        };
-        settings::all().position(|setting| setting.key == key)
-    };
-    values.sort_by_key(|value| place(value.key));
-    let wide = |text: fn(&Value) -> &str| values.iter().map(|it| text(it).chars().count()).max();
-    let key = wide(|it| it.key).unwrap_or_default();
+fn table(check: &Check) -> String {
+    let mut rows = Vec::new();
+    for setting in [CONFIG].into_iter().chain(settings::all()) {
+        // A secret follows the setting for its file.
+        let secret = SECRETS.iter().find(|secret| secret.file == setting.key);
+        let secret = secret.map(|secret| (secret.key, "not set"));
+        for (key, default) in [(setting.key, setting.default)].into_iter().chain(secret) {
+            let value = check.values.get(key).map_or(default, String::as_str);
+            rows.push([key, value, check.origin(key)].map(one_line));
+        }
+    }
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     // One long value must not push all origins out of the window.
-    let value = wide(|it| &it.value).unwrap_or_default().min(40);
-    let row = |it: &Value| format!("{:key$}  {:value$}  ({})\n", it.key, it.value, it.origin);
-    values.iter().map(row).collect()
+    let (keys, values) = (width(0).unwrap_or(0), width(1).unwrap_or(0).min(40));
+    let line =
+        |[key, value, origin]: &[_; 3]| format!("{key:keys$}  {value:values$}  ({origin})\n");
+    rows.iter().map(line).collect()
 }
 
 /// Lines below an empty one, if there are any.

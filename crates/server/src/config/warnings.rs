@@ -1,20 +1,21 @@
 //! Warnings about settings that are allowed: each is a line for the log.
 
 use std::ffi::OsString;
+use std::net::SocketAddr;
 
-use super::{Config, KeySource, Listen, key, service_links, settings};
+use super::check::joined;
+use super::{Config, KeySource, key, service_links, settings};
 
 impl Config {
     /// Settings that put the server or its users at risk, or that have no effect.
     pub fn warnings(&self) -> Vec<String> {
         let peering = &self.peering;
-        let reachable = Listen::Addresses(self.listen.reachable()).to_string();
+        let for_others = |address: &SocketAddr| !address.ip().to_canonical().is_loopback();
+        let mut reachable = self.listen.addresses();
+        reachable.retain(for_others);
+        let reachable = joined(&reachable, SocketAddr::to_string);
         let is_reachable = !reachable.is_empty();
         let only_local = self.local_mode() && self.self_signed.is_empty();
-        let metrics = self
-            .metrics
-            .filter(|address| !address.ip().to_canonical().is_loopback());
-        let metrics = metrics.map(|address| address.to_string());
         let trusts = peering.ca.is_some() || !peering.fingerprints.is_empty();
         let dials = peering.trusts() || !peering.bridges.is_empty();
         let found = [
@@ -26,7 +27,7 @@ impl Config {
                 "{reachable}: other machines can connect, and join every channel without a shared key; set MLES_KEY or \
                  give --key-file"
             )),
-            metrics.map(|address| format!(
+            self.metrics.filter(for_others).map(|address| format!(
                 "--metrics {address}: other machines can read the metrics, without encryption or a key; give a loopback \
                  address, or keep others out with a firewall"
             )),

@@ -1,12 +1,13 @@
 //! The settings of the web server beside the channels.
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::str::FromStr;
 
 use http::{HeaderName, HeaderValue};
 
 use super::ProxyRule;
-use super::check::Check;
+use super::check::{Check, joined};
 use super::layer::RawValue;
 
 /// Sites, proxy and redirect.
@@ -55,36 +56,29 @@ impl WebConfig {
 
 impl Check {
     pub(super) fn web(&mut self) -> WebConfig {
-        let mut prefixes = Vec::new();
+        let root = self.path("wwwroot");
+        let compression_cache = self.number("compression-cache");
+        let cors = self.switch("cors");
+        let show = |headers: &Vec<_>| joined(headers, show);
+        let headers = self.split("web-header", RawValue::lines, headers, show);
+        let mut prefixes = HashSet::new();
         let parse = |text: &str| {
             let rule = ProxyRule::from_str(text)?;
-            if prefixes.contains(&rule.prefix) {
-                let path = if rule.prefix.is_empty() {
-                    "/"
-                } else {
-                    &rule.prefix
-                };
-                return Err(format!("{path} is given twice: leave one out"));
+            let path = format!("/{}", rule.prefix.trim_start_matches('/'));
+            match prefixes.insert(path.clone()) {
+                true => Ok(rule),
+                false => Err(format!("{path} is given twice: leave one out")),
             }
-            prefixes.push(rule.prefix.clone());
-            Ok(rule)
         };
+        let proxies = self.list("proxy", parse, ProxyRule::to_string);
+        let (redirect, port) = (self.switch("redirect"), self.number("redirect-port"));
         WebConfig {
-            root: self.path("wwwroot"),
-            compression_cache: self.number("compression-cache"),
-            cors: self.switch("cors"),
-            headers: {
-                let show =
-                    |headers: &Vec<_>| headers.iter().map(show).collect::<Vec<_>>().join(", ");
-                let headers = self.split("web-header", RawValue::lines, headers, show);
-                headers.into_iter().flatten().collect()
-            },
-            proxies: self.list("proxy", parse, ProxyRule::to_string),
-            redirect: {
-                let redirect = self.switch("redirect");
-                let port = self.number("redirect-port");
-                redirect.then_some(port)
-            },
+            root,
+            compression_cache,
+            cors,
+            headers: headers.concat(),
+            proxies,
+            redirect: redirect.then_some(port),
         }
     }
 }

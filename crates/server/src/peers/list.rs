@@ -15,8 +15,6 @@ pub struct PeerList {
     /// In order of preference, as all peers.
     sources: Vec<SourceState>,
     peers: Vec<Address>,
-    /// Number of peers above the maximum.
-    left_out: usize,
 }
 
 /// A source that is read repeatedly.
@@ -61,7 +59,6 @@ impl PeerList {
             named: peering.peers.clone(),
             sources: Vec::new(),
             peers: Vec::new(),
-            left_out: 0,
         };
         if let Some(file) = &peering.file {
             let mut source = SourceState::of_file(file);
@@ -95,34 +92,33 @@ impl PeerList {
         let before = self.combined(index);
         let source = &mut self.sources[index];
         let shown = source.shown.clone();
-        match read.and_then(|bytes| source.parse(&bytes, &before).valid()) {
+        let peers = match read.and_then(|bytes| source.parse(&bytes, &before).valid()) {
+            Ok(peers) => peers,
             Err(mistake) => {
                 let meanwhile = match source.peers {
                     Some(_) => "the old list stays in use",
                     None => "there are no peers from it until it can be read",
                 };
-                let line = format!("{mistake}; {meanwhile}");
-                let before = source.mistake.replace(mistake);
-                let is_known = before == source.mistake && !requested;
-                let lines = (!is_known).then_some(LogLine::Warning(line));
-                (false, lines.into_iter().collect())
+                let line = LogLine::Warning(format!("{mistake}; {meanwhile}"));
+                let is_known = source.mistake.as_ref() == Some(&mistake) && !requested;
+                source.mistake = Some(mistake);
+                return (false, if is_known { vec![] } else { vec![line] });
             }
-            Ok(peers) => {
-                let recovered = source.mistake.take().is_some();
-                source.peers = Some(peers);
-                let changed = self.merge();
-                let count = match (self.peers.len(), self.left_out) {
-                    (count, 0) => format!("{count} peers"),
-                    (count, more) => format!("{count} peers, {more} more are above the maximum"),
-                };
-                let line = match (changed, recovered || requested) {
-                    (true, _) => Some(format!("reloaded '{shown}': {count}")),
-                    (false, true) => Some(format!("'{shown}' is unchanged: {count}")),
-                    (false, false) => None,
-                };
-                (changed, line.map(LogLine::Info).into_iter().collect())
-            }
-        }
+        };
+        let recovered = source.mistake.take().is_some();
+        source.peers = Some(peers);
+        let old = std::mem::take(&mut self.peers);
+        let count = match (self.merge(), self.peers.len()) {
+            (0, count) => format!("{count} peers"),
+            (more, count) => format!("{count} peers, {more} more are above the maximum"),
+        };
+        let changed = self.peers != old;
+        let line = match changed {
+            true => format!("reloaded '{shown}': {count}"),
+            false if recovered || requested => format!("'{shown}' is unchanged: {count}"),
+            false => return (false, Vec::new()),
+        };
+        (changed, vec![LogLine::Info(line)])
     }
 
     /// The peers of the settings and of the first `count` sources, each once.
@@ -138,15 +134,13 @@ impl PeerList {
         peers
     }
 
-    /// Combines all sources. Returns whether the list has changed.
-    fn merge(&mut self) -> bool {
-        let mut peers = self.combined(self.sources.len());
+    /// Combines all sources. Returns the number of peers above the maximum.
+    fn merge(&mut self) -> usize {
+        self.peers = self.combined(self.sources.len());
         // The web page is the least preferred source.
-        self.left_out = peers.len().saturating_sub(PEERS_MAX);
-        peers.truncate(PEERS_MAX);
-        let changed = peers != self.peers;
-        self.peers = peers;
-        changed
+        let left_out = self.peers.len().saturating_sub(PEERS_MAX);
+        self.peers.truncate(PEERS_MAX);
+        left_out
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use mles_common::tls::fingerprint;
 use rustls::pki_types::ServerName;
 
-use crate::tls::self_signed::{Origin, RENEWED, kept_certificates, local_certificate};
+use crate::tls::self_signed::{DAY, Origin, is_current, kept_certificates, local_certificate};
 use crate::tls::server::since_1970;
 use crate::tls::{CertificateResolver, Identity};
 
@@ -174,9 +174,7 @@ struct Local {
 impl Local {
     /// Renews the certificate if necessary. Returns whether it has changed.
     fn check(&mut self, now: SystemTime, requested: bool, lines: &mut Vec<LogLine>) -> bool {
-        // The clock is slow, or was fast when the certificate was created.
-        let early = now < self.identity.validity().start;
-        if !early && now + RENEWED <= self.identity.ends() {
+        if is_current(&self.identity, now) {
             if requested {
                 let until = date(self.identity.ends());
                 lines.push(LogLine::Info(format!(
@@ -185,6 +183,8 @@ impl Local {
             }
             return false;
         }
+        // The clock is slow, or was fast when the certificate was created.
+        let early = now < self.identity.validity().start;
         if !early && !requested && within_a_day(self.tried, now) {
             return false;
         }
@@ -236,18 +236,13 @@ pub(crate) fn ending(identity: &Identity, now: SystemTime) -> Option<String> {
     let Ok(left) = ends.duration_since(now) else {
         return Some(format!("has expired, on {on}: clients refuse it"));
     };
-    (left <= notice(identity)).then(|| match left.as_secs() / DAY.as_secs() {
+    let life = ends.duration_since(identity.validity().start);
+    let notice = (life.unwrap_or_default() / 6).min(NOTICE_MAX);
+    (left <= notice).then(|| match left.as_secs() / DAY.as_secs() {
         0 => format!("ends within a day, on {on}"),
         1 => format!("ends in 1 day, on {on}"),
         days => format!("ends in {days} days, on {on}"),
     })
-}
-
-/// A sixth of the lifetime, at most 14 days.
-fn notice(identity: &Identity) -> Duration {
-    let validity = identity.validity();
-    let life = validity.end.duration_since(validity.start);
-    (life.unwrap_or_default() / 6).min(NOTICE_MAX)
 }
 
 /// Whether less than a day has passed, in either direction.
@@ -262,7 +257,7 @@ pub fn date(time: SystemTime) -> String {
     format!("{} {:02}:{:02} UTC", utc.date(), utc.hour(), utc.minute())
 }
 
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// The earliest warning before a certificate expires.
 const NOTICE_MAX: Duration = DAY.saturating_mul(14);
 
 #[cfg(test)]

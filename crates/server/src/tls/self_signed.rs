@@ -191,7 +191,7 @@ fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, Strin
 }
 
 /// Whether the certificate is valid, and need not be renewed.
-fn is_current(identity: &Identity, now: SystemTime) -> bool {
+pub(super) fn is_current(identity: &Identity, now: SystemTime) -> bool {
     now >= identity.validity().start && lateness(identity, now).is_none()
 }
 
@@ -249,11 +249,11 @@ const RELEASED: Duration = DAY.saturating_mul(20_454);
 /// Ours have about a thousand bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+pub(super) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// Browsers accept this lifetime.
 const VALID: Duration = DAY.saturating_mul(365);
 /// Before the certificate expires.
-pub(crate) const RENEWED: Duration = DAY.saturating_mul(30);
+const RENEWED: Duration = DAY.saturating_mul(30);
 /// For clients with a slow clock.
 const BACKDATED: Duration = DAY;
 

@@ -186,7 +186,7 @@ impl Check {
             let (mut values, mut mistakes) = (Vec::new(), Vec::new());
             let parts = parts(raw);
             if parts.is_empty() {
-                mistakes.push("the value is empty: give one, or leave the setting out".to_owned());
+                mistakes.push(EMPTY.to_owned());
             }
             for part in parts {
                 match parse(&part) {
@@ -288,6 +288,9 @@ impl Check {
         self.read(key, convert, show).unwrap_or_default()
     }
 }
+
+/// The mistake in a list without values.
+pub(super) const EMPTY: &str = "the value is empty: give one, or leave the setting out";
 
 /// Values with commas between them.
 pub(super) fn joined<T>(values: &[T], show: impl Fn(&T) -> String) -> String {

@@ -7,7 +7,7 @@ use mles_common::io::network::numeric_address;
 
 use super::Config;
 use super::behind_proxy::PlainAddress;
-use super::check::{Check, about_item, joined};
+use super::check::{Check, EMPTY, about_item, joined};
 use super::layer::RawValue;
 
 /// The addresses to accept connections on, which this machine may not have. Port 0 takes a free one.
@@ -103,7 +103,12 @@ impl Check {
         };
         // The table only describes the default.
         self.values.insert("listen", default.to_string());
-        let convert = |raw: &RawValue| Listen::parse(&raw.parts(), port);
+        let has_plain = self.given("listen-plain").is_some();
+        let convert = |raw: &RawValue| match &raw.parts()[..] {
+            // No client could connect.
+            [] if !has_plain => Err(vec![EMPTY.to_owned()]),
+            texts => Listen::parse(texts, port),
+        };
         self.read("listen", convert, Listen::to_string)
             .unwrap_or(default)
     }

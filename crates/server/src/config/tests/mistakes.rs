@@ -44,6 +44,12 @@ fn empty_file_names_and_text_that_is_not_utf8() {
 }
 
 #[test]
+fn no_address_is_no_mistake_behind_a_proxy() {
+    let config = load("--listen= --listen-plain 8080", &[]).unwrap();
+    assert_eq!(config.listen, Listen::Addresses(Vec::new()));
+}
+
+#[test]
 fn a_file_that_is_not_text() {
     let dir = TestDir::new();
     let refusal = |content: &[u8]| {

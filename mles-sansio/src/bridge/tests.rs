@@ -47,3 +47,28 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
     }
     assert_eq!(messages, [("bob".into(), bob), ("there".into(), hello)]);
 }
+
+/// B1.2
+#[test]
+fn a_queued_channel_dials_when_an_earlier_dial_times_out() {
+    let (mut bridges, mut cx, _) = bridge(true);
+    for name in ["b", "c", "d", "e"] {
+        let group = cx.channels.get_or_create(&name.into());
+        cx.channels
+            .update(group, |it| it.members.insert("alice".into(), CONN));
+        bridges.recheck(group);
+    }
+    bridges.recheck_channels(&mut cx, |_, _| Demand {
+        below: false,
+        synced: true,
+    });
+    assert_eq!(cx.out.take().len(), 4);
+    let timeout = cx.out.timers.next().unwrap().0;
+    cx.now.mono = timeout;
+    while cx.out.timers.next().unwrap().0 <= timeout {
+        if let Timer::Bridge(bridge, group) = cx.out.timers.due(timeout).unwrap() {
+            bridges.handle_timer(&mut cx, (bridge, group));
+        }
+    }
+    assert!(matches!(cx.out.take()[..], [Action::DialBridge { .. }]));
+}

@@ -27,3 +27,35 @@ impl DateCorrection {
         date.min(self.latest_right).max(self.floor)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::api::{Config, Entry, Frame, NodeId};
+    use crate::context::Context;
+
+    /// S2.5
+    #[test]
+    fn later_messages_of_a_corrected_origin_keep_their_dates() {
+        const DAY: u64 = 24 * 60 * 60 * 1_000_000;
+        let (mut cx, room) = Context::with_member(Config::default());
+        let accept = |cx: &mut Context, seq, ts| {
+            let (origin, uid, frame) = (NodeId(2), "bob".into(), Frame::text("hello"));
+            let entry = Entry {
+                origin,
+                seq,
+                ts,
+                uid,
+                frame,
+            };
+            cx.channels.update(room, |channel| {
+                channel.accept_numbered(cx.node_id, entry, 8, &cx.config)
+            });
+        };
+        let now = cx.now.unix;
+        accept(&mut cx, 1, now + DAY);
+        cx.channels.correct_dates(room, cx.now);
+        accept(&mut cx, 2, now + 1);
+        let history = cx.channels.get(room).unwrap().history.iter();
+        assert!(history.map(|entry| entry.ts).eq([now, now + 1]));
+    }
+}

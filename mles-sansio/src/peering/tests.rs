@@ -3,6 +3,10 @@ use alloc::vec;
 use super::*;
 
 const LINK: ConnId = ConnId(1);
+const NONCES: Nonces = Nonces {
+    dialer: 3,
+    acceptor: 4,
+};
 
 /// Peering without sessions and bridges.
 struct End {
@@ -29,6 +33,14 @@ impl End {
         let accepted = self.peering.handle(&mut self.cx, LINK, input);
         self.accepted
             .extend(accepted.map(|(_, it)| it.for_peers.unwrap().frame));
+    }
+
+    /// Adds a message to the history.
+    fn say(&mut self, text: &str) {
+        let cx = &mut self.cx;
+        cx.channels.update(self.room, |it| {
+            it.accept_own(cx.now, cx.node_id, "bob".into(), text.into(), &cx.config)
+        });
     }
 
     fn written(&mut self) -> Vec<Frame> {
@@ -59,17 +71,13 @@ impl End {
 /// The lower and the upper end of a new link.
 fn linked() -> (End, End) {
     let (mut lower, mut upper) = (End::new(1), End::new(2));
-    let nonces = Nonces {
-        dialer: 3,
-        acceptor: 4,
-    };
     let End { peering, cx, .. } = &mut lower;
     peering.set_peers(cx, vec![PeerId(1)]);
     assert_eq!(cx.wait(), Timer::Dial);
     peering.dial_next_peer(cx);
-    peering.start_handshake(cx, LINK, PeerId(1), nonces, Source(2));
+    peering.start_handshake(cx, LINK, PeerId(1), NONCES, Source(2));
     let End { peering, cx, .. } = &mut upper;
-    peering.accept_handshake(cx, LINK, Some((nonces, Source(1))), &lower.written()[0]);
+    peering.accept_handshake(cx, LINK, Some((NONCES, Source(1))), &lower.written()[0]);
     upper.write_to(&mut lower);
     assert_eq!(lower.peering.path(), [NodeId(2)]);
     (lower, upper)
@@ -79,15 +87,12 @@ fn linked() -> (End, End) {
 #[test]
 fn a_channel_is_synced_after_the_history_of_the_upstream() {
     let (mut lower, mut upper) = linked();
-    let (cx, hello) = (&mut upper.cx, Frame::text("hello"));
-    cx.channels.update(upper.room, |it| {
-        it.accept_own(cx.now, cx.node_id, "bob".into(), hello.clone(), &cx.config)
-    });
+    upper.say("hello");
     lower.write_to(&mut upper);
     assert_eq!(upper.effects(), [Effect::UseChanged(upper.room)]);
     assert!(!lower.effects().contains(&Effect::Synced(lower.room)));
     upper.write_to(&mut lower);
-    assert_eq!(lower.accepted, [hello]);
+    assert_eq!(lower.accepted, [Frame::text("hello")]);
     assert_eq!(lower.effects(), [Effect::Synced(lower.room)]);
 }
 
@@ -124,4 +129,55 @@ fn a_channel_that_is_joined_again_before_its_removal_keeps_the_link() {
     peering.links.join_upstream(cx, *room);
     peering.links.detach_stale_channels(cx);
     assert_eq!(cx.channels.get(*room).unwrap().links, [LINK]);
+}
+
+/// G1.1, U1.1
+#[test]
+fn a_dial_is_no_probe_if_the_upstream_is_lost_meanwhile() {
+    for is_lost in [false, true] {
+        let mut end = linked().0;
+        let End { peering, cx, .. } = &mut end;
+        peering.set_peers(cx, vec![PeerId(1), PeerId(2)]);
+        assert_eq!(cx.wait(), Timer::Dial);
+        peering.dial_next_peer(cx);
+        if is_lost {
+            peering.handle(cx, LINK, Input::Closed(Ending::Lost));
+        }
+        peering.start_handshake(cx, ConnId(2), PeerId(2), NONCES, Source(3));
+        let Some(LinkFrame::Handshake(handshake)) = wire::parse(&end.written()[0]) else {
+            panic!("no handshake");
+        };
+        assert_eq!(handshake.probe, !is_lost);
+    }
+}
+
+#[test]
+fn a_busy_channel_leaves_room_for_another_in_a_batch() {
+    let (mut lower, mut upper) = linked();
+    let other = lower.cx.channels.get_or_create(&"other".into());
+    for group in [lower.room, other] {
+        lower.peering.links.join_upstream(&mut lower.cx, group);
+    }
+    (0..200).for_each(|_| upper.say("hello"));
+    lower.write_to(&mut upper);
+    let batch = upper.written();
+    let is_other = |it| matches!(it, LinkFrame::Join { channel, .. } if &*channel == "other");
+    assert!(batch.contains(&Frame::text("hello")));
+    assert!(batch.iter().filter_map(wire::parse).any(is_other));
+}
+
+/// S1.5
+#[test]
+fn a_duplicate_does_not_make_the_other_end_lack_later_messages() {
+    let (mut lower, mut upper) = linked();
+    (0..3).for_each(|_| upper.say("hello"));
+    lower.write_to(&mut upper);
+    let batch = upper.written();
+    // The reply to the join, three messages of two frames, and `done`. The first message comes again.
+    assert_eq!(batch.len(), 8);
+    for frame in batch.iter().chain(&batch[1..3]) {
+        lower.handle(Input::Frame(frame.clone()));
+    }
+    assert_eq!(lower.accepted.len(), 3);
+    assert_eq!(lower.written(), []);
 }

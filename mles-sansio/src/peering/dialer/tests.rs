@@ -93,3 +93,17 @@ fn the_delay_grows_while_upstreams_do_not_last() {
         }
     });
 }
+
+#[test]
+fn a_problem_is_reported_once_and_again_after_a_link() {
+    with_dialer(|dialer, cx| {
+        let trouble = Trouble::Refused(4004);
+        let notice = Action::Notice(Notice::PeerTrouble { peer: A, trouble });
+        for _ in 0..2 {
+            dialer.handle_refusal(cx, A, 4004);
+            dialer.handle_refusal(cx, A, 4004);
+            assert!(cx.out.actions.drain(..).eq([notice.clone()]));
+            dialer.dial_succeeded(cx, A);
+        }
+    });
+}

@@ -34,7 +34,11 @@ impl Seed {
 
     /// The blocks of a stream from `first` on, each little-endian.
     pub(crate) fn bytes<const N: usize>(&self, label: &str, first: u64) -> [u8; N] {
-        core::array::from_fn(|at| self.block(label, first + at as u64 / 8).to_le_bytes()[at % 8])
+        let mut bytes = [0; N];
+        for (block, index) in bytes.chunks_exact_mut(8).zip(first..) {
+            block.copy_from_slice(&self.block(label, index).to_le_bytes());
+        }
+        bytes
     }
 }
 

@@ -4,6 +4,7 @@
 use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt::Write;
 
 use crate::api::Violation;
 
@@ -41,7 +42,7 @@ pub(crate) fn escape(text: &str, out: &mut String) {
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
             '\t' => out.push_str("\\t"),
-            ..' ' => out.push_str(&alloc::format!("\\u{:04x}", u32::from(letter))),
+            ..' ' => _ = write!(out, "\\u{:04x}", u32::from(letter)),
             _ => out.push(letter),
         }
     }

@@ -83,8 +83,9 @@ impl Sessions {
             return None;
         };
         match (input, state) {
-            (Input::Frame(frame), Conn::AwaitHeader { .. }) => {
-                return self.handle_header(cx, conn, frame);
+            (Input::Frame(frame), &mut Conn::AwaitHeader { upgrade, .. }) => {
+                self.remove(cx, conn); // The header decides what the connection becomes.
+                return self.handle_header(cx, conn, upgrade, frame);
             }
             (Input::Frame(_), Conn::AwaitIncumbent(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
@@ -111,14 +112,12 @@ impl Sessions {
                     self.incumbent_heard(cx, newcomer, matches!(sign, Input::Pong)); // J1.3
                 }
             }
-            (Input::Heard | Input::Pong, _) => {}
-            (Input::Replayed, _) => self.end_replay(cx, conn),
+            (Input::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
             (Input::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
-            (Input::Drained, _) => {
-                if self.is_lagging(conn) {
-                    return self.close(cx, conn, Closing::Violation(Violation::Lagging)); // L2.5
-                }
+            (Input::Drained, Conn::Joined(session)) if session.is_lagging() => {
+                return self.close(cx, conn, Closing::Violation(Violation::Lagging)); // L2.5
             }
+            (Input::Heard | Input::Pong | Input::Replayed | Input::Drained, _) => {}
             (Input::Faulted(fault), Conn::Joined(_)) => {
                 return self.close_for_violation(cx, conn, fault.in_message());
             }
@@ -164,20 +163,17 @@ impl Sessions {
     }
 
     fn remove(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
-        match self.conns.get(&conn)? {
-            Conn::AwaitHeader { .. } => _ = self.stop_awaiting_header(cx, conn),
-            Conn::AwaitIncumbent(_) => _ = self.withdraw_claim(cx, conn),
-            Conn::Joined(_) => return self.leave(cx, conn),
+        match self.conns.remove(&conn)? {
+            Conn::AwaitHeader { deadline, .. } => {
+                cx.out.timers.disarm(deadline, Timer::Header(conn))
+            }
+            Conn::AwaitIncumbent(waiting) => {
+                cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
+                self.session_mut(waiting.incumbent)?.newcomer = None;
+            }
+            Conn::Joined(session) => return self.leave(cx, conn, session),
         }
         None
-    }
-
-    fn stop_awaiting_header(&mut self, cx: &mut Context, conn: ConnId) -> PeerUpgrade {
-        let Conn::AwaitHeader { deadline, upgrade } = self.conns.remove(&conn)? else {
-            return None;
-        };
-        cx.out.timers.disarm(deadline, Timer::Header(conn));
-        upgrade
     }
 
     fn session(&self, conn: ConnId) -> Option<&Session> {
@@ -238,13 +234,8 @@ type EndMark = Option<Box<Frame>>;
 /// What a session currently receives.
 #[derive(Clone, Debug)]
 enum DeliveryState {
-    /// Nothing yet: it waits for the upstream's history until the deadline (W1.1). Its own messages
-    /// have sequence numbers above `seq_at_join`.
-    AwaitHistory {
-        deadline: Instant,
-        seq_at_join: u64,
-        mark: EndMark,
-    },
+    /// Nothing yet: it waits for the upstream's history (W1.1).
+    AwaitHistory(HistoryWait),
     /// Its replay, until the deadline (L3.7). `id` is that of the replay in the history.
     Replaying { id: u64, deadline: Instant },
     /// Live messages.
@@ -253,7 +244,19 @@ enum DeliveryState {
     Lagging,
 }
 
+#[derive(Clone, Debug)]
+struct HistoryWait {
+    deadline: Instant,
+    /// The session's own messages have higher sequence numbers.
+    seq_at_join: u64,
+    mark: EndMark,
+}
+
 impl Session {
+    fn is_lagging(&self) -> bool {
+        matches!(self.delivery, DeliveryState::Lagging)
+    }
+
     fn record_activity(&mut self, now: Instant) {
         self.last_heard = now;
         self.unanswered_pings = 0;

@@ -1,6 +1,6 @@
 //! Duplicate uids: a newcomer claims the uid of an incumbent session (spec: J1).
 
-use super::{AwaitIncumbent, Conn, Effect, EndMark, Joiner, Sessions};
+use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
 use crate::api::{Action, ConnId, Timer, Violation};
 use crate::context::Context;
 
@@ -41,8 +41,7 @@ impl Sessions {
     /// (J1.3, J1.4).
     pub(super) fn incumbent_heard(&mut self, cx: &mut Context, newcomer: ConnId, pong: bool) {
         if pong {
-            self.withdraw_claim(cx, newcomer);
-            cx.out.close_for_violation(newcomer, Violation::Duplicate);
+            self.close_for_violation(cx, newcomer, Violation::Duplicate);
         } else if let Some(Conn::AwaitIncumbent(waiting)) = self.conns.get_mut(&newcomer) {
             waiting.incumbent_alive = true;
         }
@@ -61,19 +60,5 @@ impl Sessions {
             true => self.close_for_violation(cx, newcomer, Violation::Duplicate),
             false => self.close_for_violation(cx, waiting.incumbent, Violation::NoAnswer),
         }
-    }
-
-    /// Ends the claim of a newcomer.
-    pub(super) fn withdraw_claim(&mut self, cx: &mut Context, newcomer: ConnId) -> EndMark {
-        let Some(Conn::AwaitIncumbent(waiting)) = self.conns.remove(&newcomer) else {
-            return None;
-        };
-        cx.out
-            .timers
-            .disarm(waiting.deadline, Timer::Probe(newcomer));
-        if let Some(session) = self.session_mut(waiting.incumbent) {
-            session.newcomer = None;
-        }
-        waiting.end_mark
     }
 }

@@ -26,21 +26,16 @@ impl Sessions {
                     (2, session.group, &session.uid, session.newcomer).hash(state);
                     (silent, session.unanswered_pings, wake).hash(state);
                     match &session.delivery {
-                        DeliveryState::AwaitHistory {
-                            deadline,
-                            seq_at_join,
-                            mark,
-                        } => {
-                            mark.hash(state);
-                            (3, deadline.micros_since(now), *seq_at_join)
-                        }
+                        DeliveryState::Live => 0.hash(state),
+                        DeliveryState::Lagging => 1.hash(state),
                         DeliveryState::Replaying { deadline, .. } => {
-                            (2, deadline.micros_since(now), 0)
+                            (2, deadline.micros_since(now)).hash(state);
                         }
-                        DeliveryState::Live => (0, 0, 0),
-                        DeliveryState::Lagging => (1, 0, 0),
+                        DeliveryState::AwaitHistory(wait) => {
+                            let left = wait.deadline.micros_since(now);
+                            (3, left, wait.seq_at_join, &wait.mark).hash(state);
+                        }
                     }
-                    .hash(state);
                 }
             }
         }
@@ -64,7 +59,7 @@ impl Sessions {
                     sessions += 1;
                     timers += 1 + usize::from(matches!(
                         session.delivery,
-                        DeliveryState::Replaying { .. } | DeliveryState::AwaitHistory { .. }
+                        DeliveryState::Replaying { .. } | DeliveryState::AwaitHistory(_)
                     ));
                     let channel = cx.channels.get(session.group);
                     let member = channel.and_then(|c| c.members.get(&session.uid));

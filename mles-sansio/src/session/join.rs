@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use super::{Conn, DeliveryState, Effect, Joiner, Session, Sessions};
+use super::{Conn, DeliveryState, Effect, HistoryWait, Joiner, PeerUpgrade, Session, Sessions};
 use crate::api::{Closing, ConnId, Frame, GroupId, Notice, Timer};
 use crate::context::Context;
 use crate::wire::{auth, header};
@@ -12,6 +12,7 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
+        upgrade: PeerUpgrade,
         frame: Frame,
     ) -> Option<Effect> {
         let (header, mark) = match header::parse_all(&frame) {
@@ -19,7 +20,6 @@ impl Sessions {
             Err(violation) => return self.close_for_violation(cx, conn, violation),
         };
         if header.peer {
-            let upgrade = self.stop_awaiting_header(cx, conn);
             return Some(Effect::Handshake {
                 conn,
                 upgrade,
@@ -31,7 +31,6 @@ impl Sessions {
         {
             return self.close_for_violation(cx, conn, violation); // A2.5
         }
-        self.stop_awaiting_header(cx, conn);
         let joiner = Joiner {
             conn,
             uid: header.uid,
@@ -54,12 +53,11 @@ impl Sessions {
         let delivery = if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;
             cx.out.timers.arm(deadline, Timer::History(conn)); // W1.1
-            let seq_at_join = seq_at_join.unwrap_or_default();
-            DeliveryState::AwaitHistory {
+            DeliveryState::AwaitHistory(HistoryWait {
                 deadline,
-                seq_at_join,
+                seq_at_join: seq_at_join.unwrap_or_default(),
                 mark: mark.take(),
-            }
+            })
         } else {
             DeliveryState::Live
         };
@@ -83,19 +81,19 @@ impl Sessions {
     }
 
     /// Removes a session from its channel (L1.1). A newcomer that waits for its uid joins (J1.6).
-    pub(super) fn leave(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
-        self.stop_waiting(cx, conn);
-        self.end_replay(cx, conn);
-        let Some(Conn::Joined(session)) = self.conns.remove(&conn) else {
-            return None;
-        };
+    pub(super) fn leave(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        mut session: Session,
+    ) -> Option<Effect> {
+        session.stop_waiting(cx, conn);
+        session.end_replay(cx, conn);
         cx.out
             .timers
             .disarm(session.keep_alive_at, Timer::KeepAlive(conn));
         cx.out.stats.sessions -= 1;
-        if let DeliveryState::Lagging = session.delivery {
-            cx.out.stats.lagging -= 1;
-        }
+        cx.out.stats.lagging -= u64::from(session.is_lagging());
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.uid);
             channel.name.clone()
@@ -111,16 +109,19 @@ impl Sessions {
         let Some(conn) = session.newcomer else {
             return Some(Effect::Left(session.group));
         };
-        let (uid, mark) = (session.uid, self.withdraw_claim(cx, conn));
+        let Some(Conn::AwaitIncumbent(waiting)) = self.conns.remove(&conn) else {
+            return None;
+        };
+        cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
         if cx.shutting_down {
             cx.out.close(conn, Closing::Restarting);
             return None;
         }
         Some(Effect::Join(Joiner {
             conn,
-            uid,
+            uid: session.uid,
             channel,
-            mark,
+            mark: waiting.end_mark,
         }))
     }
 }

@@ -5,21 +5,13 @@ use crate::api::{Action, ConnId, LagCause, Notice};
 use crate::context::Context;
 
 impl Sessions {
-    pub(super) fn is_lagging(&self, conn: ConnId) -> bool {
-        self.session(conn)
-            .is_some_and(|session| matches!(session.delivery, DeliveryState::Lagging))
-    }
-
     /// Marks a session as lagging. It gets nothing more (L2.4).
     pub(crate) fn mark_lagging(&mut self, cx: &mut Context, conn: ConnId, cause: LagCause) {
-        self.stop_waiting(cx, conn);
-        self.end_replay(cx, conn);
-        let Some(session) = self.session_mut(conn) else {
+        let Some(session) = self.session_mut(conn).filter(|it| !it.is_lagging()) else {
             return;
         };
-        if let DeliveryState::Lagging = session.delivery {
-            return;
-        }
+        session.stop_waiting(cx, conn);
+        session.end_replay(cx, conn);
         session.delivery = DeliveryState::Lagging;
         let group = session.group;
         cx.out.stats.lagging += 1;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{DeliveryState, EndMark, Sessions};
+use super::{Conn, DeliveryState, EndMark, Session, Sessions};
 use crate::api::limits::REPLAY_BATCH;
 use crate::api::{Action, ConnId, Entry, Frames, GroupId, Timer};
 use crate::context::Context;
@@ -12,29 +12,22 @@ impl Sessions {
     pub(crate) fn start_replay(&mut self, cx: &mut Context, conn: ConnId, mut mark: EndMark) {
         let deadline = cx.now.mono + cx.config.replay_timeout;
         let node = cx.node_id;
-        let Some(session) = self.session_mut(conn) else {
+        let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
-        let (group, uid) = (session.group, session.uid.clone());
+        let (group, uid) = (session.group, &session.uid);
         let mut seq_at_join = u64::MAX;
-        if let DeliveryState::AwaitHistory {
-            deadline,
-            seq_at_join: at_join,
-            mark: waiting,
-        } = &mut session.delivery
-        {
-            seq_at_join = *at_join;
-            mark = waiting.take();
-            let deadline = *deadline;
-            cx.out.timers.disarm(deadline, Timer::History(conn));
+        if let DeliveryState::AwaitHistory(wait) = &mut session.delivery {
+            (seq_at_join, mark) = (wait.seq_at_join, wait.mark.take());
+            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
         }
         // W1.4: a joiner does not get its own announcement.
-        let its_own = |it: &Entry| it.origin == node && it.seq > seq_at_join && it.uid == uid;
+        let its_own = |it: &Entry| it.origin == node && it.seq > seq_at_join && it.uid == *uid;
         let limit = cx.config.history_limit;
         let replay = cx.channels.update(group, |channel| {
             channel.start_replay(conn, deadline, limit, its_own) // W1.4
         });
-        let delivery = match replay.flatten() {
+        session.delivery = match replay.flatten() {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);
@@ -44,44 +37,11 @@ impl Sessions {
             }
             None => DeliveryState::Live,
         };
-        if let Some(session) = self.session_mut(conn) {
-            session.delivery = delivery;
-        }
         if let Some(mark) = mark {
             let frames = Frames::One(*mark);
             cx.out.emit(Action::Send { conn, frames }); // J2.7
         }
         cx.out.emit(Action::Join { conn, group }); // J2.3
-    }
-
-    /// Ends the wait of a session for history, without a replay.
-    pub(super) fn stop_waiting(&mut self, cx: &mut Context, conn: ConnId) {
-        let Some(session) = self.session_mut(conn) else {
-            return;
-        };
-        let DeliveryState::AwaitHistory { deadline, .. } = session.delivery else {
-            return;
-        };
-        session.delivery = DeliveryState::Live;
-        let group = session.group;
-        cx.out.timers.disarm(deadline, Timer::History(conn));
-        cx.channels
-            .update(group, |channel| channel.stop_waiting(conn));
-    }
-
-    /// Ends the replay of a session, completed or not (L3.7).
-    pub(super) fn end_replay(&mut self, cx: &mut Context, conn: ConnId) {
-        let Some(session) = self.session_mut(conn) else {
-            return;
-        };
-        let DeliveryState::Replaying { id, deadline } = session.delivery else {
-            return;
-        };
-        session.delivery = DeliveryState::Live;
-        let group = session.group;
-        cx.out.timers.disarm(deadline, Timer::Replay(conn));
-        cx.channels
-            .update(group, |channel| channel.history.end_replay(id));
     }
 
     /// Starts the replays of all members that wait for the history of these channels, within the
@@ -111,9 +71,8 @@ impl Sessions {
     /// Starts the replays of all members that wait, whatever that costs.
     pub(crate) fn end_all_waiting(&mut self, cx: &mut Context) {
         for conn in self.connections().collect::<Vec<_>>() {
-            if let Some(DeliveryState::AwaitHistory { .. }) =
-                self.session(conn).map(|it| &it.delivery)
-            {
+            let delivery = self.session(conn).map(|it| &it.delivery);
+            if let Some(DeliveryState::AwaitHistory(_)) = delivery {
                 self.start_replay(cx, conn, None);
             }
         }
@@ -133,5 +92,26 @@ impl Sessions {
     /// Whether the current event started the replay, so that the socket had no chance to accept it.
     pub(crate) fn is_replay_new(&self, conn: ConnId) -> bool {
         self.replays_begun.contains(&conn)
+    }
+}
+
+impl Session {
+    /// Ends the wait for history, without a replay.
+    pub(super) fn stop_waiting(&mut self, cx: &mut Context, conn: ConnId) {
+        if let DeliveryState::AwaitHistory(wait) = &self.delivery {
+            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
+            cx.channels.update(self.group, |it| it.stop_waiting(conn));
+            self.delivery = DeliveryState::Live;
+        }
+    }
+
+    /// Ends the replay, completed or not (L3.7).
+    pub(super) fn end_replay(&mut self, cx: &mut Context, conn: ConnId) {
+        if let DeliveryState::Replaying { id, deadline } = self.delivery {
+            cx.out.timers.disarm(deadline, Timer::Replay(conn));
+            cx.channels
+                .update(self.group, |it| it.history.end_replay(id));
+            self.delivery = DeliveryState::Live;
+        }
     }
 }

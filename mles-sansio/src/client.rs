@@ -290,7 +290,7 @@ impl Client {
             ClientEvent::Frame { conn, frame } => self.handle_frame(now, conn, frame),
             ClientEvent::Written { conn } => self.handle_written(now, conn),
             ClientEvent::Closed { conn, how } => {
-                if self.session(conn).is_some() {
+                if self.state.session(conn).is_some() {
                     self.handle_closed(now, how);
                 }
             }

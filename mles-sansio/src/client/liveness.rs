@@ -163,7 +163,7 @@ impl Client {
 
     /// Reports a pong.
     pub fn ponged(&mut self, now: Now, conn: ConnId) -> ClientActions<'_> {
-        if let Some(session) = self.session(conn)
+        if let Some(session) = self.state.session(conn)
             && let Ping::Sent { messages, .. } = session.liveness.ping
         {
             session.liveness.last_received = now.mono;

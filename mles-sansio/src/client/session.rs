@@ -116,16 +116,25 @@ impl Session {
     }
 }
 
-impl Client {
+impl State {
+    /// The session, if it is on this connection.
     pub(super) fn session(&mut self, conn: ConnId) -> Option<&mut Session> {
-        match &mut self.state {
-            State::Open(session) if session.conn == conn => Some(session),
-            State::Open(_) | State::AwaitRetry { .. } | State::Dialing { .. } | State::Ended => {
-                None
-            }
-        }
+        let Self::Open(session) = self else {
+            return None;
+        };
+        (session.conn == conn).then_some(session)
     }
 
+    /// The replay, while one is arriving.
+    fn replay(&mut self) -> Option<&mut Replay> {
+        let Self::Open(session) = self else {
+            return None;
+        };
+        session.replay.as_deref_mut()
+    }
+}
+
+impl Client {
     pub(super) fn handle_opened(&mut self, now: Instant, conn: ConnId) {
         let deadline = match self.state {
             State::Dialing { conn: it, deadline } if it == conn => deadline,
@@ -133,8 +142,10 @@ impl Client {
                 return;
             }
         };
-        let header = header::with_mark(&self.header, &self.end_mark);
-        let header = header.filter(|_| self.server_marks_replay_end == Some(true));
+        let header = match self.server_marks_replay_end {
+            Some(true) => header::with_mark(&self.header, &self.end_mark),
+            Some(false) | None => None,
+        };
         let marked = header.is_some();
         let mut replay = Replay::new(
             self.has_joined,
@@ -174,12 +185,9 @@ impl Client {
     pub(super) fn handle_frame(&mut self, now: Instant, conn: ConnId, frame: Frame) {
         let joined = header::announced(&frame, &self.config.channel);
         let digest = digest(&self.digest_key, &frame);
-        let State::Open(session) = &mut self.state else {
+        let Some(session) = self.state.session(conn) else {
             return;
         };
-        if session.conn != conn {
-            return;
-        }
         if session.end_is_marked && frame == self.end_mark {
             return self.end_marked_replay(); // J2.7
         }
@@ -201,28 +209,17 @@ impl Client {
     /// Matches a single frame of the replay and delivers it if it is new.
     fn deliver_replayed_frame(&mut self, it: ReplayedFrame, age: Age) {
         let own_join = it.joined.as_ref() == Some(&self.config.uid);
-        let mut known = false;
-        if let State::Open(session) = &mut self.state
-            && let Some(replay) = &mut session.replay
-            && replay.is_rejoin
-        {
-            let is_message = it.joined.is_none();
-            known = own_join
-                || replay.match_frame(
-                    it.digest,
-                    is_message,
-                    &self.received_frames,
-                    &self.sent_frames,
-                );
-        }
+        let (received, sent) = (&self.received_frames, &self.sent_frames);
+        let replay = self.state.replay().filter(|replay| replay.is_rejoin);
+        let known = replay.is_some_and(|replay| {
+            own_join || replay.match_frame(it.digest, it.joined.is_none(), received, sent)
+        });
         self.deliver_if_new(it, age, known);
     }
 
     /// Delivers held frames without the mark, which has not come in time.
     fn release_held_replay(&mut self) {
-        if let State::Open(session) = &mut self.state
-            && let Some(replay) = &mut session.replay
-        {
+        if let Some(replay) = self.state.replay() {
             for it in replay.release() {
                 self.deliver_replayed_frame(it, Age::History);
             }
@@ -244,9 +241,7 @@ impl Client {
         &mut self,
         match_replay: fn(&mut Replay, &[ReplayedFrame], &RecentFrames, &RecentFrames) -> Vec<bool>,
     ) {
-        if let State::Open(session) = &mut self.state
-            && let Some(replay) = &mut session.replay
-        {
+        if let Some(replay) = self.state.replay() {
             let held = replay.release();
             let known = match_replay(replay, &held, &self.received_frames, &self.sent_frames);
             for (it, known) in held.into_iter().zip(known) {
@@ -258,10 +253,7 @@ impl Client {
 
     /// Delivers a frame of the replay, unless it is known.
     fn deliver_if_new(&mut self, it: ReplayedFrame, age: Age, known: bool) {
-        let State::Open(session) = &mut self.state else {
-            return;
-        };
-        if let Some(replay) = &mut session.replay {
+        if let Some(replay) = self.state.replay() {
             replay.has_own_announcement |= it.joined.as_ref() == Some(&self.config.uid);
             replay.messages += u64::from(it.joined.is_none());
             if known {
@@ -285,11 +277,7 @@ impl Client {
 
     /// Confirms the unconfirmed messages early if the replay contains the last of them.
     fn confirm_from_replay(&mut self) {
-        let State::Open(Session {
-            replay: Some(replay),
-            ..
-        }) = &self.state
-        else {
+        let Some(replay) = self.state.replay() else {
             return;
         };
         let first = self.queue.first();
@@ -339,7 +327,7 @@ impl Client {
     }
 
     pub(super) fn handle_written(&mut self, now: Instant, conn: ConnId) {
-        let Some(session) = self.session(conn) else {
+        let Some(session) = self.state.session(conn) else {
             return;
         };
         session.liveness.written(now);

@@ -1,7 +1,7 @@
 //! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
 //! nothing of each other.
 
-use crate::api::{Config, Instant, NodeId, Now};
+use crate::api::{Config, Instant, NodeId, Now, Seed};
 use crate::channel::channels::Channels;
 
 mod expiry;
@@ -23,6 +23,7 @@ pub(crate) struct Context {
     pub(crate) now: Now,
     pub(crate) wall_clock: WallClock,
     pub(crate) config: Config,
+    pub(crate) seed: Seed,
     pub(crate) node_id: NodeId,
     pub(crate) shutting_down: bool,
     pub(crate) channels: Channels,
@@ -32,12 +33,13 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn new(config: Config, node_id: NodeId) -> Self {
+    pub(crate) fn new(config: Config, seed: &Seed) -> Self {
         Self {
             now: Now::default(),
             wall_clock: WallClock::default(),
             config,
-            node_id,
+            seed: *seed,
+            node_id: NodeId::of(seed),
             shutting_down: false,
             channels: Channels::default(),
             expiry_at: None,

@@ -34,7 +34,6 @@ pub struct Node {
     sessions: Sessions,
     peering: Peering,
     bridges: Bridges,
-    seed: Seed,
     /// How often the node id changed (S1.4).
     node_id_changes: u64,
     /// Events so far. It selects when a large node is checked.
@@ -48,10 +47,9 @@ impl Node {
     pub fn new(config: Config, seed: &Seed) -> Self {
         Self {
             sessions: Sessions::default(),
-            peering: Peering::new(seed),
+            peering: Peering::default(),
             bridges: Bridges::new(seed, &config.bridges),
-            cx: Context::new(config, NodeId::of(seed)),
-            seed: *seed,
+            cx: Context::new(config, seed),
             node_id_changes: 0,
             #[cfg(debug_assertions)]
             events: 0,

@@ -14,7 +14,7 @@ use core::hash::{Hash, Hasher};
 
 use crate::api::{
     Action, Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces,
-    Parting, PeerId, Seed, Source, Timer, Violation,
+    Parting, PeerId, Source, Timer, Violation,
 };
 use crate::channel::accept::Accepted;
 use crate::context::{Context, Input};
@@ -36,7 +36,7 @@ use wire::LinkFrame;
 /// Limit on the nodes of a path (R1.7).
 const PATH_MAX: usize = 64;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Peering {
     pub(crate) links: Links,
     /// The nodes above, root first. In a ring, the rest of it (R1.2).
@@ -59,15 +59,6 @@ struct Dialed {
 }
 
 impl Peering {
-    pub(crate) fn new(seed: &Seed) -> Self {
-        Self {
-            links: Links::default(),
-            path: Vec::new(),
-            dialer: Dialer::new(seed),
-            dialed: None,
-        }
-    }
-
     /// Handles an event of a connection. Returns the message that it brought, if that is new.
     pub(crate) fn handle(
         &mut self,
@@ -145,9 +136,10 @@ impl Peering {
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
-            LinkFrame::Join { channel, have, .. } => {
-                self.links.handle_join(cx, conn, &channel, &have)?
-            }
+            LinkFrame::Join { channel, have, .. } => match self.links.upstream == Some(conn) {
+                true => self.links.handle_join_reply(cx, conn, &channel, &have)?,
+                false => self.links.handle_join_request(cx, conn, &channel, &have)?,
+            },
             LinkFrame::Done { channel, .. } => self.links.handle_done(cx, conn, &channel)?,
             LinkFrame::Leave { channel, .. } => self.links.handle_leave(cx, conn, &channel)?,
         }
@@ -224,6 +216,7 @@ impl Peering {
         Situation {
             now: cx.now.mono,
             config: &cx.config.peering,
+            seed: &cx.seed,
             has_upstream: upstream.is_some(),
             upstream_peer: upstream.and_then(|link| link.dialed_peer),
             paused: cx.shutting_down || turning,

@@ -212,21 +212,11 @@ impl Channels {
     pub(crate) fn check(&self) -> (u64, u64) {
         let (mut members, mut cost, mut versions_cost) = (0, 0, 0);
         for (id, channel) in &self.by_id {
-            let waits = self.awaiting_history.contains(id);
-            assert_eq!(
-                waits,
-                !channel.awaiting_history.is_empty(),
-                "invariant 10: index of waiting channels"
-            );
+            let waits = !channel.awaiting_history.is_empty();
+            assert_eq!(waits, self.awaiting_history.contains(id), "invariant 10");
             let alive = !channel.is_idle() || !channel.history.is_empty();
-            assert!(
-                alive,
-                "invariant 3: a channel without members, links, bridges and history"
-            );
-            assert!(
-                channel.history.is_sorted(),
-                "invariant 12: order of the history"
-            );
+            assert!(alive, "invariant 3: an unused channel without history");
+            assert!(channel.history.is_sorted(), "invariant 12");
             members += channel.members.len() as u64;
             cost += channel.cost();
             versions_cost += channel.versions.cost();
@@ -275,20 +265,9 @@ impl Hash for Channels {
         self.by_id.len().hash(state);
         for (id, channel) in &self.by_id {
             (id, &channel.name, &channel.members).hash(state);
-            (
-                &channel.history,
-                channel.seq,
-                channel.last_ts,
-                channel.own_ts,
-            )
-                .hash(state);
-            (
-                &channel.versions,
-                &channel.links,
-                channel.bridges,
-                &channel.awaiting_history,
-            )
-                .hash(state);
+            (channel.seq, channel.last_ts, channel.own_ts).hash(state);
+            (&channel.history, &channel.versions).hash(state);
+            (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
             (&channel.evicted_meanwhile, &channel.left_out).hash(state);
         }
         (self.next_id, self.seq_floor, self.ts_floor).hash(state);

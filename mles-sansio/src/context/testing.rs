@@ -3,12 +3,13 @@
 use alloc::vec::Vec;
 
 use super::{Context, Output};
-use crate::api::{Action, Config, GroupId, NodeId, Timer};
+use crate::api::{Action, Config, GroupId, NodeId, Seed, Timer};
 
 impl Context {
     /// The context of node 1, in which alice is a member of the channel `room`.
     pub(crate) fn with_member(config: Config) -> (Self, GroupId) {
-        let mut cx = Self::new(config, NodeId(1));
+        let mut cx = Self::new(config, &Seed([1; 32]));
+        cx.node_id = NodeId(1);
         cx.now.unix = 1_700_000_000_000_000;
         let room = cx.channels.get_or_create(&"room".into());
         cx.channels.update(room, |channel| {

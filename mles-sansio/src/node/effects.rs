@@ -154,7 +154,7 @@ impl Node {
         let origins = cx.config.peering.origins;
         cx.channels.start_new_origin(cx.node_id, origins);
         self.node_id_changes += 1;
-        cx.node_id = NodeId::nth(&self.seed, self.node_id_changes);
+        cx.node_id = NodeId::nth(&cx.seed, self.node_id_changes);
         let (root, hops) = (cx.node_id, 0);
         cx.out.notice(Notice::Root { root, hops });
     }

@@ -9,9 +9,8 @@ use crate::api::{Action, DialFault, Instant, Notice, PeerId, PeeringConfig, Seed
 use crate::context::Output;
 
 /// Looks for an upstream, and for other trees to merge with.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Dialer {
-    seed: Seed,
     /// Number of random values drawn from the seed.
     draws: u64,
     /// The configured peers, in order of preference.
@@ -39,6 +38,7 @@ pub(super) struct Dialer {
 pub(super) struct Situation<'a> {
     pub(super) now: Instant,
     pub(super) config: &'a PeeringConfig,
+    pub(super) seed: &'a Seed,
     pub(super) has_upstream: bool,
     /// The upstream's entry in the list, if this node dialed it.
     pub(super) upstream_peer: Option<PeerId>,
@@ -47,9 +47,10 @@ pub(super) struct Situation<'a> {
     pub(super) out: &'a mut Output,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum State {
     /// No peer to dial.
+    #[default]
     Idle,
     /// The next dial is due at this instant.
     Waiting(Instant),
@@ -60,23 +61,6 @@ enum State {
 }
 
 impl Dialer {
-    pub(super) fn new(seed: &Seed) -> Self {
-        Self {
-            seed: *seed,
-            draws: 0,
-            peers: Vec::new(),
-            next: 0,
-            state: State::Idle,
-            backoff: Duration::ZERO,
-            reconnect_backoff: Duration::ZERO,
-            probe_delay: None,
-            root_changed_at: Instant::default(),
-            same_tree: BTreeMap::new(),
-            troubles: BTreeMap::new(),
-            abandoned_dials: Vec::new(),
-        }
-    }
-
     /// Replaces the list of peers (U1.1, U1.5).
     pub(super) fn set_peers(&mut self, peers: Vec<PeerId>) {
         self.troubles.retain(|peer, _| peers.contains(peer));
@@ -104,22 +88,15 @@ impl Dialer {
             State::Waiting(at) => cx.out.timers.disarm(at, Timer::Dial),
             State::Idle => {}
         }
-        if cx.paused {
-            self.state = State::Idle;
-            return;
-        }
+        self.state = State::Idle;
         // Not before a peer may be dialed.
         let peers = self.peers.iter();
-        let first = peers
-            .filter_map(|peer| self.dial_allowed_at(cx, *peer))
-            .min();
-        self.state = if let Some(first) = first {
+        let allowed = peers.filter_map(|peer| self.dial_allowed_at(cx, *peer));
+        if let Some(first) = allowed.min().filter(|_| !cx.paused) {
             let at = (cx.now + wait).max(first);
             cx.out.timers.arm(at, Timer::Dial);
-            State::Waiting(at)
-        } else {
-            State::Idle
-        };
+            self.state = State::Waiting(at);
+        }
     }
 
     /// When a peer may be dialed; `None` for the current upstream.
@@ -129,6 +106,10 @@ impl Dialer {
         }
         let until = self.same_tree.get(&peer).copied();
         (cx.upstream_peer != Some(peer)).then(|| until.unwrap_or_default())
+    }
+
+    fn is_due(&self, cx: &Situation, peer: PeerId) -> bool {
+        matches!(self.dial_allowed_at(cx, peer), Some(from) if from <= cx.now)
     }
 
     /// A peer is in the same tree. It is not probed again for a while (G1.10).
@@ -145,11 +126,7 @@ impl Dialer {
         let probe = cx.has_upstream;
         let count = self.peers.len();
         let mut indexes = (0..count).map(|step| (self.next + step) % count);
-        let due = |at: &usize| {
-            let from = self.dial_allowed_at(cx, self.peers[*at]);
-            from.is_some_and(|from| from <= cx.now)
-        };
-        let Some(at) = indexes.find(due) else {
+        let Some(at) = indexes.find(|at| self.is_due(cx, self.peers[*at])) else {
             self.state = State::Idle;
             return self.schedule_dial(cx, Duration::ZERO);
         };
@@ -217,24 +194,20 @@ impl Dialer {
         let (min, max) = (cx.config.backoff_min, cx.config.backoff_max);
         self.next += 1;
         self.backoff = self.backoff.max(min);
-        let left = self.peers.iter();
-        let mut left = left.skip(self.next);
-        let due = |from: Instant| from <= cx.now;
-        if !left.any(|peer| self.dial_allowed_at(cx, *peer).is_some_and(due)) {
+        let mut wait = min;
+        let mut left = self.peers.iter().skip(self.next);
+        if !left.any(|peer| self.is_due(cx, *peer)) {
             self.next = 0;
-            let wait = self.backoff;
+            wait = self.backoff;
             self.backoff = (wait * 2).min(max);
-            let wait = self.with_jitter(cx, wait);
-            self.schedule_dial(cx, wait);
-        } else {
-            let wait = self.with_jitter(cx, min);
-            self.schedule_dial(cx, wait);
         }
+        let wait = self.with_jitter(cx, wait);
+        self.schedule_dial(cx, wait);
     }
 
     fn with_jitter(&mut self, cx: &Situation, wait: Duration) -> Duration {
         let off = wait * cx.config.jitter_percent / 100;
-        self.random_between(wait.saturating_sub(off), wait + off)
+        self.random_between(cx, wait.saturating_sub(off), wait + off)
     }
 
     /// A probe found another tree: dials the same peer again, for a link (G1.2).
@@ -285,7 +258,7 @@ impl Dialer {
     pub(super) fn schedule_probe(&mut self, cx: &mut Situation) {
         let (min, max) = self.probe_delay(cx);
         if cx.has_upstream {
-            let wait = self.random_between(min, max);
+            let wait = self.random_between(cx, min, max);
             self.backoff = Duration::ZERO;
             self.schedule_dial(cx, wait);
         }
@@ -295,7 +268,7 @@ impl Dialer {
     /// close the next one: waits as long as before a probe (G1.1).
     pub(super) fn postpone_dial(&mut self, cx: &mut Situation) {
         let (min, max) = self.probe_delay(cx);
-        let wait = self.random_between(min, max);
+        let wait = self.random_between(cx, min, max);
         if let State::Waiting(at) = self.state {
             self.schedule_dial(cx, wait.max(at.since(cx.now)));
         }
@@ -328,12 +301,12 @@ impl Dialer {
     }
 
     /// A random duration in this range, evenly distributed.
-    fn random_between(&mut self, least: Duration, most: Duration) -> Duration {
+    fn random_between(&mut self, cx: &Situation, least: Duration, most: Duration) -> Duration {
         let span = most.saturating_sub(least);
         if span.is_zero() {
             return least;
         }
-        let block = self.seed.block("jitter", self.draws);
+        let block = cx.seed.block("jitter", self.draws);
         self.draws += 1;
         // 32 random bits are enough, and the product can't overflow.
         least + span.mul_f64((block >> 32) as f64 / (1_u64 << 32) as f64)
@@ -358,8 +331,8 @@ impl Dialer {
             (peer, until.micros_since(now)).hash(state);
         }
         if self.probe_delay.is_some() {
-            let calm = u64::try_from(ROOT_STABLE_AFTER.as_micros()).unwrap_or(u64::MAX);
-            now.micros_since(self.root_changed_at).min(calm).hash(state);
+            let calm = now.since(self.root_changed_at).min(ROOT_STABLE_AFTER);
+            calm.hash(state);
         }
         match self.state {
             State::Idle => (0, 0).hash(state),

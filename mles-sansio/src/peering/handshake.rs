@@ -24,8 +24,7 @@ impl Peering {
         peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
     ) {
-        let nonces = peer_upgrade.map(|(nonces, _)| nonces);
-        let (handshake, nonces) = match self.check_opening(cx, nonces, frame) {
+        let (handshake, nonces, source) = match self.check_opening(cx, peer_upgrade, frame) {
             Ok(good) => good,
             Err(violation) => return cx.out.close_for_violation(conn, violation),
         };
@@ -44,20 +43,19 @@ impl Peering {
         for stale in stale {
             self.close_for_violation(cx, stale, Violation::LinkReplaced); // O1.6
         }
-        let source = peer_upgrade.map(|(_, source)| source).unwrap_or_default();
         self.open_link(cx, conn, &handshake, None, source);
     }
 
     fn check_opening(
         &mut self,
         cx: &mut Context,
-        nonces: Option<Nonces>,
+        peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
-    ) -> Result<(Handshake, Nonces), Violation> {
+    ) -> Result<(Handshake, Nonces, Source), Violation> {
         if !cx.config.peering.takes_peers() {
             return Err(Violation::PeerRefused); // H4.3
         }
-        let nonces = nonces.ok_or(Violation::PeerWithoutNonce)?; // O1.1
+        let (nonces, source) = peer_upgrade.ok_or(Violation::PeerWithoutNonce)?; // O1.1
         let handshake = self.check_handshake(cx, nonces, frame)?;
         // R1.1: a link from a node above this one would close a ring.
         if self.path.contains(&handshake.uid) {
@@ -72,7 +70,7 @@ impl Peering {
         if !handshake.probe && self.links.by_conn.len() - replaced >= cx.config.peering.links {
             return Err(Violation::TooManyLinks); // O1.9
         }
-        Ok((handshake, nonces))
+        Ok((handshake, nonces, source))
     }
 
     /// The checks of both ends (O1.4, O1.7, R1.1, R1.7), in the order of O1.11.

@@ -7,10 +7,7 @@ use crate::context::Context;
 impl Peering {
     /// Pings the upstream at once: its path may be outdated because it is dead (R1.6).
     pub(super) fn suspect_upstream(&mut self, cx: &mut Context) {
-        let Some(conn) = self.links.upstream else {
-            return;
-        };
-        let Some(link) = self.links.by_conn.get_mut(&conn) else {
+        let Some((conn, link)) = self.links.upstream_mut() else {
             return;
         };
         if link.suspected_at.is_some() {

@@ -19,7 +19,7 @@ mod outgoing;
 mod recheck;
 
 use channel_sync::ChannelSync;
-use link::{Link, LinkEnd};
+use link::Link;
 use recheck::RecheckQueue;
 
 #[derive(Clone, Debug, Default)]
@@ -70,16 +70,6 @@ impl Links {
         self.by_conn.values().any(Link::is_turning)
     }
 
-    /// This node's end of a link.
-    fn link_end(&self, conn: ConnId) -> Option<LinkEnd> {
-        let link = self.by_conn.get(&conn)?;
-        Some(match link.is_turning() {
-            true => LinkEnd::Turning,
-            false if self.upstream == Some(conn) => LinkEnd::Lower,
-            false => LinkEnd::Upper,
-        })
-    }
-
     fn channel_mut(&mut self, conn: ConnId, group: GroupId) -> Option<&mut ChannelSync> {
         self.by_conn.get_mut(&conn)?.channels.get_mut(&group)
     }
@@ -109,6 +99,10 @@ impl Links {
         self.by_conn.get(&self.upstream?)
     }
 
+    pub(super) fn upstream_mut(&mut self) -> Option<(ConnId, &mut Link)> {
+        Some((self.upstream?, self.by_conn.get_mut(&self.upstream?)?))
+    }
+
     /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         (self.upstream, &self.pending).hash(state);
@@ -136,34 +130,7 @@ impl Links {
             timers += 1 + usize::from(link.is_turning());
             let turning = link.is_turning() && self.upstream == Some(*conn);
             assert!(!turning, "invariant 6: upstream");
-            let kept: u64 = link.channels.values().map(ChannelSync::retained).sum();
-            assert_eq!(kept, link.retained_bytes, "invariant 7: retained bytes");
-            let entries: usize = link
-                .channels
-                .values()
-                .map(ChannelSync::retained_entries)
-                .sum();
-            let bounded = kept <= config.link_bytes || entries == 1;
-            assert!(bounded, "invariant 7: {kept} bytes retained");
-            let most = link.channels.values().map(ChannelSync::known_origins).max();
-            let bounded = most <= Some(2 * (config.origins + 1) + 1);
-            assert!(bounded, "invariant 9: {most:?} origins");
-            let queued = link.ready_channels.iter();
-            let same = |(ticket, group): (&u64, &GroupId)| {
-                let sync = link.channels.get(group);
-                assert!(sync.is_some_and(|sync| sync.queue_position == Some(*ticket)));
-            };
-            queued.for_each(same);
-            let queued = link
-                .channels
-                .values()
-                .filter(|sync| sync.queue_position.is_some());
-            let count = queued.count();
-            assert_eq!(
-                count,
-                link.ready_channels.len(),
-                "invariant 8: queued channels"
-            );
+            link.check(config);
         }
         timers
     }

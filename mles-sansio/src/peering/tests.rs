@@ -20,7 +20,7 @@ impl End {
     fn new(id: u128) -> Self {
         let (mut cx, room) = Context::with_member(crate::Config::default());
         (cx.node_id, cx.config.peering.open) = (NodeId(id), true);
-        let (peering, accepted) = (Peering::new(&Seed([1; 32])), Vec::new());
+        let (peering, accepted) = (Peering::default(), Vec::new());
         Self {
             peering,
             cx,

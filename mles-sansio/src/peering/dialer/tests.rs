@@ -13,12 +13,13 @@ fn with_dialer(test: impl FnOnce(&mut Dialer, &mut Situation)) {
             jitter_percent: 0,
             ..PeeringConfig::default()
         },
+        seed: &Seed([1; 32]),
         has_upstream: false,
         upstream_peer: None,
         paused: false,
         out: &mut Output::default(),
     };
-    let mut dialer = Dialer::new(&Seed([1; 32]));
+    let mut dialer = Dialer::default();
     dialer.set_peers(vec![A, B]);
     dialer.restart(&mut cx);
     test(&mut dialer, &mut cx);

@@ -206,35 +206,25 @@ impl ChannelSync {
 
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         match self.state {
-            SyncState::JoinPending => (0, 0, 0).hash(state),
-            SyncState::AwaitJoinReply => (1, 0, 0).hash(state),
-            SyncState::Joined { done, leaving } => {
-                (2, u64::from(done), u64::from(leaving)).hash(state)
-            }
-            SyncState::Refused { retry } => (3, retry.micros_since(now), 0).hash(state),
+            SyncState::JoinPending => 0.hash(state),
+            SyncState::AwaitJoinReply => 1.hash(state),
+            SyncState::Joined { done, leaving } => (2, done, leaving).hash(state),
+            SyncState::Refused { retry } => (3, retry.micros_since(now)).hash(state),
             SyncState::Serving { owed, done, due } => {
-                (4, u64::from(owed), u64::from(done)).hash(state);
-                due.micros_since(now).hash(state);
+                (4, owed, done, due.micros_since(now)).hash(state);
             }
         }
-        (
-            &self.peer_versions,
-            self.scanned_to,
-            &self.late,
-            &self.retained,
-        )
-            .hash(state);
+        (&self.peer_versions, self.scanned_to).hash(state);
+        (&self.late, &self.retained).hash(state);
     }
 
+    /// Panics if an invariant is violated. `origins` is the limit on those of a channel. Returns
+    /// the number of retained entries.
     #[cfg(debug_assertions)]
-    pub(crate) fn retained_entries(&self) -> usize {
+    pub(super) fn check(&self, origins: usize) -> usize {
+        let known = self.peer_versions.len();
+        assert!(known <= 2 * (origins + 1) + 1, "invariant 9: {known}");
         self.retained.len()
-    }
-
-    /// Number of origins in `peer_versions`.
-    #[cfg(debug_assertions)]
-    pub(crate) fn known_origins(&self) -> usize {
-        self.peer_versions.len()
     }
 
     /// Cost of the retained entries, in bytes.

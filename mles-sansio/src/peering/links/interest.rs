@@ -16,10 +16,7 @@ impl Links {
     /// If the channel has become unused, it stays joined upstream for a while (C1.2).
     pub(crate) fn check_interest(&mut self, cx: &mut Context, group: GroupId) {
         self.effects.push_back(Effect::UseChanged(group));
-        let Some(upstream) = self.upstream else {
-            return;
-        };
-        let Some(channel) = cx.channels.get(group) else {
+        let (Some(upstream), Some(channel)) = (self.upstream, cx.channels.get(group)) else {
             return;
         };
         let joined = channel.links.contains(&upstream);

@@ -1,10 +1,10 @@
 //! Joining and leaving channels on links (spec: C1, S1).
 
 use super::channel_sync::{ChannelSync, SyncState};
-use super::link::{Control, JoinScan, LinkEnd};
+use super::link::{Control, JoinScan};
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Timer, Violation};
+use crate::api::{ConnId, GroupId, Name, NodeId, Timer, Violation};
 use crate::channel::Channel;
 use crate::context::Context;
 
@@ -23,18 +23,15 @@ impl Links {
     pub(crate) fn is_wanted_below(&self, group: GroupId, channel: &Channel) -> bool {
         channel.links.iter().any(|conn| {
             let link = self.by_conn.get(conn);
-            link.is_some_and(|link| link.channels.contains_key(&group))
-                && self.link_end(*conn) == Some(LinkEnd::Upper)
+            link.is_some_and(|link| link.channels.contains_key(&group) && !link.is_turning())
+                && self.upstream != Some(*conn)
         })
     }
 
     /// Joins a channel on the upstream link, unless it is joined there (C1.1).
     pub(crate) fn join_upstream(&mut self, cx: &mut Context, group: GroupId) {
         self.effects.push_back(Effect::UseChanged(group));
-        let Some(conn) = self.upstream else {
-            return;
-        };
-        let Some(link) = self.by_conn.get_mut(&conn) else {
+        let Some((conn, link)) = self.upstream_mut() else {
             return;
         };
         match link.channels.get_mut(&group) {
@@ -48,7 +45,7 @@ impl Links {
                     .insert(group, ChannelSync::new(SyncState::JoinPending)); // C1.1
                 link.queue_channel(group);
                 self.pending.insert(conn);
-                Self::add_link(cx, conn, group);
+                add_link(cx, conn, group);
             }
         }
     }
@@ -73,23 +70,8 @@ impl Links {
         }
     }
 
-    /// Handles a join: a request of the lower end, or the reply of the upper end.
-    pub(crate) fn handle_join(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        channel: &Name,
-        have: &[(NodeId, u64)],
-    ) -> Result<(), Violation> {
-        match self.link_end(conn) {
-            Some(LinkEnd::Lower) => self.handle_join_reply(cx, conn, channel, have),
-            Some(LinkEnd::Upper) => self.handle_join_request(cx, conn, channel, have),
-            Some(LinkEnd::Turning) | None => Ok(()),
-        }
-    }
-
     /// Handles a request of the lower end (C1.4).
-    fn handle_join_request(
+    pub(crate) fn handle_join_request(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
@@ -113,85 +95,47 @@ impl Links {
             return Ok(());
         }
         let group = cx.channels.get_or_create(name);
-        let due = cx.now.mono + cx.config.peering.history_wait;
-        let sync = link
-            .channels
-            .entry(group)
-            .or_insert_with(|| ChannelSync::new(serving(due, 0)));
-        let (mut owed, mut due) = (0_u32, due);
-        if let SyncState::Serving {
-            owed: replies,
-            done,
-            due: earlier,
-        } = sync.state
-        {
-            owed = replies;
+        let deadline = cx.now.mono + cx.config.peering.history_wait;
+        let (owed, done, due) = (0, false, deadline);
+        let first = || ChannelSync::new(SyncState::Serving { owed, done, due });
+        let sync = link.channels.entry(group).or_insert_with(first);
+        if let SyncState::Serving { owed, done, due } = &mut sync.state {
+            *owed = owed.saturating_add(1);
             // Repeated joins do not extend the deadline.
-            if !done {
-                due = earlier;
+            if core::mem::take(done) {
+                *due = deadline;
             }
+            self.rechecks.add(*due, group); // S3.2
         }
-        sync.state = serving(due, owed.saturating_add(1));
-        Self::add_link(cx, conn, group);
-        self.set_peer_versions(cx, conn, group, have);
-        self.rechecks.add(due, group); // S3.2
+        add_link(cx, conn, group);
+        set_peer_versions(cx, group, sync, have);
+        link.queue_channel(group);
+        self.pending.insert(conn);
         self.join_upstream(cx, group);
         Ok(())
     }
 
-    fn add_link(cx: &mut Context, conn: ConnId, group: GroupId) {
-        cx.channels.update(group, |channel| {
-            if !channel.links.contains(&conn) {
-                channel.links.push(conn);
-            }
-        });
-    }
-
-    /// The other end stated what it has of a channel. It gets everything newer (S1.5).
-    fn set_peer_versions(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        group: GroupId,
-        have: &[(NodeId, u64)],
-    ) {
-        let own = cx.node_id;
-        let Some(link) = self.by_conn.get_mut(&conn) else {
-            return;
-        };
-        let Some(sync) = link.channels.get_mut(&group) else {
-            return;
-        };
-        cx.channels.update(group, |channel| {
-            // The history has no entries of an origin that the channel does not know.
-            let known = |(origin, _): &&(NodeId, u64)| {
-                *origin == own || channel.versions.highest(*origin).is_some()
-            };
-            sync.reset_peer_versions(have.iter().filter(known).copied());
-            raise_own_seq(channel, own, have);
-        });
-        link.queue_channel(group);
-        self.pending.insert(conn);
-    }
-
     /// Handles the reply of the upper end (C1.5).
-    fn handle_join_reply(
+    pub(crate) fn handle_join_reply(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
         name: &Name,
         have: &[(NodeId, u64)],
     ) -> Result<(), Violation> {
-        let group = cx.channels.id(name);
-        let sync = group.and_then(|group| Some((group, self.channel_mut(conn, group)?)));
+        let (Some(link), Some(group)) = (self.by_conn.get_mut(&conn), cx.channels.id(name)) else {
+            return Err(Violation::LinkFrame);
+        };
+        let sync = link.channels.get_mut(&group);
         // C1.5: a reply needs a request.
-        let Some((group, sync)) = sync.filter(|(_, sync)| sync.state == SyncState::AwaitJoinReply)
-        else {
+        let Some(sync) = sync.filter(|sync| sync.state == SyncState::AwaitJoinReply) else {
             return Err(Violation::LinkFrame);
         };
         let (done, leaving) = (false, false);
         sync.state = SyncState::Joined { done, leaving };
-        self.set_peer_versions(cx, conn, group, have);
+        set_peer_versions(cx, group, sync, have);
+        link.queue_channel(group);
+        self.pending.insert(conn);
         Ok(())
     }
 
@@ -227,22 +171,17 @@ impl Links {
         let Some(group) = cx.channels.id(name) else {
             return Ok(());
         };
-        match self.link_end(conn) {
-            Some(LinkEnd::Upper) => self.leave_link(cx, conn, group),
-            Some(LinkEnd::Lower) => {
-                let Some(sync) = self.channel_mut(conn, group) else {
-                    return Ok(());
-                };
-                if sync.state != SyncState::AwaitJoinReply {
-                    return Err(Violation::LinkFrame);
-                }
-                let retry = cx.now.mono + cx.config.peering.backoff_max;
-                sync.state = SyncState::Refused { retry }; // C1.8
-                cx.out.stats.link_refusals += 1;
-                self.rechecks.add(retry, group);
-                self.channel_synced(cx, group);
+        if self.upstream != Some(conn) {
+            self.leave_link(cx, conn, group);
+        } else if let Some(sync) = self.channel_mut(conn, group) {
+            if sync.state != SyncState::AwaitJoinReply {
+                return Err(Violation::LinkFrame);
             }
-            Some(LinkEnd::Turning) | None => {}
+            let retry = cx.now.mono + cx.config.peering.backoff_max;
+            sync.state = SyncState::Refused { retry }; // C1.8
+            cx.out.stats.link_refusals += 1;
+            self.rechecks.add(retry, group);
+            self.channel_synced(cx, group);
         }
         Ok(())
     }
@@ -298,15 +237,31 @@ impl Links {
     }
 }
 
-fn serving(due: Instant, owed: u32) -> SyncState {
-    let done = false;
-    SyncState::Serving { owed, done, due }
+fn add_link(cx: &mut Context, conn: ConnId, group: GroupId) {
+    cx.channels.update(group, |channel| {
+        if !channel.links.contains(&conn) {
+            channel.links.push(conn);
+        }
+    });
 }
 
-/// If another node knows a higher sequence number of this node, numbering continues above it
-/// (S1.4).
-fn raise_own_seq(channel: &mut Channel, own: NodeId, have: &[(NodeId, u64)]) {
-    if let Some((_, seq)) = have.iter().find(|(origin, _)| *origin == own) {
-        channel.seq = channel.seq.max(*seq); // S1.4
-    }
+/// The other end stated what it has of a channel. It gets everything newer (S1.5).
+fn set_peer_versions(
+    cx: &mut Context,
+    id: GroupId,
+    sync: &mut ChannelSync,
+    have: &[(NodeId, u64)],
+) {
+    let own = cx.node_id;
+    cx.channels.update(id, |channel| {
+        // The history has no entries of an origin that the channel does not know.
+        let known = |(origin, _): &&(NodeId, u64)| {
+            *origin == own || channel.versions.highest(*origin).is_some()
+        };
+        sync.reset_peer_versions(have.iter().filter(known).copied());
+        // If the other end knows a higher sequence number of this node, numbering continues above it.
+        if let Some((_, seq)) = have.iter().find(|(origin, _)| *origin == own) {
+            channel.seq = channel.seq.max(*seq); // S1.4
+        }
+    });
 }

@@ -57,15 +57,12 @@ pub(crate) struct Link {
 }
 
 /// This node's end of a link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LinkEnd {
     /// The other end is the upstream.
     Lower,
     /// This node is the other end's upstream.
     Upper,
-    /// As `Upper`, but the other end has not confirmed the turn. Its frames are ignored until then
-    /// (G1.4).
-    Turning,
 }
 
 /// The two passes of the scan for channels to join on a new upstream link (C1.3).
@@ -171,7 +168,7 @@ impl Link {
         true
     }
 
-    /// Whether the other end has not confirmed a turn.
+    /// Whether the other end has not confirmed a turn. Its frames are ignored until then (G1.4).
     pub(crate) fn is_turning(&self) -> bool {
         self.turn_deadline.is_some()
     }
@@ -181,41 +178,39 @@ impl Link {
     }
 
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (
-            self.node_id,
-            self.dialed_peer,
-            self.max_payload,
-            self.peer_clock,
-            &self.path,
-        )
-            .hash(state);
-        self.own_clock.hash(state);
-        (
-            now.micros_since(self.last_heard),
-            self.keep_alive_at.micros_since(now),
-        )
-            .hash(state);
-        let suspected = self
-            .suspected_at
-            .map(|since| (now.micros_since(since), self.last_heard > since));
-        suspected.hash(state);
-        self.turn_deadline
-            .map(|by| by.micros_since(now))
-            .hash(state);
-        self.awaited_payload.hash(state);
+        (self.node_id, self.dialed_peer, &self.path).hash(state);
+        (self.max_payload, self.peer_clock, self.own_clock).hash(state);
+        let ago = |at| now.micros_since(at);
+        let left = |at: Instant| at.micros_since(now);
+        (ago(self.opened_at).min(LINK_AGE_MAX), ago(self.last_heard)).hash(state);
+        (left(self.keep_alive_at), self.turn_deadline.map(left)).hash(state);
+        let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
+        (suspected, &self.awaited_payload).hash(state);
         for (group, sync) in &self.channels {
             group.hash(state);
             sync.hash(now, state);
         }
         // Only the order of the keys matters.
-        self.ready_channels.len().hash(state);
-        self.ready_channels
-            .values()
-            .for_each(|group| group.hash(state));
-        (&self.control_queue, self.scan, self.writing).hash(state);
-        now.micros_since(self.opened_at)
-            .min(LINK_AGE_MAX)
-            .hash(state);
+        let ready: Vec<_> = self.ready_channels.values().collect();
+        (ready, &self.control_queue, self.scan, self.writing).hash(state);
+    }
+
+    /// Panics if an invariant is violated.
+    #[cfg(debug_assertions)]
+    pub(super) fn check(&self, config: &crate::api::PeeringConfig) {
+        let (mut kept, mut entries, mut queued) = (0, 0, 0);
+        for (group, sync) in &self.channels {
+            kept += sync.retained();
+            entries += sync.check(config.origins);
+            if let Some(ticket) = &sync.queue_position {
+                queued += 1;
+                assert_eq!(self.ready_channels.get(ticket), Some(group), "invariant 8");
+            }
+        }
+        assert_eq!(queued, self.ready_channels.len(), "invariant 8");
+        assert_eq!(kept, self.retained_bytes, "invariant 7: retained bytes");
+        let bounded = kept <= config.link_bytes || entries == 1;
+        assert!(bounded, "invariant 7: {kept} bytes retained");
     }
 }
 

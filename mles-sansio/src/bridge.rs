@@ -30,9 +30,8 @@ mod messages;
 
 use channel::BridgedChannel;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Bridges {
-    seed: Seed,
     /// Secret, so that nobody can construct two messages with the same digest.
     digest_key: [u8; 16],
     bridges: Vec<Bridge>,
@@ -40,7 +39,7 @@ pub(crate) struct Bridges {
     conns: BTreeMap<ConnId, (BridgedChannelId, ConnId)>,
     /// Messages that the node has not taken yet.
     arrived: VecDeque<Message>,
-    /// Unanswered dials, with the client's id of the connection.
+    /// Dials that are neither answered nor abandoned, with the client's id of the connection.
     dials: BTreeMap<DialId, (BridgedChannelId, ConnId)>,
     next_dial: u64,
     /// Number of bridged channels created so far. It selects the seed of the next one.
@@ -79,7 +78,6 @@ struct Bridge {
     channels: BTreeMap<GroupId, BridgedChannel>,
     /// Channels in use that exceed the limit on bridged channels.
     over_limit: BTreeSet<GroupId>,
-    dialing: usize,
     /// Channels that wait for one of the current dials to end.
     dial_queue: VecDeque<GroupId>,
     connections: usize,
@@ -96,23 +94,15 @@ impl Bridges {
             name: name.clone(),
             channels: BTreeMap::new(),
             over_limit: BTreeSet::new(),
-            dialing: 0,
             dial_queue: VecDeque::new(),
             connections: 0,
             rejected_length: usize::MAX,
             reported_trouble: None,
         };
         Self {
-            seed: *seed,
             digest_key: seed.bytes("bridge digest", 0),
             bridges: names.iter().map(bridge).collect(),
-            conns: BTreeMap::new(),
-            arrived: VecDeque::new(),
-            dials: BTreeMap::new(),
-            next_dial: 0,
-            channels_created: 0,
-            rechecks: BTreeSet::new(),
-            scan: None,
+            ..Self::default()
         }
     }
 
@@ -121,13 +111,29 @@ impl Bridges {
         let Some(&(key, conn)) = self.conns.get(&id) else {
             return;
         };
+        let Some(bridged) = self.channel_mut(key) else {
+            return;
+        };
         match input {
             Input::Frame(frame) => {
-                self.record_message(cx, key);
+                bridged.client.received(cx.now);
+                if !core::mem::replace(&mut bridged.has_received, true) {
+                    self.handle_first_message(cx, key);
+                }
                 self.drive_client(cx, key, ClientEvent::Frame { conn, frame });
             }
-            Input::Heard => self.handle_sign_of_life(cx, key, false),
-            Input::Pong => self.handle_sign_of_life(cx, key, true),
+            // The server's pings show how often to expect a sign of life (B1.3).
+            Input::Heard => {
+                bridged.client.seems_pinged(cx.now);
+                bridged.arm_timer(cx, key);
+            }
+            // The runtime also reports unsolicited pongs, to show that the server answers pings.
+            // The client then starts to send some (B1.3).
+            Input::Pong => {
+                bridged.client.server_pongs();
+                let actions: Vec<_> = bridged.client.ponged(cx.now, conn).collect();
+                self.execute_client_actions(cx, key, actions);
+            }
             Input::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
             Input::Overrun | Input::Drained => {}
             Input::Faulted(fault) => {
@@ -197,10 +203,9 @@ impl Bridges {
         assert!(self.arrived.is_empty(), "invariant 13: bridges");
         let (mut conns, mut timers) = (BTreeMap::new(), 0);
         for (bridge, id) in self.bridges.iter().zip(self.ids()) {
-            let (mut dialing, mut open) = (0, 0);
+            let mut open = 0;
             for (group, bridged) in &bridge.channels {
                 timers += usize::from(bridged.timer_at.is_some());
-                dialing += usize::from(bridged.dialing.is_some());
                 let lost = bridged.is_dial_queued && !bridge.dial_queue.contains(group);
                 assert!(!lost, "invariant 11: dial queue");
                 if let Some((conn, client_conn)) = bridged.conn {
@@ -208,7 +213,6 @@ impl Bridges {
                     conns.insert(conn, ((id, *group), client_conn));
                 }
             }
-            assert_eq!(dialing, bridge.dialing, "invariant 11: dials");
             assert_eq!(open, bridge.connections, "invariant 11: connections");
         }
         assert_eq!(conns, self.conns, "invariant 11");

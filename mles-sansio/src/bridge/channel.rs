@@ -4,8 +4,11 @@ use alloc::vec::Vec;
 
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
-use crate::api::{ConnId, DialId, Entry, Frame, Instant, Key, Name, NodeId, Now, Seed, Violation};
-use crate::client::{Client, ClientAction, ClientConfig};
+use crate::api::{
+    BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Now, Seed, Timer, Violation,
+};
+use crate::client::{Client, ClientConfig};
+use crate::context::Context;
 
 #[derive(Clone, Debug)]
 pub(super) struct BridgedChannel {
@@ -14,7 +17,6 @@ pub(super) struct BridgedChannel {
     pub(super) conn: Option<(ConnId, ConnId)>,
     /// Whether anything has arrived on the connection.
     pub(super) has_received: bool,
-    pub(super) dialing: Option<DialId>,
     sync: CatchUpStage,
     pub(super) loop_guard: LoopGuard,
     /// The channel is unused. It is closed at this time (B1.2).
@@ -44,15 +46,10 @@ pub(super) enum Deferral {
 }
 
 impl BridgedChannel {
-    pub(super) fn new(
-        node: NodeId,
-        channel: &Name,
-        key: Option<&Key>,
-        seed: &Seed,
-    ) -> Result<Self, Violation> {
-        let uid: Name = alloc::format!("{node}").into();
+    pub(super) fn new(cx: &Context, channel: &Name, seed: &Seed) -> Result<Self, Violation> {
+        let uid: Name = alloc::format!("{}", cx.node_id).into();
         let config = ClientConfig {
-            key: key.cloned(),
+            key: cx.config.key.clone(),
             patient: true,
             queue_messages: QUEUE_MESSAGES,
             queue_bytes: QUEUE_BYTES,
@@ -65,7 +62,6 @@ impl BridgedChannel {
             client,
             conn: None,
             has_received: false,
-            dialing: None,
             sync: CatchUpStage::NeverConnected,
             loop_guard: LoopGuard::default(),
             close_at: None,
@@ -74,29 +70,20 @@ impl BridgedChannel {
         })
     }
 
-    /// Records the arrival of a message. Returns whether it is the first on this connection.
-    pub(super) fn record_received(&mut self, now: Now) -> bool {
-        self.client.received(now);
-        !core::mem::replace(&mut self.has_received, true)
-    }
-
-    /// Handles a pong. The runtime also reports unsolicited ones, to show that the server answers
-    /// pings.
-    pub(super) fn handle_pong(&mut self, now: Now) -> Vec<ClientAction> {
-        self.client.server_pongs();
-        let conn = self.conn.map(|(_, conn)| conn);
-        conn.map_or_else(Vec::new, |conn| self.client.ponged(now, conn).collect())
-    }
-
     /// Whether to send a ping. It would overtake frames that are not written yet, and its pong
     /// would confirm them too early.
     pub(super) fn take_ping(&mut self, now: Now) -> bool {
         !self.client.is_writing() && self.client.take_ping(now).is_some()
     }
 
-    pub(super) fn next_timeout(&self) -> Option<Instant> {
+    pub(super) fn arm_timer(&mut self, cx: &mut Context, (bridge, group): BridgedChannelId) {
         let client = self.client.next_timeout().filter(|_| !self.is_dial_queued);
-        [client, self.close_at].into_iter().flatten().min()
+        let due = [client, self.close_at].into_iter().flatten().min();
+        // A timer that is due early does no harm: it is armed again.
+        if !matches!((self.timer_at, due), (Some(armed), Some(due)) if armed <= due) {
+            let timer = Timer::Bridge(bridge, group);
+            cx.out.timers.reset(&mut self.timer_at, due, timer);
+        }
     }
 
     pub(super) fn client_is_due(&self, now: Instant) -> bool {

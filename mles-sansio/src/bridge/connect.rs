@@ -1,19 +1,19 @@
 //! Dials and connections of bridges (spec: B1.1, B1.2, B1.10).
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Bridges;
 use crate::api::{
-    Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice,
-    Timer,
+    Action, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice,
 };
-use crate::client::{ClientEvent, Goodbye};
+use crate::client::{ClientAction, ClientEvent, Goodbye};
 use crate::context::Context;
 
 impl Bridges {
     pub(crate) fn handle_timer(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let has_to_queue = self.has_to_queue_dial(key);
         let bridge = self.bridge_mut(key);
-        let dials_exhausted = bridge.dialing >= DIALS_MAX;
         let Some(bridged) = bridge.channels.get_mut(&key.1) else {
             return;
         };
@@ -24,82 +24,62 @@ impl Bridges {
             }
             bridged.close_at = Some(cx.now.mono + DRAIN_RETRY);
         }
-        let dials = bridged.conn.is_none() && bridged.dialing.is_none();
-        if dials && dials_exhausted && bridged.client_is_due(cx.now.mono) {
+        if bridged.conn.is_none() && has_to_queue && bridged.client_is_due(cx.now.mono) {
             if !bridged.is_dial_queued {
                 bridged.is_dial_queued = true;
                 bridge.dial_queue.push_back(key.1);
             }
-            return self.arm_timer(cx, key);
+            return bridged.arm_timer(cx, key);
         }
         bridged.is_dial_queued = false;
         self.drive_client(cx, key, ClientEvent::Timeout);
     }
 
-    pub(super) fn arm_timer(&mut self, cx: &mut Context, key: BridgedChannelId) {
-        let Some(bridged) = self.channel_mut(key) else {
-            return;
-        };
-        let timer = Timer::Bridge(key.0, key.1);
-        let due = bridged.next_timeout();
-        // A timer that is due early does no harm: it is armed again.
-        if !matches!((bridged.timer_at, due), (Some(armed), Some(due)) if armed <= due) {
-            cx.out.timers.reset(&mut bridged.timer_at, due, timer);
-        }
+    /// Whether other channels use all the dials that the bridge may have at a time.
+    fn has_to_queue_dial(&self, key: BridgedChannelId) -> bool {
+        let mut dialing = self.dials.values().map(|(key, _)| *key);
+        let of_bridge = dialing.clone().filter(|(bridge, _)| *bridge == key.0);
+        of_bridge.count() >= DIALS_MAX && !dialing.any(|other| other == key)
     }
 
     pub(super) fn dial(&mut self, cx: &mut Context, key: BridgedChannelId, conn: ConnId) {
-        let dial = DialId(self.next_dial);
+        let (bridge, dial) = (key.0, DialId(self.next_dial));
         self.next_dial += 1;
-        let bridge = self.bridge_mut(key);
-        if let Some(bridged) = bridge.channels.get_mut(&key.1) {
-            bridged.dialing = Some(dial);
-            bridge.dialing += 1;
-            self.dials.insert(dial, (key, conn));
-            let bridge = key.0;
-            cx.out.emit(Action::DialBridge { bridge, dial });
-        }
+        self.dials.insert(dial, (key, conn));
+        cx.out.emit(Action::DialBridge { bridge, dial });
     }
 
-    /// A dial ended, so the first channel in the queue may dial.
-    pub(super) fn start_queued_dial(&mut self, cx: &mut Context, id: BridgeId) {
-        while let Some(bridge) = self.bridges.get_mut(id.0 as usize)
-            && let Some(group) = bridge.dial_queue.pop_front()
-        {
+    /// A dial of this channel ended, so the first channel in the queue of its bridge may dial.
+    pub(super) fn start_queued_dial(&mut self, cx: &mut Context, key: BridgedChannelId) {
+        let bridge = self.bridge_mut(key);
+        while let Some(group) = bridge.dial_queue.pop_front() {
             if let Some(bridged) = bridge.channels.get_mut(&group)
                 && core::mem::take(&mut bridged.is_dial_queued)
             {
-                return self.arm_timer(cx, (id, group));
+                return bridged.arm_timer(cx, (key.0, group));
             }
         }
     }
 
     pub(super) fn abandon_dial(&mut self, cx: &mut Context, key: BridgedChannelId) {
-        let bridge = self.bridge_mut(key);
-        if let Some(bridged) = bridge.channels.get_mut(&key.1)
-            && bridged.dialing.take().is_some()
-        {
-            bridge.dialing -= 1;
-            self.start_queued_dial(cx, key.0);
+        if let Some((&dial, _)) = self.dials.iter().find(|(_, (it, _))| *it == key) {
+            self.end_dial(cx, dial);
             self.report(cx, key, BridgeTrouble::Dial(DialFault::Unreachable));
         }
     }
 
     pub(crate) fn handle_opened(&mut self, cx: &mut Context, conn: ConnId, dial: DialId) {
-        let Some((key, client_conn)) = self.take_answered_dial(cx, dial) else {
+        let Some((key, client_conn)) = self.end_dial(cx, dial) else {
             return cx.out.close(conn, Closing::Unneeded);
         };
-        let digest_key = self.digest_key;
-        let Some(channel) = cx.channels.get(key.1) else {
-            return;
-        };
-        let bridge = self.bridge_mut(key);
-        let Some(bridged) = bridge.channels.get_mut(&key.1) else {
+        let bridge = &mut self.bridges[key.0.0 as usize];
+        let bridged = bridge.channels.get_mut(&key.1);
+        let (Some(bridged), Some(channel)) = (bridged, cx.channels.get(key.1)) else {
             return;
         };
         bridged.conn = Some((conn, client_conn));
         bridged.has_received = false;
-        bridged.begin_catch_up(channel.history.iter(), &bridge.name, &digest_key);
+        bridged.begin_catch_up(channel.history.iter(), &bridge.name, &self.digest_key);
         bridge.connections += 1;
         let first = bridge.connections == 1;
         // Only a message from the server will show whether it accepts this node.
@@ -110,11 +90,18 @@ impl Bridges {
         if !refused_silently && (first || recovered) {
             cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
-        self.drive_client(cx, key, ClientEvent::Opened { conn: client_conn });
+        let opened = ClientEvent::Opened { conn: client_conn };
+        let mut actions = Vec::from_iter(bridged.client.handle(cx.now, opened)).into_iter();
+        // The first action sends the header. All other frames are queued after it.
+        if let Some(ClientAction::Send { frame, .. }) = actions.next() {
+            let frames = frame.into();
+            cx.out.emit(Action::Send { conn, frames });
+        }
+        self.execute_client_actions(cx, key, actions);
     }
 
     pub(crate) fn handle_dial_failure(&mut self, cx: &mut Context, dial: DialId, why: DialFault) {
-        let Some((key, conn)) = self.take_answered_dial(cx, dial) else {
+        let Some((key, conn)) = self.end_dial(cx, dial) else {
             return;
         };
         self.report(cx, key, BridgeTrouble::Dial(why));
@@ -124,20 +111,9 @@ impl Bridges {
 
     /// Ends a dial. Returns the channel, and the client's id of the connection; `None` if the dial
     /// was abandoned.
-    pub(super) fn take_answered_dial(
-        &mut self,
-        cx: &mut Context,
-        dial: DialId,
-    ) -> Option<(BridgedChannelId, ConnId)> {
+    fn end_dial(&mut self, cx: &mut Context, dial: DialId) -> Option<(BridgedChannelId, ConnId)> {
         let (key, conn) = self.dials.remove(&dial)?;
-        let bridge = self.bridge_mut(key);
-        let bridged = bridge.channels.get_mut(&key.1)?;
-        if bridged.dialing != Some(dial) {
-            return None;
-        }
-        bridged.dialing = None;
-        bridge.dialing -= 1;
-        self.start_queued_dial(cx, key.0);
+        self.start_queued_dial(cx, key);
         Some((key, conn))
     }
 
@@ -162,31 +138,10 @@ impl Bridges {
         self.drive_client(cx, key, ClientEvent::Closed { conn, how });
     }
 
-    /// A sign of life arrived. The server's pings show how often to expect them. A pong shows that
-    /// it answers pings, so the client starts to send some (B1.3).
-    pub(super) fn handle_sign_of_life(
-        &mut self,
-        cx: &mut Context,
-        key: BridgedChannelId,
-        pong: bool,
-    ) {
-        let Some(bridged) = self.channel_mut(key) else {
-            return;
-        };
-        if pong {
-            let actions = bridged.handle_pong(cx.now);
-            self.execute_client_actions(cx, key, actions, false);
-        } else {
-            bridged.client.seems_pinged(cx.now);
-            self.arm_timer(cx, key);
-        }
-    }
-
-    pub(super) fn record_message(&mut self, cx: &mut Context, key: BridgedChannelId) {
+    /// The first message on a connection shows that the server accepts this node.
+    pub(super) fn handle_first_message(&mut self, cx: &mut Context, key: BridgedChannelId) {
         let bridge = self.bridge_mut(key);
-        let bridged = bridge.channels.get_mut(&key.1);
-        let first = bridged.is_some_and(|it| it.record_received(cx.now));
-        if first && bridge.reported_trouble == Some(CLOSED_WITHOUT_REASON) {
+        if bridge.reported_trouble == Some(CLOSED_WITHOUT_REASON) {
             bridge.reported_trouble = None;
             cx.out.notice(Notice::Bridged { bridge: key.0 });
         }

@@ -46,7 +46,7 @@ impl Bridges {
                 Some(bridged) => {
                     let until = cx.now.mono + linger;
                     bridged.close_at.get_or_insert(until);
-                    self.arm_timer(cx, key);
+                    bridged.arm_timer(cx, key);
                 }
                 None if !wanted => {
                     bridge.over_limit.remove(&group);
@@ -71,13 +71,13 @@ impl Bridges {
             channel.name.clone()
         });
         let Some(channel) = name else { return };
-        let seed = Seed(self.seed.bytes("bridge", 4 * self.channels_created));
+        let seed = Seed(cx.seed.bytes("bridge", 4 * self.channels_created));
         self.channels_created += 1;
         let wait = cx.config.peering.history_wait;
         let (config, digest_key) = (&cx.config, self.digest_key);
         let keeps_history =
             config.history_limit > 0 && config.history_channel_bytes.min(config.history_bytes) > 0;
-        let bridged = BridgedChannel::new(cx.node_id, &channel, config.key.as_ref(), &seed);
+        let bridged = BridgedChannel::new(cx, &channel, &seed);
         let bridge = self.bridge_mut(key);
         match bridged {
             Ok(mut bridged) => {
@@ -105,7 +105,6 @@ impl Bridges {
         let Some(bridged) = bridge.channels.remove(&key.1) else {
             return;
         };
-        bridge.dialing -= usize::from(bridged.dialing.is_some());
         if let Some(at) = bridged.timer_at {
             cx.out.timers.disarm(at, Timer::Bridge(key.0, key.1));
         }
@@ -114,17 +113,17 @@ impl Bridges {
             self.conns.remove(&conn);
             cx.out.close(conn, Closing::Unneeded);
         }
+        self.dials.retain(|_, (dialing, _)| *dialing != key);
         cx.channels.update(key.1, |channel| channel.bridges -= 1);
         cx.arm_expiry();
         self.recheck_over_limit(cx, key.0);
-        self.start_queued_dial(cx, key.0);
+        self.start_queued_dial(cx, key);
     }
 
     /// If the bridge has room, rechecks the next channel that waits for it.
     pub(super) fn recheck_over_limit(&mut self, cx: &Context, bridge: BridgeId) {
-        let most = cx.config.bridge_channels;
-        let bridge = self.bridges.get_mut(bridge.0 as usize);
-        if let Some(bridge) = bridge.filter(|it| it.channels.len() < most) {
+        let bridge = &mut self.bridges[bridge.0 as usize];
+        if bridge.channels.len() < cx.config.bridge_channels {
             self.rechecks.extend(bridge.over_limit.pop_first()); // B1.2
         }
     }

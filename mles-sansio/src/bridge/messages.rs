@@ -1,6 +1,5 @@
 //! Messages over bridges, in both directions (spec: B1.4 to B1.9).
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -21,34 +20,22 @@ impl Bridges {
         key: BridgedChannelId,
         event: ClientEvent,
     ) {
-        let Some(bridged) = self.channel_mut(key) else {
-            return;
-        };
-        let header = matches!(event, ClientEvent::Opened { .. });
-        let actions = bridged.client.handle(cx.now, event).collect();
-        self.execute_client_actions(cx, key, actions, header);
+        if let Some(bridged) = self.channel_mut(key) {
+            let actions: Vec<_> = bridged.client.handle(cx.now, event).collect();
+            self.execute_client_actions(cx, key, actions);
+        }
     }
 
-    /// Executes the actions of a client. With `header`, the first frame to send is the header.
     pub(super) fn execute_client_actions(
         &mut self,
         cx: &mut Context,
         key: BridgedChannelId,
-        actions: Vec<ClientAction>,
-        mut header: bool,
+        actions: impl IntoIterator<Item = ClientAction>,
     ) {
         let mut frames = Vec::new();
         for action in actions {
             match action {
                 ClientAction::Dial { conn } => self.dial(cx, key, conn),
-                ClientAction::Send { frame, .. } if header => {
-                    header = false; // All other frames are queued after it.
-                    let conn = self.channel_mut(key).and_then(|it| it.conn);
-                    if let Some((conn, _)) = conn {
-                        let frames = frame.into();
-                        cx.out.emit(Action::Send { conn, frames });
-                    }
-                }
                 ClientAction::Send { frame, .. } => frames.push(frame),
                 ClientAction::Deliver(delivery) => self.receive(cx, key, delivery),
                 ClientAction::Refused { .. } => cx.out.stats.bridge_dropped += 1,
@@ -68,19 +55,20 @@ impl Bridges {
                 ClientAction::Close { .. } | ClientAction::Room => {}
             }
         }
-        let conn = self.channel_mut(key).and_then(|it| it.conn);
-        if let Some((conn, _)) = conn.filter(|_| !frames.is_empty()) {
+        let Some(bridged) = self.channel_mut(key) else {
+            return;
+        };
+        if let Some((conn, _)) = bridged.conn.filter(|_| !frames.is_empty()) {
             cx.out.stats.bridge_sent += frames.len() as u64;
-            let frames: Arc<[Frame]> = frames.into();
+            let frames = frames.into();
             cx.out.emit(Action::Replay { conn, frames });
         }
-        if let Some(bridged) = self.channel_mut(key)
-            && bridged.take_ping(cx.now)
+        if bridged.take_ping(cx.now)
             && let Some((conn, _)) = bridged.conn
         {
             cx.out.emit(Action::Ping { conn });
         }
-        self.arm_timer(cx, key);
+        bridged.arm_timer(cx, key);
     }
 
     pub(super) fn handle_client_notice(
@@ -154,15 +142,12 @@ impl Bridges {
     fn receive(&mut self, cx: &mut Context, from: BridgedChannelId, delivery: Delivery) {
         let digest_key = self.digest_key;
         let bridge = self.bridge_mut(from);
-        let Some((bridged, channel)) = bridge
-            .channels
-            .get_mut(&from.1)
-            .zip(cx.channels.get(from.1))
-        else {
+        let Some(bridged) = bridge.channels.get_mut(&from.1) else {
             return;
         };
+        let channel = &bridged.client.config().channel;
         let (uid, frame) = match &delivery.joined {
-            Some(uid) => (uid.clone(), header::announcement(uid, &channel.name)), // A3, J3.1
+            Some(uid) => (uid.clone(), header::announcement(uid, channel)), // A3, J3.1
             None => (bridge.name.clone(), delivery.frame),
         };
         cx.out.stats.bridge_messages += 1;

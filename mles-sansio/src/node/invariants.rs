@@ -11,7 +11,7 @@
 //! 8. A link queues each channel that may have something to send once.
 //! 9. A link remembers at most twice as many origins of a channel as the channel itself.
 //! 10. The index of channels with members that wait for history is complete.
-//! 11. Connections and dials of bridges are counted correctly.
+//! 11. Connections of bridges are counted correctly, and a dial that waits is in the queue.
 //! 12. Entries are in history order.
 //! 13. Between events, no effect of a part is pending.
 

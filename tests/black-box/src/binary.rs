@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Mutex;
+use std::sync::{LazyLock, Mutex};
+
+use crate::lock;
 
 /// A server program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -47,18 +49,6 @@ impl Pair {
     }
 }
 
-impl From<&Binary> for Pair {
-    fn from(both: &Binary) -> Self {
-        Self(*both, *both)
-    }
-}
-
-impl From<&Self> for Pair {
-    fn from(pair: &Self) -> Self {
-        *pair
-    }
-}
-
 impl Binary {
     /// Whether as many threads as `--threads` says serve all connections; else each has its own until it is a session.
     #[must_use]
@@ -70,9 +60,8 @@ impl Binary {
     /// target directory of the running test, so that it is never older than its source.
     #[must_use]
     pub fn path(&self) -> PathBuf {
-        static BUILT: Mutex<Option<HashMap<Binary, PathBuf>>> = Mutex::new(None);
-        let mut built = BUILT.lock().unwrap_or_else(|poison| poison.into_inner());
-        let built = built.get_or_insert_default();
+        static BUILT: LazyLock<Mutex<HashMap<Binary, PathBuf>>> = LazyLock::new(Mutex::default);
+        let mut built = lock(&BUILT);
         built.entry(*self).or_insert_with(|| self.build()).clone()
     }
 
@@ -92,16 +81,9 @@ impl Binary {
         // What cargo tells the test about its package is no business of the build: build scripts
         // that look at it would run again each time.
         for (name, _) in std::env::vars_os() {
-            let it = name.to_string_lossy();
-            if [
-                "CARGO_PKG_",
-                "CARGO_MANIFEST_",
-                "CARGO_BIN_",
-                "CARGO_CRATE_",
-            ]
-            .iter()
-            .any(|prefix| it.starts_with(prefix))
-            {
+            let text = name.to_string_lossy();
+            let is_about = |kind| text.starts_with(&format!("CARGO_{kind}_"));
+            if ["PKG", "MANIFEST", "BIN", "CRATE"].iter().any(is_about) {
                 command.env_remove(&name);
             }
         }

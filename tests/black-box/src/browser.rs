@@ -1,15 +1,15 @@
 //! A real browser, driven over plain HTTP (W3C WebDriver): Chromium through `chromedriver`, or what `MLES_BROWSER` says,
 //! `firefox` or `webkit`, through `tests/browsers/driver.py`.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use crate::{DEADLINE, Log, Response, TempDir};
+use crate::{DEADLINE, Process, Response, TempDir, read_head};
 
 /// What stands in for chromedriver.
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../browsers/driver.py");
@@ -17,7 +17,7 @@ const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../browsers/driver.py
 /// The driver's process. Dropping it ends it, and every browser that it has started.
 #[derive(Debug)]
 pub struct Browser {
-    child: Child,
+    _driver: Process,
     address: SocketAddr,
     opened: AtomicU32,
     profiles: TempDir,
@@ -28,42 +28,35 @@ impl Browser {
     #[must_use]
     pub fn start() -> Self {
         let kind = std::env::var("MLES_BROWSER").unwrap_or_else(|_| "chromium".to_owned());
-        let mut command = if kind == "chromium" {
-            let mut command = Command::new("chromedriver");
-            command.arg("--port=0");
-            command
-        } else {
-            let mut command = Command::new("python3");
-            command.args([DRIVER, &kind]);
-            command
+        let (program, args) = match &*kind {
+            "chromium" => ("chromedriver", &["--port=0"][..]),
+            kind => ("python3", &[DRIVER, kind][..]),
         };
+        let mut command = Command::new(program);
         command
+            .args(args)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::null());
-        let (child, log, line) = loop {
-            let child = command.spawn();
-            let mut child =
-                child.expect("the driver runs: chromedriver is in Debian's chromium-driver");
-            let log = Log::of(child.stdout.take().unwrap());
+        let (driver, line) = loop {
+            let child = command
+                .spawn()
+                .expect("the driver runs: chromedriver is in Debian's chromium-driver");
+            let driver = Process::of(child);
+            let log = driver.stdout();
             if let Some(line) = log.find(&["started successfully on port "]) {
-                break (child, log, line);
+                break (driver, line);
             }
             // chromedriver ends if somebody else gets the port that it has found free.
             assert!(log.count("port not available") > 0, "{:#?}", log.lines());
-            child.wait().unwrap();
         };
-        let port = line.rsplit(' ').next();
-        let port = port.and_then(|port| port.trim_end_matches('.').parse::<u16>().ok());
-        let mut browser = Self {
-            child,
-            address: SocketAddr::from(([127, 0, 0, 1], 0)),
+        let port = line.trim_end_matches('.').rsplit(' ').next().unwrap();
+        Self {
+            _driver: driver,
+            address: SocketAddr::from(([127, 0, 0, 1], port.parse().expect(&line))),
             opened: AtomicU32::new(0),
             profiles: TempDir::new(),
-        };
-        let port = port.unwrap_or_else(|| panic!("no port in {:#?}", log.lines()));
-        browser.address.set_port(port);
-        browser
+        }
     }
 
     /// A browser of its own with one empty tab, which takes the server's own certificate.
@@ -103,7 +96,7 @@ impl Browser {
     }
 
     /// What the driver answers to a command.
-    fn command(&self, method: &str, path: &str, body: &Value) -> Result<Value, String> {
+    fn command(&self, method: &str, path: &str, body: &Value) -> io::Result<Value> {
         let body = match method {
             "POST" => body.to_string(),
             _ => String::new(),
@@ -114,51 +107,26 @@ impl Browser {
             self.address,
             body.len()
         );
-        let mut stream = TcpStream::connect(self.address).map_err(|error| error.to_string())?;
+        let mut stream = TcpStream::connect(self.address)?;
         // The driver itself gives up before that.
-        let timeout = Some(DEADLINE * 2);
-        stream.set_read_timeout(timeout).unwrap();
-        let answer =
-            exchange(&mut stream, request.as_bytes()).map_err(|error| error.to_string())?;
-        if answer.is_empty() {
-            return Err("the driver has hung up".to_owned());
-        }
-        let response = Response::parse(&answer);
-        let mut answer: Value =
-            serde_json::from_str(response.text()).map_err(|error| error.to_string())?;
+        stream.set_read_timeout(Some(DEADLINE * 2))?;
+        stream.write_all(request.as_bytes())?;
+        // It keeps the connection, whatever is asked for.
+        let response = Response::parse(read_head(&mut stream)?.as_bytes());
+        let length = response.field("Content-Length").unwrap_or("0");
+        let mut body = vec![0; length.parse().map_err(io::Error::other)?];
+        stream.read_exact(&mut body)?;
+        let mut answer: Value = serde_json::from_slice(&body)?;
         match response.status {
             200 => Ok(answer["value"].take()),
-            _ => Err(answer["value"]["message"].to_string()),
+            _ => Err(io::Error::other(answer["value"]["message"].to_string())),
         }
     }
-}
-
-/// The driver's answer to a request. (It keeps the connection, whatever is asked for.)
-fn exchange(stream: &mut TcpStream, request: &[u8]) -> std::io::Result<Vec<u8>> {
-    stream.write_all(request)?;
-    let mut stream = BufReader::new(stream);
-    let (mut answer, mut length) = (Vec::new(), 0);
-    loop {
-        let mut line = Vec::new();
-        stream.read_until(b'\n', &mut line)?;
-        answer.extend_from_slice(&line);
-        let line = String::from_utf8_lossy(&line).to_lowercase();
-        if let Some(value) = line.strip_prefix("content-length:") {
-            length = value.trim().parse().unwrap_or(0);
-        }
-        if line.trim().is_empty() {
-            break;
-        }
-    }
-    stream.take(length).read_to_end(&mut answer)?;
-    Ok(answer)
 }
 
 impl Drop for Browser {
     fn drop(&mut self) {
         drop(self.command("GET", "/shutdown", &Value::Null));
-        drop(self.child.kill());
-        drop(self.child.wait());
     }
 }
 

@@ -14,8 +14,8 @@ use crate::{Client, DEADLINE, Message, Network, Server, header};
 #[derive(Debug, Default)]
 pub struct Crowd {
     members: Vec<Member>,
-    /// What those have sent whose server was ended, by channel and uid.
-    former: BTreeMap<(String, String), u64>,
+    /// Channel and uid of those whose server was ended.
+    former: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
@@ -35,17 +35,17 @@ struct Member {
 
 /// What was received as it should not have been.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Account {
+struct Account {
     /// Messages, once each.
-    pub received: u64,
+    received: u64,
     /// Messages that are not there.
-    pub lost: u64,
+    lost: u64,
     /// Messages and announcements that came again, or behind a later one of the same sender.
-    pub repeated: u64,
+    repeated: u64,
     /// The receiver's own messages.
-    pub own: u64,
+    own: u64,
     /// Connections that ended by themselves.
-    pub ended: u64,
+    ended: u64,
 }
 
 impl Crowd {
@@ -78,40 +78,14 @@ impl Crowd {
         }
     }
 
-    /// Members that are there.
-    #[must_use]
-    pub fn len(&self) -> usize {
-        self.members.len()
-    }
-
-    /// Whether nobody is there.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.members.is_empty()
-    }
-
-    /// All channels.
-    #[must_use]
-    pub fn channels(&self) -> Vec<String> {
-        let mut channels: Vec<_> = self.members.iter().map(|it| it.channel.clone()).collect();
-        channels.sort();
-        channels.dedup();
-        channels
-    }
-
     /// Takes out the members on a server that is ended. What they sent is owed to nobody.
     pub fn forget(&mut self, node: usize) {
-        let (gone, stay) = self.members.drain(..).partition(|it| it.node == node);
-        self.members = stay;
-        let gone: Vec<Member> = gone;
-        for member in gone {
-            self.former
-                .insert((member.channel, member.uid), member.sent);
-        }
+        let gone = self.members.extract_if(.., |it| it.node == node);
+        self.former.extend(gone.map(|it| (it.channel, it.uid)));
     }
 
     /// The next message of a member.
-    pub fn send(&mut self, at: usize) {
+    fn send(&mut self, at: usize) {
         let member = &mut self.members[at];
         if member.ended.is_some() {
             return;
@@ -125,7 +99,7 @@ impl Crowd {
     /// Each member sends this many, in turns.
     pub fn send_each(&mut self, count: usize) {
         for _ in 0..count {
-            (0..self.len()).for_each(|at| self.send(at));
+            (0..self.members.len()).for_each(|at| self.send(at));
             self.receive(Duration::ZERO);
         }
     }
@@ -142,7 +116,7 @@ impl Crowd {
                 if due > now {
                     break;
                 }
-                self.send(turn % self.len());
+                self.send(turn % self.members.len());
                 turn += 1;
                 due += gap;
             }
@@ -153,34 +127,26 @@ impl Crowd {
     }
 
     /// Receives what is there; if nothing is, waits for so long.
-    pub fn receive(&mut self, wait: Duration) {
-        let readable: Vec<usize> = {
-            let streams = self.members.iter_mut().enumerate();
-            let streams = streams.filter(|(_, member)| member.ended.is_none());
-            let streams: Vec<_> = streams
-                .map(|(at, member)| (at, member.client.socket()))
-                .collect();
-            let wanted = PollFlags::IN;
-            let polled = streams.iter().map(|(_, tcp)| PollFd::new(*tcp, wanted));
-            let mut polled: Vec<_> = polled.collect();
-            let wait = Timespec::try_from(wait).unwrap();
-            poll(&mut polled, Some(&wait)).unwrap();
-            let events = streams.iter().zip(&polled);
-            let ready = events.filter(|(_, poll)| !poll.revents().is_empty());
-            ready.map(|((at, _), _)| *at).collect()
-        };
-        readable
-            .into_iter()
-            .for_each(|at| self.members[at].receive());
-        let late = self.members.iter_mut().filter(|member| member.unflushed);
-        late.for_each(|member| {
-            let flushed = member.client.try_flush();
-            member.went(flushed);
-        });
+    fn receive(&mut self, wait: Duration) {
+        let is_there = |member: &&mut Member| member.ended.is_none();
+        let members: Vec<_> = self.members.iter_mut().filter(is_there).collect();
+        let sockets = members.iter().map(|member| member.client.socket());
+        let mut polled: Vec<_> = sockets.map(|tcp| PollFd::new(tcp, PollFlags::IN)).collect();
+        poll(&mut polled, Some(&Timespec::try_from(wait).unwrap())).unwrap();
+        let events: Vec<_> = polled.iter().map(PollFd::revents).collect();
+        for (member, events) in members.into_iter().zip(events) {
+            if !events.is_empty() {
+                member.receive();
+            }
+            if member.unflushed {
+                let flushed = member.client.try_flush();
+                member.went(flushed);
+            }
+        }
     }
 
     /// Receives until everybody is as wished for.
-    pub fn receive_until(&mut self, what: &str, wish: impl Fn(&Self) -> bool) {
+    fn receive_until(&mut self, what: &str, wish: impl Fn(&Self) -> bool) {
         let until = Instant::now() + DEADLINE;
         while !wish(self) {
             assert!(Instant::now() < until, "{what}: {:#?}", self.account());
@@ -190,21 +156,17 @@ impl Crowd {
 
     /// Waits until each member has been told of each other of its channel.
     pub fn meet(&mut self) {
-        self.receive_until("not everybody knows everybody", Self::have_met);
-    }
-
-    /// Whether each member has been told of each other of its channel.
-    #[must_use]
-    pub fn have_met(&self) -> bool {
-        self.pairs()
-            .all(|(to, from)| to.announced.contains(&from.uid))
+        self.receive_until("not everybody knows everybody", |crowd| {
+            let mut pairs = crowd.pairs();
+            pairs.all(|(to, from)| to.announced.contains(&from.uid))
+        });
     }
 
     /// Waits until everybody has heard all that the others have sent.
     pub fn hear_all(&mut self) {
         self.receive_until("something is missing", |crowd| {
             let lacks = |to: &Member, uid: &str, sent| to.heard(uid) < sent;
-            let former = |((channel, uid), _): (&(String, String), _)| {
+            let former = |(channel, uid): &(String, String)| {
                 let on = || crowd.members.iter().filter(|to| to.channel == *channel);
                 let most = on().map(|to| to.heard(uid)).max().unwrap_or(0);
                 on().all(|to| !lacks(to, uid, most))
@@ -233,8 +195,7 @@ impl Crowd {
     }
 
     /// What all have received.
-    #[must_use]
-    pub fn account(&self) -> Account {
+    fn account(&self) -> Account {
         let mut sum = Account::default();
         for Member { account, ended, .. } in &self.members {
             sum.received += account.received;
@@ -263,13 +224,6 @@ impl Crowd {
         received
     }
 
-    /// Messages that those on this server have received.
-    #[must_use]
-    pub fn received(&self, node: usize) -> u64 {
-        let there = self.members.iter().filter(|member| member.node == node);
-        there.map(|member| member.account.received).sum()
-    }
-
     /// On each channel one member sends a last message, and all hear it; then somebody new on each of these servers
     /// gets the history of each channel, up to this message: the same everywhere. Gives them, by channel.
     pub fn compare_histories<'a>(
@@ -277,27 +231,19 @@ impl Crowd {
         nodes: impl Iterator<Item = (usize, &'a Server)> + Clone,
     ) -> BTreeMap<String, Vec<Message>> {
         let mut histories = BTreeMap::new();
-        for channel in self.channels() {
+        let channels = self.members.iter().map(|it| it.channel.clone());
+        for channel in channels.collect::<BTreeSet<_>>() {
             let mut members = self.members.iter();
             let last = members.position(|it| it.channel == channel).unwrap();
             self.send(last);
             self.hear_all();
             let member = &self.members[last];
             let end = format!("{} {}", member.uid, member.sent - 1);
-            let mut found: Option<(usize, Vec<Message>)> = None;
-            for (at, server) in nodes.clone() {
-                let got = history(server, &format!("new-{at}"), &channel, &end);
-                match &found {
-                    None => found = Some((at, got)),
-                    Some((first, same)) => {
-                        assert!(
-                            *same == got,
-                            "{channel}: servers {first} and {at} differ: {same:#?} {got:#?}"
-                        );
-                    }
-                }
-            }
-            histories.insert(channel, found.unwrap().1);
+            let read = |(at, server)| history(server, &format!("new-{at}"), &channel, &end);
+            let mut all: Vec<_> = nodes.clone().map(read).collect();
+            let are_same = all.iter().all(|history| *history == all[0]);
+            assert!(are_same, "{channel}: the servers differ: {all:#?}");
+            histories.insert(channel, all.swap_remove(0));
         }
         histories
     }
@@ -305,12 +251,9 @@ impl Crowd {
 
 /// The history of a channel as somebody new gets it, whose uid begins with `new-`; up to this text, behind which is
 /// nothing. Others of this kind are left out.
-pub fn history(server: &Server, uid: &str, channel: &str, end: &str) -> Vec<Message> {
+fn history(server: &Server, uid: &str, channel: &str, end: &str) -> Vec<Message> {
     let mut client = server.join(uid, channel);
-    let mut got = Vec::new();
-    while got.last() != Some(&Message::text(end)) {
-        got.push(client.recv());
-    }
+    let mut got = client.recv_until(end);
     got.extend(client.leave());
     let is_new = |message: &Message| {
         let text = message.to_text().unwrap();

@@ -2,9 +2,9 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use crate::{Certificate, Log, TempDir, unused_port};
+use crate::{Certificate, Process, TempDir, unused_port};
 
 /// A database that stores nothing on disk, on a port of its own. `MLES_ENGINE` names its program, which is
 /// `redis-server` by default.
@@ -12,7 +12,7 @@ use crate::{Certificate, Log, TempDir, unused_port};
 pub struct Engine {
     url: String,
     options: Vec<String>,
-    process: Option<(Child, Log)>,
+    process: Option<Process>,
 }
 
 impl Engine {
@@ -58,18 +58,14 @@ impl Engine {
         command.args(["--bind", "127.0.0.1", "--save", ""]);
         command.args(&self.options);
         let spawned = command.stdout(Stdio::piped()).spawn();
-        let mut process = spawned.unwrap_or_else(|error| panic!("{program}: {error}"));
-        let log = Log::of(process.stdout.take().unwrap());
-        log.wait_for("eady to accept connections");
-        self.process = Some((process, log));
+        let process = Process::of(spawned.unwrap_or_else(|error| panic!("{program}: {error}")));
+        process.stdout().wait_for("eady to accept connections");
+        self.process = Some(process);
     }
 
     /// Ends it without a word.
     pub fn kill(&mut self) {
-        if let Some((mut process, _)) = self.process.take() {
-            drop(process.kill());
-            drop(process.wait());
-        }
+        self.process = None;
     }
 
     /// Executes a command as the administrator, and returns the first line of the answer. Not with TLS.
@@ -89,11 +85,5 @@ impl Engine {
     #[must_use]
     pub fn url(&self) -> &str {
         &self.url
-    }
-}
-
-impl Drop for Engine {
-    fn drop(&mut self) {
-        self.kill();
     }
 }

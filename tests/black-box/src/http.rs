@@ -1,6 +1,6 @@
 //! Requests and answers as bytes.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 
 /// An HTTP answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ pub fn request(mut stream: impl Read + Write, request: &[u8]) -> Response {
 pub fn upgrade(stream: &mut (impl Read + Write), request: &[u8]) -> Response {
     stream.write_all(request).unwrap();
     stream.flush().unwrap();
-    Response::parse(&read_head(stream))
+    Response::parse(read_head(stream).expect("a whole head").as_bytes())
 }
 
 /// Sends a request without a body, such as `GET /`, and reads the whole answer. The connection stays open.
@@ -75,14 +75,18 @@ pub fn exchange(stream: &mut (impl Read + Write), host: &str, request: &str) -> 
     response
 }
 
-fn read_head(stream: &mut impl Read) -> Vec<u8> {
+/// Reads the head of a request or an answer, and no byte more.
+///
+/// # Errors
+/// The connection ends before the head does.
+pub fn read_head(stream: &mut impl Read) -> io::Result<String> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         let mut byte = [0];
-        stream.read_exact(&mut byte).expect("a whole head");
+        stream.read_exact(&mut byte)?;
         head.push(byte[0]);
     }
-    head
+    String::from_utf8(head).map_err(io::Error::other)
 }
 
 /// The request for a session, with these lines besides.
@@ -101,7 +105,7 @@ pub fn session_request(lines: &[&str]) -> Vec<u8> {
 
 /// Reads a request for a session, as its server, and grants it without a line more than that takes. Gives the head.
 pub fn grant_session(stream: &mut (impl Read + Write)) -> String {
-    let head = String::from_utf8(read_head(stream)).unwrap();
+    let head = read_head(stream).expect("a whole head");
     let mut lines = head.lines();
     let key = lines.find_map(|line| line.strip_prefix("Sec-WebSocket-Key: "));
     let accept = tungstenite::handshake::derive_accept_key(key.unwrap().as_bytes());

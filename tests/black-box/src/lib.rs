@@ -14,8 +14,9 @@
     reason = "this is test code: what is not expected is a panic, and that is how it says so"
 )]
 
-use std::sync::{Mutex, MutexGuard};
-use std::time::Duration;
+use std::fmt::Debug;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 mod binary;
 mod browser;
@@ -24,10 +25,12 @@ mod client;
 mod crowd;
 mod engine;
 mod http;
+mod launch;
 mod log;
 mod network;
 mod pebble;
 mod peer;
+mod process;
 mod random;
 mod records;
 mod relay;
@@ -45,18 +48,20 @@ pub use binary::{ASYNC_STD, Binary, Pair, SMOL, STD};
 pub use browser::{Browser, Tab};
 pub use certificate::{Certificate, fingerprint_of};
 pub use client::{Client, header};
-pub use crowd::{Account, Crowd, history};
+pub use crowd::Crowd;
 pub use engine::Engine;
-pub use http::{Response, exchange, grant_session, request, session_request, upgrade};
+pub use http::{Response, exchange, grant_session, read_head, request, session_request, upgrade};
+pub use launch::{Launch, Starting};
 pub use log::Log;
 pub use network::{Network, PEER_KEY, fingerprint, peer_url, unused_port};
 pub use pebble::{Authority, Pebble};
 pub use peer::{Peer, nonce};
+pub use process::{Ended, Process};
 pub use random::Random;
 pub use records::Records;
 pub use relay::Relay;
 pub use rustix::process::Signal;
-pub use server::{Ended, Launch, Server, Starting};
+pub use server::Server;
 pub use site::Site;
 pub use talk::Talk;
 pub use temp_dir::TempDir;
@@ -72,7 +77,26 @@ pub const DEADLINE: Duration = Duration::from_secs(60);
 /// threads whose number depends on its pace: they run one after the other while the rest goes on.
 pub fn heavy() -> MutexGuard<'static, ()> {
     static HEAVY: Mutex<()> = Mutex::new(());
-    HEAVY.lock().unwrap_or_else(|poison| poison.into_inner())
+    lock(&HEAVY)
+}
+
+/// Takes a lock, also after another test has failed with it.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Looks again and again until it sees what is wished for: for a state that no single line or frame announces.
+#[track_caller]
+pub fn wait_until<T: Debug>(what: &str, mut look: impl FnMut() -> T, wish: impl Fn(&T) -> bool) {
+    let began = Instant::now();
+    loop {
+        let seen = look();
+        if wish(&seen) {
+            return;
+        }
+        assert!(began.elapsed() < DEADLINE, "{what}: {seen:#?}");
+        std::thread::sleep(Duration::from_millis(10));
+    }
 }
 
 /// Makes a test for each server program of each function in the list. Attributes, such as

@@ -2,12 +2,10 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
 use socket2::{Domain, Socket, Type};
 
-use crate::log::wait_for_logs;
-use crate::{Launch, Pair, Server, Signal, TempDir};
+use crate::{Launch, Pair, Server, TempDir, lock, wait_until};
 
 /// The variable with the peer key, and one.
 pub const PEER_KEY: (&str, &str) = ("MLES_PEER_KEY", "the servers' secret");
@@ -44,8 +42,7 @@ pub fn unused_port() -> u16 {
         let v4 = hold((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let port = v4.local_addr().unwrap().as_socket().unwrap().port();
         if let Ok(v6) = hold((Ipv6Addr::LOCALHOST, port).into()) {
-            let mut held = HELD.lock().unwrap_or_else(|poison| poison.into_inner());
-            held.push([v4, v6]);
+            lock(&HELD).push([v4, v6]);
             return port;
         }
     }
@@ -65,15 +62,13 @@ pub struct Network {
 
 impl Network {
     /// One server for each list, which names its peers in order, of the programs of the pair by turns; none is started.
-    #[must_use]
-    pub fn of(pair: impl Into<Pair>, peers: &[&[usize]]) -> Self {
-        let pair = pair.into();
+    fn of(pair: &Pair, peers: &[&[usize]]) -> Self {
         let home = Arc::new(TempDir::new());
         let first = Launch::new(pair.node(0)).home(&home).start();
         let shown = fingerprint(&first);
         drop(first);
         Self {
-            pair,
+            pair: *pair,
             home,
             shown,
             ports: peers.iter().map(|_| unused_port()).collect(),
@@ -82,17 +77,21 @@ impl Network {
         }
     }
 
-    /// The same, all started at the same instant. Gives the moment at which the last of them listened.
+    /// The same, all started at the same instant.
     #[must_use]
-    pub fn started(pair: impl Into<Pair>, peers: &[&[usize]]) -> (Self, Instant) {
+    pub fn started(pair: &Pair, peers: &[&[usize]]) -> Self {
         let mut network = Self::of(pair, peers);
-        let listening = network.start_all();
-        (network, listening)
+        let starting: Vec<_> = (0..peers.len())
+            .map(|at| network.launch(at).begin())
+            .collect();
+        let listening = starting.into_iter().map(|node| Some(node.listening()));
+        network.nodes = listening.collect();
+        network
     }
 
     /// The same, started one after the other: each is linked to the first of its peers, which come before it.
     #[must_use]
-    pub fn in_order(pair: impl Into<Pair>, peers: &[&[usize]]) -> Self {
+    pub fn in_order(pair: &Pair, peers: &[&[usize]]) -> Self {
         let mut network = Self::of(pair, peers);
         for (at, peers) in peers.iter().enumerate() {
             network.start(at);
@@ -101,16 +100,6 @@ impl Network {
             }
         }
         network
-    }
-
-    /// Starts all that do not run, at the same instant, and gives the moment at which the last listened.
-    pub fn start_all(&mut self) -> Instant {
-        let away = (0..self.ports.len()).filter(|at| self.nodes[*at].is_none());
-        let starting: Vec<_> = away.map(|at| (at, self.launch(at).begin())).collect();
-        for (at, starting) in starting {
-            self.nodes[at] = Some(starting.listening());
-        }
-        Instant::now()
     }
 
     /// Starts one of them and waits until it listens.
@@ -133,18 +122,6 @@ impl Network {
         }
     }
 
-    /// How many there are, those that do not run among them.
-    #[must_use]
-    pub fn len(&self) -> usize {
-        self.nodes.len()
-    }
-
-    /// Whether there are none.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty()
-    }
-
     /// One that runs.
     #[must_use]
     pub fn node(&self, at: usize) -> &Server {
@@ -157,20 +134,15 @@ impl Network {
         nodes.filter_map(|(at, node)| Some((at, node.as_ref()?)))
     }
 
-    /// Ends one without a word, and gives the moment.
-    pub fn kill(&mut self, at: usize) -> Instant {
-        let node = self.nodes[at].take().expect("it runs");
-        node.signal(Signal::KILL);
-        let moment = Instant::now();
-        drop(node);
-        moment
+    /// Ends one without a word.
+    pub fn kill(&mut self, at: usize) {
+        drop(self.nodes[at].take().expect("it runs"));
     }
 
     /// Waits until those that run are one tree, as they log it: one link less than there are nodes, and one root.
-    /// Gives the moment at which that was so.
-    pub fn wait_for_one_tree(&self) -> Instant {
-        let logs: Vec<_> = self.running().map(|(_, node)| node.log()).collect();
-        wait_for_logs(&logs, |lines| {
+    pub fn wait_for_one_tree(&self) {
+        let logs = || -> Vec<_> { self.running().map(|(_, node)| node.log().lines()).collect() };
+        wait_until("not one tree", logs, |lines| {
             let links = lines.iter().map(|lines| links(lines)).sum::<usize>();
             let roots: Vec<_> = lines.iter().map(|lines| root(lines)).collect();
             let mut below = roots.iter().flatten();
@@ -179,26 +151,17 @@ impl Network {
                 && roots.iter().flatten().count() == links
                 && below.all(|root| Some(root) == first)
         });
-        let told = ["linked to peer", " closed, node ", "root is"];
-        let moments = logs
-            .iter()
-            .flat_map(|log| told.map(|part| log.moments(part)));
-        moments.flatten().max().unwrap_or_else(Instant::now)
     }
 
-    /// The moment of the link that was this node's first, second, … that it has dialed, if it stands.
+    /// How many links this node has dialed in all.
     #[must_use]
-    pub fn link(&self, at: usize, number: usize) -> Option<Instant> {
-        let moments = self.node(at).log().moments(LINKED);
-        moments.get(number - 1).copied()
+    pub fn dialed(&self, at: usize) -> usize {
+        self.node(at).log().count(LINKED)
     }
 
-    /// Waits until a node has told of this many links in all that it has dialed; gives the moment of the last of
-    /// them.
-    pub fn wait_for_links(&self, at: usize, count: usize) -> Instant {
-        let log = self.node(at).log();
-        log.wait_for_count(count, LINKED);
-        log.moments(LINKED)[count - 1]
+    /// Waits until it has dialed so many.
+    pub fn wait_for_links(&self, at: usize, count: usize) {
+        self.node(at).log().wait_for_count(count, LINKED);
     }
 }
 

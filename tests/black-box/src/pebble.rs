@@ -2,12 +2,12 @@
 //! lead, too.
 
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-use crate::{Certificate, Log, TempDir, request, tls, unused_port};
+use crate::{Certificate, Log, Process, TempDir, request, tls, unused_port};
 
 /// The place of an authority that may not run yet.
 #[derive(Debug)]
@@ -20,8 +20,8 @@ pub struct Authority {
 /// An authority that runs. Dropping it ends it.
 #[derive(Debug)]
 pub struct Pebble {
-    processes: [Child; 2],
-    log: Log,
+    authority: Process,
+    _resolver: Process,
     management: u16,
 }
 
@@ -86,7 +86,8 @@ impl Authority {
             .stderr(Stdio::null())
             .spawn()
             .expect("pebble-challtestsrv runs: it is in Debian's pebble");
-        let mut pebble = Command::new("pebble")
+        let resolver = Process::of(resolver);
+        let pebble = Command::new("pebble")
             .env_clear()
             .env("PEBBLE_VA_NOSLEEP", "1")
             // By default it refuses good nonces at random. Three in a row delay an order by a minute.
@@ -97,13 +98,12 @@ impl Authority {
             .stderr(Stdio::null())
             .spawn()
             .expect("pebble runs: it is in Debian's pebble");
-        let log = Log::of(pebble.stdout.take().unwrap());
         let pebble = Pebble {
-            processes: [resolver, pebble],
-            log,
+            authority: Process::of(pebble),
+            _resolver: resolver,
             management,
         };
-        pebble.log.wait_for("ACME directory available");
+        pebble.log().wait_for("ACME directory available");
         // It says so just before it listens.
         while TcpStream::connect(("127.0.0.1", port)).is_err() {
             std::thread::yield_now();
@@ -116,7 +116,7 @@ impl Pebble {
     /// What it logs.
     #[must_use]
     pub fn log(&self) -> &Log {
-        &self.log
+        self.authority.stdout()
     }
 
     /// The root of the certificates that it signs.
@@ -126,15 +126,5 @@ impl Pebble {
         let stream = tls::connect(tcp, &tls::config()).unwrap();
         let root = b"GET /roots/0 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
         CertificateDer::from_pem_slice(&request(stream, root).body).unwrap()
-    }
-}
-
-impl Drop for Pebble {
-    fn drop(&mut self) {
-        for process in &mut self.processes {
-            // The test may have failed already.
-            drop(process.kill());
-            drop(process.wait());
-        }
     }
 }

@@ -3,8 +3,10 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::thread;
+
+use crate::lock;
 
 /// Passes on what comes to it and back, until its connections are [cut](Self::cut) or go [silent](Self::silence).
 #[derive(Debug)]
@@ -17,10 +19,6 @@ pub struct Relay {
 struct Way {
     ends: [TcpStream; 2],
     silent: Arc<AtomicBool>,
-}
-
-fn lock(ways: &Mutex<Vec<Way>>) -> MutexGuard<'_, Vec<Way>> {
-    ways.lock().unwrap_or_else(|poison| poison.into_inner())
 }
 
 impl Relay {

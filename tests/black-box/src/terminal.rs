@@ -1,17 +1,16 @@
 //! The client programs where a person sits.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::Write;
 use std::os::fd::OwnedFd;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, Stdio};
 
 use rustix::fs::{Mode, OFlags};
-use rustix::io::Errno;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, tcgetattr};
 
-use crate::{Binary, Log, TempDir};
+use crate::{Binary, Log, Process, TempDir, wait_until};
 
 /// A terminal: the end of a person, whose drop closes it, and that of a program.
 #[must_use]
@@ -28,9 +27,9 @@ pub fn terminal() -> (File, OwnedFd) {
 /// A program on a terminal of its own: in the foreground, as a shell would have it. Dropping it ends the program.
 #[derive(Debug)]
 pub struct Terminal {
-    child: Child,
+    /// Its stdout and its stderr are both the screen.
+    process: Process,
     keyboard: File,
-    screen: Log,
     _home: TempDir,
 }
 
@@ -54,9 +53,14 @@ impl Terminal {
             .stderr(end())
             .spawn()
             .expect("the program runs");
+        let screen = Log::of(near.try_clone().ok());
+        let (stdout, stderr) = (screen.clone(), screen);
         Self {
-            child,
-            screen: Log::of(Screen(near.try_clone().unwrap())),
+            process: Process {
+                child,
+                stdout,
+                stderr,
+            },
             keyboard: near,
             _home: home,
         }
@@ -67,11 +71,14 @@ impl Terminal {
         self.keyboard.write_all(keys.as_ref()).unwrap();
     }
 
+    /// Waits until the program edits a line, which may begin at any moment.
+    pub fn wait_for_editor(&self) {
+        wait_until("echo", || self.echoes(), |echoes| !echoes);
+    }
+
     /// Types Ctrl-D once the program edits a line. Before that, the terminal would take it.
     pub fn end_input(&mut self) {
-        while self.echoes() {
-            std::thread::yield_now();
-        }
+        self.wait_for_editor();
         self.type_in("\x04");
     }
 
@@ -84,44 +91,21 @@ impl Terminal {
 
     /// Sends the program a signal.
     pub fn signal(&self, signal: Signal) {
-        let pid = Pid::from_raw(self.child.id().try_into().unwrap()).unwrap();
-        kill_process(pid, signal).unwrap();
+        self.process.signal(signal);
     }
 
     /// What is written to the terminal, by the program and as the echo of what is typed. Each line ends with `\r`.
     #[must_use]
     pub fn screen(&self) -> &Log {
-        &self.screen
+        self.process.stdout()
     }
 
-    /// Waits for the program's end; gives the lines of the screen without their ends.
-    pub fn wait(&mut self) -> (ExitStatus, Vec<String>) {
-        self.screen.wait_for_end();
+    /// Waits for the program to end with this exit code; gives the lines of the screen without their ends.
+    #[track_caller]
+    pub fn expect_exit(&mut self, code: i32) -> Vec<String> {
+        let ended = self.process.wait();
+        ended.assert_code(code);
         let line = |line: &String| line.strip_suffix('\r').unwrap_or(line).to_owned();
-        let lines = self.screen.lines().iter().map(line).collect();
-        (self.child.wait().unwrap(), lines)
-    }
-}
-
-impl Drop for Terminal {
-    fn drop(&mut self) {
-        // It may have ended.
-        drop(self.child.kill());
-        drop(self.child.wait());
-        if std::thread::panicking() {
-            eprintln!("the terminal's lines: {:#?}", self.screen.lines());
-        }
-    }
-}
-
-/// A terminal's output: its end is the error EIO.
-struct Screen(File);
-
-impl Read for Screen {
-    fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        match self.0.read(bytes) {
-            Err(error) if error.raw_os_error() == Some(Errno::IO.raw_os_error()) => Ok(0),
-            result => result,
-        }
+        ended.stdout.iter().map(line).collect()
     }
 }

@@ -26,9 +26,9 @@ fn two_trees_become_one(pair: &Pair) {
 
 /// On each server, two clients on each of four channels; each sends while the tree may still be in the making.
 fn talk_everywhere(pair: &Pair, peers: &[&[usize]]) {
-    let (network, _) = Network::started(pair, peers);
+    let network = Network::started(pair, peers);
     let mut crowd = Crowd::default();
-    let nodes: Vec<_> = (0..network.len()).collect();
+    let nodes: Vec<_> = (0..peers.len()).collect();
     for name in ["one", "another"] {
         crowd.join_each(&network, name, &nodes, 4);
     }
@@ -37,7 +37,7 @@ fn talk_everywhere(pair: &Pair, peers: &[&[usize]]) {
     crowd.meet();
     crowd.send_each(10);
     crowd.hear_all();
-    let members = (2 * network.len()) as u64;
+    let members = (2 * peers.len()) as u64;
     assert_eq!(crowd.assert_accounted(), 4 * members * (members - 1) * 20);
     let histories = crowd.compare_histories(network.running());
     for history in histories.values() {
@@ -50,7 +50,7 @@ fn talk_everywhere(pair: &Pair, peers: &[&[usize]]) {
 /// P6, C1.3, U1.2: the root is killed and comes back empty. What those below it send meanwhile, and before, is in
 /// its history again, and nobody below gets anything twice.
 fn root_comes_back(pair: &Pair) {
-    let (mut network, _) = Network::started(pair, &[&[], &[0], &[0]]);
+    let mut network = Network::started(pair, &[&[], &[0], &[0]]);
     network.wait_for_one_tree();
     let mut crowd = Crowd::default();
     crowd.join_each(&network, "on", &[0, 1, 2], 4);
@@ -83,7 +83,6 @@ fn root_comes_back(pair: &Pair) {
 fn middle_is_killed_under_load(pair: &Pair) {
     let _heavy = heavy();
     let mut network = Network::in_order(pair, &[&[], &[0], &[1, 0], &[2]]);
-    let first = network.wait_for_links(2, 1);
     let mut crowd = Crowd::default();
     crowd.join_each(&network, "on", &[0, 2], 20);
     crowd.join_each(&network, "on", &[1, 3], 3);
@@ -92,20 +91,20 @@ fn middle_is_killed_under_load(pair: &Pair) {
     let mut back = None;
     crowd.send_at(500, |crowd, sent| {
         if sent >= 500 && killed.is_none() {
-            killed = Some(network.kill(1));
+            network.kill(1);
+            killed = Some(Instant::now());
             crowd.forget(1);
         }
         if let Some(killed) = killed {
             assert!(Instant::now() < killed + DEADLINE, "no link");
         }
-        if back.is_none() && network.link(2, 2).is_some() {
+        if back.is_none() && network.dialed(2) >= 2 {
             back = Some(sent);
         }
         back.is_none_or(|back| sent < back + 500)
     });
     crowd.hear_all();
     crowd.assert_accounted();
-    assert!(network.link(2, 2) > Some(first));
     crowd.compare_histories(network.running());
     crowd.assert_accounted();
 }
@@ -113,7 +112,7 @@ fn middle_is_killed_under_load(pair: &Pair) {
 /// U1.2, G1.1, P3: two servers connect two others, and are killed in turns while messages go over them; each is back
 /// before the other goes. What the clients at the ends send is received at the other end once and in order.
 fn servers_in_the_middle_come_and_go(pair: &Pair) {
-    let (mut network, _) = Network::started(pair, &[&[2, 3], &[3, 2], &[3], &[2]]);
+    let mut network = Network::started(pair, &[&[2, 3], &[3, 2], &[3], &[2]]);
     network.wait_for_one_tree();
     let mut crowd = Crowd::default();
     crowd.join_each(&network, "on", &[0, 1], 10);

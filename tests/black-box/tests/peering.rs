@@ -268,7 +268,7 @@ fn nobody_there(binary: &Binary) {
 
 /// R1.1: one list of peers can be the same for all, each server among them; nothing is said of that.
 fn a_server_that_names_itself(binary: &Binary) {
-    let (network, _) = Network::started(binary, &[&[0]]);
+    let network = Network::started(&Pair(*binary, *binary), &[&[0]]);
     let server = network.node(0);
     server.log().wait_for_count(3, "would close a ring (4010)");
     server.assert_quiet();

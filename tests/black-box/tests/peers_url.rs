@@ -4,7 +4,8 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 
 use black_box::{
-    Binary, Launch, Server, Signal, Site, fingerprint, peer_url as url, suite, unused_port,
+    Binary, Launch, Server, Signal, Site, fingerprint, peer_url as url, read_head, suite,
+    unused_port,
 };
 
 use super::peering::{linked, upper};
@@ -45,19 +46,14 @@ impl Page {
     /// The same, but TLS may be left without its goodbye.
     fn answer_and(&self, answer: &str, goodbye: bool) -> String {
         let mut stream = self.0.accept();
-        let (mut request, mut buffer) = (Vec::new(), [0; 1024]);
-        while !request.ends_with(b"\r\n\r\n") {
-            let count = stream.read(&mut buffer).unwrap();
-            assert!(count > 0, "the end of {request:?}");
-            request.extend_from_slice(&buffer[..count]);
-        }
+        let request = read_head(&mut stream).unwrap();
         // Who has read enough may be gone.
         let _ = stream.write_all(answer.as_bytes());
         if goodbye {
             stream.conn.send_close_notify();
         }
         let _ = stream.flush();
-        String::from_utf8(request).unwrap()
+        request
     }
 
     fn list(&self, text: &str) -> String {

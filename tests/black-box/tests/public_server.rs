@@ -3,12 +3,11 @@
 use std::fs;
 use std::io;
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
 
 use black_box::{
-    Binary, Certificate, Client, Launch, Message, Signal, TempDir, Tls, header, suite, tls,
-    unused_port,
+    Binary, Certificate, Client, DEADLINE, Launch, Message, Process, Signal, TempDir, Tls, header,
+    suite, tls, unused_port, wait_until,
 };
 
 suite! {
@@ -16,12 +15,9 @@ suite! {
     a_bridge_to_the_public_server,
 }
 
-/// Long, for a machine that does other things too.
-const PATIENCE: Duration = Duration::from_secs(60);
-
 /// The public server, until it is dropped.
 struct Public {
-    child: Child,
+    process: Process,
     port: u16,
     files: TempDir,
 }
@@ -40,54 +36,39 @@ impl Public {
         files.file("peer.pem", &pem);
         files.file(&format!("acme/{CACHED}"), format!("{key}{pem}"));
         let port = unused_port();
-        let child = Self::launch(&files, port);
-        Self { child, port, files }
+        let process = Self::launch(&files, port);
+        Self {
+            process,
+            port,
+            files,
+        }
     }
 
-    fn launch(files: &TempDir, port: u16) -> Child {
+    fn launch(files: &TempDir, port: u16) -> Process {
         let program = std::env::var_os("MLES_PUBLIC").expect("MLES_PUBLIC names the public server");
-        let mut child = Command::new(program)
-            .args([
-                "--domains",
-                "localhost",
-                "--cache",
-                "acme",
-                "--wwwroot",
-                "www",
-            ])
+        let child = Command::new(program)
+            .args("--domains localhost --cache acme --wwwroot www".split(' '))
             .args(["--port", &port.to_string()])
             .current_dir(files.path())
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
-        let since = Instant::now();
-        // It listens before it has its certificate, and resets who comes too early.
-        while Self::connect(port).is_err() {
-            assert!(child.try_wait().unwrap().is_none(), "it has ended");
-            assert!(since.elapsed() < PATIENCE, "it does not listen");
-            std::thread::sleep(Duration::from_millis(20)); // It says nothing when it does.
-        }
-        child
+            .spawn();
+        let mut process = Process::of(child.unwrap());
+        // It says nothing when it listens, and resets who comes before it has its certificate.
+        let connect = || {
+            assert!(!process.has_ended(), "it has ended");
+            Self::connect(port)
+        };
+        wait_until("it does not listen", connect, Result::is_ok);
+        process
     }
 
     fn connect(port: u16) -> io::Result<Tls> {
         let tcp = TcpStream::connect(("localhost", port))?;
-        tcp.set_read_timeout(Some(PATIENCE))?;
+        tcp.set_read_timeout(Some(DEADLINE))?;
         let config = tls::config_of(rustls::ALL_VERSIONS, &["http/1.1"]);
         tls::connect(tcp, &config.into())
-    }
-
-    fn end(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-
-    /// It stops at once, and is there again, with an empty history.
-    fn restart(&mut self) {
-        self.end();
-        self.child = Self::launch(&self.files, self.port);
     }
 
     /// A client of its own. Nothing tells when the join is done; no ping is sent, for it would reach everybody.
@@ -101,12 +82,6 @@ impl Public {
         let url = format!("wss://localhost:{}", self.port);
         let file = self.files.path().join("peer.pem").display().to_string();
         Launch::new(binary).args(&["--bridge", &url, "--peer-ca", &file])
-    }
-}
-
-impl Drop for Public {
-    fn drop(&mut self) {
-        self.end();
     }
 }
 
@@ -162,10 +137,11 @@ fn a_bridge_to_the_public_server(binary: &Binary) {
 
     // The public server is lost: what is said meanwhile waits.
     drop(eve);
-    public.end();
+    public.process.kill();
     near.log().wait_for("is down");
     bob.send("meanwhile");
-    public.restart();
+    // It is there again, with an empty history.
+    public.process = Public::launch(&public.files, public.port);
     let mut eve = public.join("eve", "room");
     until(&mut eve, "meanwhile");
     eve.send("welcome back");

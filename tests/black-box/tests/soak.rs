@@ -214,42 +214,24 @@ impl<'a> Soak<'a> {
             clocks.set(0, "+0");
             clocks.set(1, "+0");
         }
-        self.say(" is the last");
+        self.say(LAST);
         let mut unproved = false;
         for writer in &mut self.writers {
-            let ended = writer.wait_for(PATIENCE);
+            be_patient(|| writer.has_ended());
+            let ended = writer.wait();
             eprintln!("a writer: {}, {:?}", ended.status, ended.stderr.last());
             unproved |= ended.status.code() == Some(3);
             assert!(matches!(ended.status.code(), Some(0 | 3)), "{ended:?}");
         }
         let mut wrong = Vec::new();
         for (reader, name) in self.readers.iter_mut().zip(["d", "e", "f"]) {
-            let is_last = |line: &String| line.ends_with(" is the last");
-            let until = Instant::now() + PATIENCE;
-            while reader
-                .stdout()
-                .lines()
-                .iter()
-                .filter(|line| is_last(line))
-                .count()
-                < 3
-                && Instant::now() < until
-            {
-                thread::sleep(Duration::from_millis(100));
-            }
+            be_patient(|| reader.stdout().count(LAST) >= 3);
             reader.signal(Signal::INT);
             let ended = reader.wait();
             let gaps = reader.stderr().count("may be missing");
             for writer in ["a", "b", "c"] {
-                let own = format!("{writer}: ");
-                let texts = ended
-                    .stdout
-                    .iter()
-                    .filter_map(|line| line.strip_prefix(&own));
-                let numbers = texts.filter_map(|text| text.split(' ').next()?.parse().ok());
-                let numbers: Vec<u64> = numbers.collect();
-                let steps = || numbers.windows(2);
-                let back = steps().filter(|pair| pair[1] <= pair[0]).count();
+                let numbers = numbers_of(writer, &ended.stdout);
+                let back = numbers.windows(2).filter(|pair| pair[1] <= pair[0]).count();
                 let mut once = numbers.clone();
                 once.sort_unstable();
                 once.dedup();
@@ -271,25 +253,18 @@ impl<'a> Soak<'a> {
 
     /// Whose messages are not one behind the other on the page, which shows the latest alone.
     fn on_the_page(&self) -> Vec<String> {
-        let until = Instant::now() + PATIENCE;
-        let texts = loop {
-            let texts = self.page.value(
+        let mut texts: Vec<String> = Vec::new();
+        be_patient(|| {
+            let shown = self.page.value(
                 "[...document.querySelectorAll('.message')].map((it) => \
                  `${it.querySelector('.name').textContent}: ${it.querySelector('.text')?.textContent}`)",
             );
-            let texts: Vec<String> = serde_json::from_value(texts).unwrap();
-            let last = texts.iter().filter(|text| text.ends_with(" is the last"));
-            if last.count() == 3 || Instant::now() > until {
-                break texts;
-            }
-            thread::sleep(Duration::from_millis(100));
-        };
+            texts = serde_json::from_value(shown).unwrap();
+            texts.iter().filter(|text| text.ends_with(LAST)).count() == 3
+        });
         let mut wrong = Vec::new();
         for writer in ["a", "b", "c"] {
-            let own = format!("{writer}: ");
-            let texts = texts.iter().filter_map(|text| text.strip_prefix(&own));
-            let numbers = texts.filter_map(|text| text.split(' ').next()?.parse().ok());
-            let numbers: Vec<u64> = numbers.collect();
+            let numbers = numbers_of(writer, &texts);
             let steps = numbers.windows(2);
             let breaks = steps.filter(|pair| pair[1] != pair[0] + 1).count();
             eprintln!(
@@ -304,8 +279,24 @@ impl<'a> Soak<'a> {
     }
 }
 
-/// Longer than a dead connection can go unnoticed, and the pause before the next try.
-const PATIENCE: Duration = Duration::from_secs(150);
+/// The end of each writer's last line.
+const LAST: &str = " is the last";
+
+/// The numbers in the lines of a writer.
+fn numbers_of(writer: &str, lines: &[String]) -> Vec<u64> {
+    let own = format!("{writer}: ");
+    let texts = lines.iter().filter_map(|line| line.strip_prefix(&own));
+    let numbers = texts.filter_map(|text| text.split(' ').next()?.parse().ok());
+    numbers.collect()
+}
+
+/// Waits for this, at most a bit longer than a dead connection can go unnoticed, and the pause before the next try.
+fn be_patient(mut is_over: impl FnMut() -> bool) {
+    let until = Instant::now() + Duration::from_secs(150);
+    while !is_over() && Instant::now() < until {
+        thread::sleep(Duration::from_millis(100));
+    }
+}
 
 /// Servers whose date can be set, if libfaketime is there.
 struct Clocks {

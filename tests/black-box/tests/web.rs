@@ -1,18 +1,17 @@
 //! Sites, proxies and the redirect, beside the channels and on the same connections.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::symlink;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::thread;
-use std::time::Instant;
 
 use black_box::wire::{TEXT, frame};
 use black_box::{
-    Binary, Browser, Client, DEADLINE, Server, Signal, TempDir, Tls, exchange, header, heavy,
-    session_request, suite, upgrade,
+    Binary, Browser, Client, Server, Signal, TempDir, Tls, exchange, header, heavy, read_head,
+    session_request, suite, upgrade, wait_until,
 };
 
 suite! {
@@ -73,21 +72,18 @@ fn a_proxy_beside_the_channels(binary: &Binary) {
     let address = upstream.local_addr().unwrap();
     thread::spawn(move || {
         for stream in upstream.incoming() {
-            let mut stream = BufReader::new(stream.unwrap());
-            let mut head = String::new();
-            while !head.ends_with("\r\n\r\n") {
-                assert!(stream.read_line(&mut head).unwrap() > 0);
-            }
+            let mut stream = stream.unwrap();
+            let head = read_head(&mut stream).unwrap();
             let path = head.split(' ').nth(1).unwrap();
             let answer = match head.contains("chat") {
                 true => "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\nfirst".to_owned(),
                 false => format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{path}", path.len()),
             };
-            stream.get_mut().write_all(answer.as_bytes()).unwrap();
+            stream.write_all(answer.as_bytes()).unwrap();
             if head.contains("chat") {
                 let mut byte = [0];
                 stream.read_exact(&mut byte).unwrap();
-                stream.get_mut().write_all(&byte).unwrap();
+                stream.write_all(&byte).unwrap();
             }
         }
     });
@@ -258,14 +254,8 @@ fn a_site_that_is_replaced(binary: &Binary) {
     let server = Server::start(binary, &options);
     let mut stream = server.tls();
     let mut wait_for = |expected: &str| {
-        let began = Instant::now();
-        loop {
-            let response = exchange(&mut stream, "localhost", "GET /");
-            if response.text() == expected {
-                return;
-            }
-            assert!(began.elapsed() < DEADLINE, "{response:?}");
-        }
+        let get = || exchange(&mut stream, "localhost", "GET /");
+        wait_until(expected, get, |response| response.text() == expected);
     };
     wait_for("the site");
     let folder = dir.path().join("localhost");

@@ -1,8 +1,8 @@
 //! Three servers, the database and HAProxy.
 
-use std::process::{Child, Command};
+use std::process::Command;
 
-use black_box::{Binary, Certificate, Engine, Launch, Server, Signal, TempDir, unused_port};
+use black_box::{Binary, Certificate, Engine, Launch, Process, Server, TempDir, unused_port};
 
 /// Number of the database in [`Cluster::kill`], after the servers.
 const DATABASE: usize = 3;
@@ -14,7 +14,7 @@ pub(crate) struct Cluster {
     ports: [u16; 3],
     kills: [u32; 4],
     killed: usize,
-    proxy: Child,
+    _proxy: Process,
     pub(crate) url: String,
     pub(crate) certificate: Certificate,
     dir: TempDir,
@@ -34,7 +34,7 @@ impl Cluster {
             ports,
             kills: [0; 4],
             killed: DATABASE,
-            proxy: proxy.expect("haproxy runs"),
+            _proxy: Process::of(proxy.expect("haproxy runs")),
             url: format!("wss://localhost:{front}"),
             certificate,
             dir,
@@ -66,12 +66,7 @@ impl Cluster {
         self.kills[number] += 1;
         self.killed = number;
         match self.servers.get_mut(number) {
-            Some(server) => {
-                if let Some(mut server) = server.take() {
-                    server.signal(Signal::KILL);
-                    server.wait();
-                }
-            }
+            Some(server) => *server = None,
             None => self.engine.kill(),
         }
     }
@@ -87,13 +82,6 @@ impl Cluster {
     pub(crate) fn kills(&self) -> String {
         let (servers, database) = self.kills.split_at(DATABASE);
         format!("killed servers {servers:?} and database {database:?} times")
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        drop(self.proxy.kill());
-        drop(self.proxy.wait());
     }
 }
 

@@ -8,7 +8,7 @@ use std::thread;
 
 use rustix::event::{PollFd, PollFlags, poll};
 
-use black_box::{Server, tls};
+use black_box::{Server, read_head, tls};
 
 /// Serves at `/chat/`, over plain HTTP, what a server has at `/`.
 #[derive(Debug)]
@@ -59,13 +59,7 @@ fn pass_on(
     server: SocketAddr,
     is_forgotten: impl Fn() -> bool,
 ) -> io::Result<()> {
-    let mut head = Vec::new();
-    while !head.ends_with(b"\r\n\r\n") {
-        let mut byte = [0];
-        client.read_exact(&mut byte)?;
-        head.push(byte[0]);
-    }
-    let head = String::from_utf8_lossy(&head).into_owned();
+    let head = read_head(&mut client)?;
     if !head.starts_with("GET /chat/") {
         return client.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
     }

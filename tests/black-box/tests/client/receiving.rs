@@ -1,7 +1,6 @@
 //! Receiving, and conversing.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::sync::mpsc;
 
 use black_box::{Binary, Certificate, Message, Server, Signal, Site, Tool, grant_session, header};
 use serde_json::{Value, json};
@@ -94,17 +93,12 @@ fn live_begins_with_the_join(client: &Binary) {
 fn nobody_reads(client: &Binary) {
     let server = Server::start(client, "");
     let url = url(&server);
-    let (gone, wait) = mpsc::channel();
+    let (reader, writer) = std::io::pipe().unwrap();
     let args = ["sub", &url, "-c", "c", "--insecure"];
-    let mut sub = Tool::read_by(client, &args, |stdout| {
-        std::thread::spawn(move || {
-            let mut line = String::new();
-            BufReader::new(stdout).read_line(&mut line).unwrap();
-            gone.send(line).unwrap();
-        });
-    });
+    let mut sub = Tool::with_stdout(client, &args, &[], writer.into());
     publish(client, &url, "-m one", "").assert_code(0);
-    assert_eq!(wait.recv().unwrap(), "one\n");
+    let first = BufReader::new(reader).lines().next();
+    assert_eq!(first.unwrap().unwrap(), "one");
     // Without another message.
     let ended = sub.wait();
     ended.assert_code(0);

@@ -37,8 +37,7 @@ fn a_conversation_on_a_terminal(client: &Binary) {
     bob.recv_until("alice: Hello B\u{e9}la!");
     alice.screen().wait_for("Here lately: bob");
     alice.type_in("Bye\r/quit\r");
-    let (status, screen) = alice.wait();
-    assert_eq!(status.code(), Some(0), "{screen:#?}");
+    alice.expect_exit(0);
     let said = [
         "bob: Hello?",
         "bob: are you",
@@ -62,7 +61,7 @@ fn two_terminals(client: &Binary) {
     first.screen().wait_for("carla-2: hello");
     for terminal in [&mut first, &mut second] {
         terminal.end_input();
-        assert_eq!(terminal.wait().0.code(), Some(0));
+        terminal.expect_exit(0);
     }
 }
 
@@ -90,8 +89,7 @@ fn nobody_commands_the_terminal(client: &Binary) {
     alice.type_in("/who\r");
     alice.screen().wait_for("Here lately");
     alice.end_input();
-    let (status, screen) = alice.wait();
-    assert_eq!(status.code(), Some(0), "{screen:#?}");
+    let screen = alice.expect_exit(0);
     for line in &screen {
         for command in [
             "\x1b[2J", "\x1b]", "\x07", "\x08", "\x7f", "\u{9b}", "\u{85}", "\u{202e}", "\u{2028}",
@@ -112,13 +110,10 @@ fn a_signal_while_typing(client: &Binary) {
     let server = Server::start(client, "");
     let mut alice = talk(client, &server, "c");
     alice.screen().wait_for("You are alice");
-    while alice.echoes() {
-        std::thread::yield_now(); // The line's editor begins at any moment.
-    }
+    alice.wait_for_editor();
     alice.type_in("half");
     alice.signal(Signal::TERM);
-    let (status, screen) = alice.wait();
-    assert_eq!(status.code(), Some(0), "{screen:#?}");
+    alice.expect_exit(0);
     assert!(alice.echoes());
 }
 
@@ -131,8 +126,7 @@ fn control_c(client: &Binary) {
     alice.type_in("said\r");
     bob.recv_until("alice: said");
     alice.type_in("not said\x03");
-    let (status, screen) = alice.wait();
-    assert_eq!(status.code(), Some(0), "{screen:#?}");
+    let screen = alice.expect_exit(0);
     let shown = |part| screen.iter().any(|line| line.contains(part));
     assert!(!shown("error") && !shown("panicked"), "{screen:#?}");
     server.join("alice", "c").leave();
@@ -153,8 +147,7 @@ fn leave_before_all_is_sent(client: &Binary, leave: fn(&mut Terminal)) {
     alice.type_in("unheard\r/who\r");
     alice.screen().wait_for("Nobody else");
     leave(&mut alice);
-    let (status, screen) = alice.wait();
-    assert_eq!(status.code(), Some(3), "{screen:#?}");
+    let screen = alice.expect_exit(3);
     let last = screen.last().unwrap();
     assert!(
         last.ends_with("error: the last message may not have been sent"),

@@ -47,8 +47,7 @@ impl Client {
 
     /// Sends a header and waits until the server has made this session a member.
     pub fn join(&mut self, uid: &str, channel: &str) {
-        self.send(header(uid, channel));
-        self.settle();
+        self.send_and_settle(header(uid, channel));
     }
 
     /// Waits until the server has processed what was sent, the header included: it answers a ping.
@@ -69,6 +68,12 @@ impl Client {
         self.socket
             .send(message.into())
             .expect("the server takes it");
+    }
+
+    /// Sends a message, and waits until the server has processed it.
+    pub fn send_and_settle(&mut self, message: impl Into<Message>) {
+        self.send(message);
+        self.settle();
     }
 
     /// Sends messages, one after the other.
@@ -95,11 +100,6 @@ impl Client {
     /// The TCP connection below.
     pub(crate) fn socket(&self) -> &TcpStream {
         &self.socket.get_ref().sock
-    }
-
-    /// Sends what tungstenite has queued by itself: the pong to a ping that was received.
-    pub fn flush(&mut self) {
-        self.socket.flush().expect("the server takes it");
     }
 
     /// Sends these bytes over TLS, whatever they are.
@@ -171,35 +171,24 @@ impl Client {
         self.socket.read().map_err(Box::new)
     }
 
-    /// The code and the reason of the close frame that must be next.
-    pub fn recv_close(&mut self) -> (u16, String) {
-        loop {
+    /// A close frame of this code must be next, with a reason if it is not 1000; then the end.
+    pub fn expect_close(&mut self, code: u16) {
+        let close = loop {
             match self.next_frame() {
-                Message::Close(close) => {
-                    let close = close.expect("a close frame with a code");
-                    return (close.code.into(), close.reason.to_string());
-                }
+                Message::Close(close) => break close.expect("a close frame with a code"),
                 Message::Ping(_) | Message::Pong(_) => {}
                 message => panic!("a close frame was expected: {}", shown(&message)),
             }
-        }
-    }
-
-    /// A close frame of this code must be next, with a reason if it is not 1000; then the end.
-    pub fn expect_close(&mut self, code: u16) {
-        let (got, reason) = self.recv_close();
-        assert_eq!(got, code, "{reason}");
-        assert!(
-            !reason.is_empty() || code == 1000,
-            "{code} without a reason"
-        );
-        assert!(reason.len() <= 123);
+        };
+        assert_eq!(u16::from(close.code), code, "{close}");
+        assert!(!close.reason.is_empty() || code == 1000, "{close}");
+        assert!(close.reason.len() <= 123);
         self.expect_end();
     }
 
     /// The end of the connection comes, and nothing else. (tungstenite answers a close frame
     /// when it is asked for the next one.)
-    pub fn expect_end(&mut self) {
+    fn expect_end(&mut self) {
         match self.socket.read() {
             Err(Error::ConnectionClosed | Error::AlreadyClosed | Error::Protocol(_)) => {}
             Err(Error::Io(error)) if error.kind() != ErrorKind::WouldBlock => {}
@@ -275,6 +264,18 @@ impl Client {
 pub fn header(uid: &str, channel: &str) -> String {
     format!(r#"{{"uid":"{uid}","channel":"{channel}"}}"#)
 }
+
+/// The same with this `auth`.
+#[must_use]
+pub fn header_with_auth(uid: &str, channel: &str, auth: &str) -> String {
+    serde_json::json!({"uid": uid, "channel": channel, "auth": auth}).to_string()
+}
+
+/// A header with the right `auth`, from `spec/vectors/auth.json`.
+pub const ALICE: &str = r#"{"uid":"alice","channel":"example","auth":"cddd69d5f9771d66"}"#;
+
+/// The key with which [`ALICE`] gets in.
+pub const ALICES_KEY: &str = "mles-devel-frank";
 
 fn shown(message: &Message) -> String {
     let text = format!("{message:?}");

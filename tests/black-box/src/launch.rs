@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::{Binary, Ended, PEER_KEY, Process, Server, TempDir, fingerprint, peer_url, tls};
+use crate::{Binary, Ended, PEER_KEY, Process, Server, TempDir, fingerprint, tls};
 
 /// How a server is to be started.
 #[derive(Debug)]
@@ -96,7 +96,7 @@ impl Launch {
         let launch = self.env(PEER_KEY.0, PEER_KEY.1);
         peers.iter().fold(launch, |launch, peer| {
             launch
-                .args(&["--peer", &peer_url(peer)])
+                .args(&["--peer", &peer.url()])
                 .args(&["--peer-fingerprint", &fingerprint(peer)])
         })
     }
@@ -171,6 +171,7 @@ impl Launch {
             .spawn()
             .expect("the server's program runs");
         Server {
+            binary: self.binary,
             process: Process::of(child),
             addresses: Vec::new(),
             config: tls::config(),

@@ -47,13 +47,13 @@ pub mod wire;
 pub use binary::{ASYNC_STD, Binary, Pair, SMOL, STD};
 pub use browser::{Browser, Tab};
 pub use certificate::{Certificate, fingerprint_of};
-pub use client::{Client, header};
+pub use client::{ALICE, ALICES_KEY, Client, header, header_with_auth};
 pub use crowd::Crowd;
 pub use engine::Engine;
 pub use http::{Response, exchange, grant_session, read_head, request, session_request, upgrade};
 pub use launch::{Launch, Starting};
 pub use log::Log;
-pub use network::{Network, PEER_KEY, fingerprint, peer_url, unused_port};
+pub use network::{Network, PEER_KEY, fingerprint, unused_port};
 pub use pebble::{Authority, Pebble};
 pub use peer::{Peer, nonce};
 pub use process::{Ended, Process};
@@ -100,7 +100,7 @@ pub fn wait_until<T: Debug>(what: &str, mut look: impl FnMut() -> T, wish: impl 
 }
 
 /// Makes a test for each server program of each function in the list. Attributes, such as
-/// `#[ignore = "…"]`, may stand before a name.
+/// `#[ignore = "…"]`, may stand before a name, or `#![ignore = "…"]` before all.
 #[macro_export]
 macro_rules! suite {
     ($($list:tt)+) => {
@@ -124,6 +124,9 @@ macro_rules! pairs {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! tests_of {
+    ($module:ident: $argument:expr; #![ignore = $reason:literal] $($name:ident),* $(,)?) => {
+        $crate::tests_of!($module: $argument; $(#[ignore = $reason] $name),*);
+    };
     ($module:ident: $argument:expr; $($(#[$attribute:meta])* $name:ident),* $(,)?) => {
         mod $module {
             $(

@@ -86,12 +86,6 @@ impl Log {
         self.wait_for_all(&[part])
     }
 
-    /// Waits for a warning that holds all of these texts, and gives it.
-    #[track_caller]
-    pub fn wait_for_warning(&self, parts: &[&str]) -> String {
-        self.wait_for_all(&[&[" WARN "], parts].concat())
-    }
-
     /// Waits for a line that holds all of these texts, and gives it.
     #[track_caller]
     pub fn wait_for_all(&self, parts: &[&str]) -> String {

@@ -18,16 +18,6 @@ pub fn fingerprint(server: &Server) -> String {
     line.unwrap().rsplit(' ').next().unwrap().to_owned()
 }
 
-/// A server as others name it.
-#[must_use]
-pub fn peer_url(server: &Server) -> String {
-    url_of(server.address().port())
-}
-
-fn url_of(port: u16) -> String {
-    format!("wss://localhost:{port}")
-}
-
 /// A port of this machine where nobody listens, and that nobody gets by chance: this process holds it to its end.
 /// Servers of a test can listen there all the same, as they reuse addresses.
 #[must_use]
@@ -114,7 +104,7 @@ impl Network {
             .home(&self.home);
         let peers = self.peers[at].iter();
         let launch = peers.fold(launch, |launch, peer| {
-            launch.args(&["--peer", &url_of(self.ports[*peer])])
+            launch.line(&format!("--peer wss://localhost:{}", self.ports[*peer]))
         });
         match self.peers[at].is_empty() {
             true => launch,

@@ -38,10 +38,10 @@ impl Peer {
         }
         let auth = format!("{:016x}", hasher.finish());
         let handshake = json!({
-            "uid": uid, "channel": "mles", "auth": auth, "peer": true, "path": [], "ts": clock(), "max": 16 << 20,
+            "channel": "mles", "auth": auth, "peer": true, "path": [], "ts": clock(), "max": 16 << 20,
         });
         let mut peer = Self { client, uid };
-        peer.say(&handshake);
+        peer.say(handshake);
         let reply = peer.hear();
         assert_eq!(reply["peer"], true, "{reply}");
         peer
@@ -51,13 +51,14 @@ impl Peer {
     #[must_use]
     pub fn above(server: &Server) -> Self {
         let mut peer = Self::link(server.tls());
-        peer.say(&peer.turn_of(&[]));
+        peer.say(json!({"peer": true, "path": [], "turn": true}));
         while peer.hear()["turn"] != true {}
         peer
     }
 
-    /// Sends a frame.
-    pub fn say(&mut self, frame: &Value) {
+    /// Sends a frame, with the uid of this end added.
+    pub fn say(&mut self, mut frame: Value) {
+        frame["uid"] = self.uid.clone().into();
         self.client.send(frame.to_string());
     }
 
@@ -70,7 +71,7 @@ impl Peer {
 
     /// Joins a channel as one who has nothing of it, and passes what comes until it is synchronised.
     pub fn join(&mut self, channel: &str) {
-        self.say(&self.join_of(channel));
+        self.send_join(channel);
         loop {
             let heard = self.hear();
             if heard["channel"] == channel && heard["done"] == true {
@@ -82,28 +83,14 @@ impl Peer {
         }
     }
 
-    /// The join of a channel.
-    #[must_use]
-    pub fn join_of(&self, channel: &str) -> Value {
-        json!({"uid": self.uid, "channel": channel, "peer": true, "have": {}})
+    /// Sends the join of a channel.
+    pub fn send_join(&mut self, channel: &str) {
+        self.say(json!({"channel": channel, "peer": true, "have": {}}));
     }
 
-    /// The leave of a channel.
-    #[must_use]
-    pub fn leave_of(&self, channel: &str) -> Value {
-        json!({"uid": self.uid, "channel": channel, "peer": false})
-    }
-
-    /// This end's path.
-    #[must_use]
-    pub fn path_of(&self, path: &[&str]) -> Value {
-        json!({"uid": self.uid, "peer": true, "path": path})
-    }
-
-    /// This end's path, and that the ends change places.
-    #[must_use]
-    pub fn turn_of(&self, path: &[&str]) -> Value {
-        json!({"uid": self.uid, "peer": true, "path": path, "turn": true})
+    /// Sends the leave of a channel.
+    pub fn send_leave(&mut self, channel: &str) {
+        self.say(json!({"channel": channel, "peer": false}));
     }
 }
 

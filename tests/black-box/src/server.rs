@@ -8,13 +8,14 @@ use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use rustls::ClientConfig;
 
 use crate::{
-    Binary, Client, DEADLINE, Ended, Launch, Log, Process, Response, TempDir, Tls, header, request,
-    tls, wait_until,
+    Binary, Client, Ended, Launch, Log, Message, Process, Response, TempDir, Tls, header, request,
+    tcp, tls, wait_until,
 };
 
 /// A server that runs. Dropping it ends it, and fails the test if it has logged an error or a panic.
 #[derive(Debug)]
 pub struct Server {
+    pub(crate) binary: Binary,
     pub(crate) process: Process,
     pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) config: Arc<ClientConfig>,
@@ -26,6 +27,19 @@ impl Server {
     #[must_use]
     pub fn start(binary: &Binary, line: &str) -> Self {
         Launch::new(binary).line(line).start()
+    }
+
+    /// How to start its successor: the same program, home directory and port.
+    #[must_use]
+    pub fn successor(&self) -> Launch {
+        let launch = Launch::new(&self.binary).home(&self.home);
+        launch.line(&format!("--port {}", self.address().port()))
+    }
+
+    /// How clients and peers name it.
+    #[must_use]
+    pub fn url(&self) -> String {
+        format!("wss://localhost:{}", self.address().port())
     }
 
     /// The first address it listens on; with `--port 0`, of the port it really has.
@@ -52,6 +66,12 @@ impl Server {
         self.process.stderr()
     }
 
+    /// Waits for a warning that holds all of these texts, and gives it.
+    #[track_caller]
+    pub fn wait_for_warning(&self, parts: &[&str]) -> String {
+        self.log().wait_for_all(&[&[" WARN "], parts].concat())
+    }
+
     /// Its home directory.
     #[must_use]
     pub fn home(&self) -> &Arc<TempDir> {
@@ -61,7 +81,7 @@ impl Server {
     /// A plain TCP connection.
     #[must_use]
     pub fn tcp(&self) -> TcpStream {
-        connect(self.address())
+        tcp::connect(self.address())
     }
 
     /// A TLS connection whose end here holds only so much unread, so that the server notices soon
@@ -73,7 +93,7 @@ impl Server {
         let socket = socket2::Socket::new(domain, socket2::Type::STREAM, None).unwrap();
         socket.set_recv_buffer_size(NARROW).unwrap();
         socket.connect(&address.into()).unwrap();
-        tls::connect(prepared(socket.into()), &self.config).expect("TLS handshake")
+        tls::connect(tcp::prepared(socket.into()), &self.config).expect("TLS handshake")
     }
 
     /// A TLS connection.
@@ -91,12 +111,35 @@ impl Server {
     /// A member: its join is over, and what it got until then waits to be received.
     #[must_use]
     pub fn join(&self, uid: &str, channel: &str) -> Client {
+        self.join_with(header(uid, channel))
+    }
+
+    /// The same with this header.
+    #[must_use]
+    pub fn join_with(&self, header: impl Into<Message>) -> Client {
         let mut client = self.open();
-        client.join(uid, channel);
+        client.send_and_settle(header);
         client
     }
 
-    /// The same on a connection whose end here holds only little unread.
+    /// Who sends this as the first message is refused with this code.
+    pub fn assert_refuses(&self, first: impl Into<Message>, code: u16) {
+        let mut client = self.open();
+        client.send(first);
+        client.expect_close(code);
+    }
+
+    /// The texts that a newcomer gets of a channel's history, without announcements.
+    #[must_use]
+    pub fn history(&self, channel: &str) -> Vec<String> {
+        let messages = self.join("reader", channel).leave().into_iter();
+        let texts = messages
+            .filter(Message::is_text)
+            .map(|text| text.to_string());
+        texts.filter(|text| !text.starts_with('{')).collect()
+    }
+
+    /// A member on a connection whose end here holds only little unread.
     #[must_use]
     pub fn join_narrow(&self, uid: &str, channel: &str) -> Client {
         let mut client = Client::open(self.narrow_tls());
@@ -107,8 +150,14 @@ impl Server {
     /// Alice and bob, who know of each other and have nothing more to receive.
     #[must_use]
     pub fn join_two(&self, channel: &str) -> (Client, Client) {
+        self.join_across(self, channel)
+    }
+
+    /// The same with bob at another server.
+    #[must_use]
+    pub fn join_across(&self, other: &Self, channel: &str) -> (Client, Client) {
         let mut alice = self.join("alice", channel);
-        let mut bob = self.join("bob", channel);
+        let mut bob = other.join("bob", channel);
         alice.expect([header("bob", channel)]);
         bob.expect([header("alice", channel)]);
         (alice, bob)
@@ -141,6 +190,12 @@ impl Server {
         let line = self.log().wait_for("metrics are at http://");
         let (_, rest) = line.split_once("http://").unwrap();
         rest.strip_suffix("/metrics").unwrap().parse().unwrap()
+    }
+
+    /// Its answer there to a request such as `GET /metrics`.
+    pub fn ask_metrics(&self, line: &str) -> Response {
+        let text = format!("{line} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        request(tcp::connect(self.metrics_address()), text.as_bytes())
     }
 
     /// Resident memory in bytes, now or at its peak.
@@ -272,18 +327,6 @@ impl Drop for Server {
         let bad = bad.concat();
         assert!(bad.is_empty(), "the server logged {bad:#?}");
     }
-}
-
-fn connect(address: SocketAddr) -> TcpStream {
-    prepared(TcpStream::connect_timeout(&address, DEADLINE).expect("TCP connection"))
-}
-
-/// Has a connection not wait to fill segments, and give up waiting after [`DEADLINE`].
-fn prepared(stream: TcpStream) -> TcpStream {
-    stream.set_nodelay(true).unwrap();
-    stream.set_read_timeout(Some(DEADLINE)).unwrap();
-    stream.set_write_timeout(Some(DEADLINE)).unwrap();
-    stream
 }
 
 /// Bytes that [`Server::narrow_tls`] takes without anybody reading them.

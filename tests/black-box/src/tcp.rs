@@ -1,8 +1,23 @@
 //! TCP connections from the client's end.
 
 use std::io::{ErrorKind, Read};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
+
+use crate::DEADLINE;
+
+/// A connection that gives up waiting after [`DEADLINE`].
+pub fn connect(address: impl Into<SocketAddr>) -> TcpStream {
+    prepared(TcpStream::connect_timeout(&address.into(), DEADLINE).expect("TCP connection"))
+}
+
+/// Has a connection not wait to fill segments, and give up waiting after [`DEADLINE`].
+pub(crate) fn prepared(stream: TcpStream) -> TcpStream {
+    stream.set_nodelay(true).unwrap();
+    stream.set_read_timeout(Some(DEADLINE)).unwrap();
+    stream.set_write_timeout(Some(DEADLINE)).unwrap();
+    stream
+}
 
 /// Makes the connection end with a reset when it is dropped.
 pub fn reset(stream: &TcpStream) {

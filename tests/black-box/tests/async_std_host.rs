@@ -14,25 +14,16 @@ use super::stall::a_replay_that_nobody_takes;
 
 tests_of! {
     async_std: &black_box::ASYNC_STD;
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
+    #![ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     a_client_that_sends_all_at_once,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     a_replay_that_nobody_takes,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     a_flood_of_pings,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     half_open_handshakes,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     resets_everywhere,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     everybody_is_told,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     clients_that_do_not_answer,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     violations,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     a_refused_handshake,
-    #[ignore = "builds a workspace of its own with async-std: run by .ci/run"]
     what_it_has_not_is_refused,
 }
 

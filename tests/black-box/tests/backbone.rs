@@ -1,39 +1,31 @@
 //! Servers that share their channels through a database.
 
-use black_box::{
-    Binary, Certificate, Engine, Launch, PEER_KEY, Pair, Server, TempDir, header, pairs,
-};
+use black_box::{Certificate, Engine, Launch, PEER_KEY, Pair, Server, TempDir, header, pairs};
 
 pairs! {
-    #[ignore = "needs redis-server: run by .ci/run"]
+    #![ignore = "needs redis-server: run by .ci/run"]
     messages_and_history_cross,
-    #[ignore = "needs redis-server: run by .ci/run"]
     the_engine_goes_and_comes_back,
-    #[ignore = "needs redis-server: run by .ci/run"]
     with_tls_and_a_password,
-    #[ignore = "needs redis-server: run by .ci/run"]
     with_the_user_of_the_docs,
 }
 
-fn start(binary: &Binary, engine: &Engine) -> Server {
-    let server = Launch::new(binary)
-        .args(&["--backbone", engine.url()])
-        .start();
-    server.log().wait_for(&linked(engine));
-    server
-}
-
-fn linked(engine: &Engine) -> String {
-    format!("linked to peer {}", engine.url())
+/// A server of each program, linked to the engine, by this option or variable.
+fn start(pair: &Pair, engine: &Engine, setting: &str) -> [Server; 2] {
+    [&pair.0, &pair.1].map(|binary| {
+        let server = Launch::new(binary).line(setting).start();
+        let linked = format!("linked to peer {}", engine.url());
+        server.log().wait_for(&linked);
+        server
+    })
 }
 
 /// G2: a message sent at one server arrives at the other, a long one too, and newcomers get the history.
 fn messages_and_history_cross(pair: &Pair) {
     let engine = Engine::start();
-    let [one, other] = [&pair.0, &pair.1].map(|binary| start(binary, &engine));
+    let [one, other] = start(pair, &engine, &format!("--backbone {}", engine.url()));
     let mut alice = one.join("alice", "c");
-    alice.send("first");
-    alice.settle();
+    alice.send_and_settle("first");
     let mut bob = other.join("bob", "c");
     bob.expect([header("alice", "c"), "first".to_owned()]);
     alice.expect([header("bob", "c")]);
@@ -44,10 +36,8 @@ fn messages_and_history_cross(pair: &Pair) {
         bob.expect(["y".repeat(length)]);
     }
     for server in [&one, &other] {
-        assert_eq!(
-            server.get("/healthz").text(),
-            "ok\nlinks=1 upstream=1 hops=1\n"
-        );
+        let health = server.get("/healthz");
+        assert_eq!(health.text(), "ok\nlinks=1 upstream=1 hops=1\n");
     }
     assert!(alice.leave().is_empty() && bob.leave().is_empty());
 }
@@ -55,19 +45,12 @@ fn messages_and_history_cross(pair: &Pair) {
 /// Without the engine each server goes on by itself. When it is back, without what it knew, the rest crosses.
 fn the_engine_goes_and_comes_back(pair: &Pair) {
     let mut engine = Engine::start();
-    let [one, other] = [&pair.0, &pair.1].map(|binary| start(binary, &engine));
-    let mut alice = one.join("alice", "c");
-    let mut bob = other.join("bob", "c");
-    bob.expect([header("alice", "c")]);
-    alice.expect([header("bob", "c")]);
+    let [one, other] = start(pair, &engine, &format!("--backbone {}", engine.url()));
+    let (mut alice, mut bob) = one.join_across(&other, "c");
     engine.kill();
     for server in [&one, &other] {
-        server
-            .log()
-            .wait_for_warning(&[engine.url(), "it closed the connection"]);
-        server
-            .log()
-            .wait_for_warning(&[engine.url(), "nobody listens"]);
+        server.wait_for_warning(&[engine.url(), "it closed the connection"]);
+        server.wait_for_warning(&[engine.url(), "nobody listens"]);
     }
     let mut carol = one.join("carol", "c");
     carol.expect([header("alice", "c"), header("bob", "c")]);
@@ -90,24 +73,16 @@ fn with_tls_and_a_password(pair: &Pair) {
     let trusting = launch(&pair.0).args(&["--peer-fingerprint", &certificate.fingerprint()]);
     // Each server has its own peer key.
     let one = trusting.env(PEER_KEY.0, PEER_KEY.1).start();
-    let other = launch(&pair.1)
-        .args(&[
-            "--peer-ca",
-            &dir.path().join("engine.cert").display().to_string(),
-        ])
-        .start();
+    let authority = format!("--peer-ca {}/engine.cert", dir.path().display());
+    let other = launch(&pair.1).line(&authority).start();
     let linked = format!("linked to peer {}/1", engine.url());
     for server in [&one, &other] {
         server.log().wait_for(&linked);
     }
-    let mut alice = one.join("alice", "c");
-    let mut bob = other.join("bob", "c");
-    bob.expect([header("alice", "c")]);
-    alice.expect([header("bob", "c")]);
-    let strict = launch(&pair.0)
-        .args(&["--peer-fingerprint", &"ab".repeat(32)])
-        .start();
-    strict.log().wait_for_warning(&["has another fingerprint"]);
+    let _members = one.join_across(&other, "c");
+    let wrong = format!("--peer-fingerprint {}", "ab".repeat(32));
+    let strict = launch(&pair.0).line(&wrong).start();
+    strict.wait_for_warning(&["has another fingerprint"]);
     for server in [one, other, strict] {
         assert_eq!(server.log().count("hush"), 0);
     }
@@ -121,15 +96,8 @@ fn with_the_user_of_the_docs(pair: &Pair) {
     let line = lines.find(|line| line.starts_with("ACL SETUSER mles "));
     assert_eq!(engine.execute(line.unwrap()), "+OK");
     let url = engine.url().replace("redis://", "redis://mles:PASSWORD@");
-    let [one, other] = [&pair.0, &pair.1].map(|binary| {
-        let server = Launch::new(binary).env("MLES_BACKBONE", &url).start();
-        server.log().wait_for(&linked(&engine));
-        server
-    });
-    let mut alice = one.join("alice", "c");
-    let mut bob = other.join("bob", "c");
-    bob.expect([header("alice", "c")]);
-    alice.expect([header("bob", "c")]);
+    let [one, other] = start(pair, &engine, &format!("MLES_BACKBONE={url}"));
+    let (mut alice, mut bob) = one.join_across(&other, "c");
     alice.send("hello");
     bob.expect(["hello"]);
 

@@ -1,9 +1,7 @@
 //! A server that is bridged to one that knows no peering: what crosses, what does not, and what is said when it does
 //! not work. The other one is a server of ours that takes no peers, or the public one.
 
-use black_box::{
-    Binary, Launch, Message, Pair, Server, fingerprint, header, pairs, peer_url, suite, unused_port,
-};
+use black_box::{Binary, Launch, Message, Pair, Server, fingerprint, header, pairs, suite};
 
 pairs! {
     messages_cross_both_ways,
@@ -11,12 +9,11 @@ pairs! {
 
 suite! {
     what_is_wrong_is_told,
-    nobody_there,
 }
 
 /// A server that is bridged to another, whose certificate it knows by its fingerprint.
 fn bridged(binary: &Binary, far: &Server) -> Launch {
-    let (url, known) = (peer_url(far), fingerprint(far));
+    let (url, known) = (far.url(), fingerprint(far));
     Launch::new(binary).line(&format!("--bridge {url} --peer-fingerprint {known}"))
 }
 
@@ -52,30 +49,17 @@ fn what_is_wrong_is_told(binary: &Binary) {
     let warning = |launch: Launch, parts: &[&str]| {
         let near = launch.start();
         let _alice = near.join("alice", "c");
-        near.log().wait_for_warning(parts);
+        near.wait_for_warning(parts);
     };
     let keyed = Server::start(binary, "MLES_KEY=another");
-    let url = peer_url(&keyed);
+    let url = keyed.url();
     let another = "its clients' key is another one";
     warning(bridged(binary, &keyed), &[another, &url]);
     let unknown = Launch::new(binary).args(&["--bridge", &url]);
-    warning(
-        unknown,
-        &["its certificate is not trusted: ", "--peer-fingerprint"],
-    );
+    let untrusted = "its certificate is not trusted: ";
+    warning(unknown, &[untrusted, "--peer-fingerprint"]);
     // No WebSocket is granted to who may not have a session.
     let full = Server::start(binary, "--max-sessions 1");
     let _last = full.join("last", "c");
     warning(bridged(binary, &full), &["HTTP 503", "it has no room now"]);
-}
-
-/// It is told of once, however often it is tried.
-fn nobody_there(binary: &Binary) {
-    let bridge = format!("wss://localhost:{}", unused_port());
-    let near = Server::start(binary, &format!("--bridge {bridge}"));
-    let _alice = near.join("alice", "c");
-    let away = "cannot be reached: nobody listens";
-    near.log().wait_for_warning(&[away, &bridge]);
-    near.log().wait_for_count(3, "nobody listens");
-    assert_eq!(near.log().with(&[" WARN ", "nobody listens"]).len(), 1);
 }

@@ -1,58 +1,38 @@
 //! The page in a real browser: Chromium, or what `MLES_BROWSER` says.
 
-use std::sync::Arc;
-
 use serde_json::json;
 
-use black_box::{Binary, Browser, Launch, Message, Server, Signal, Tab, TempDir, suite};
+use black_box::{ALICE, ALICES_KEY, Binary, Browser, Message, Server, Signal, Tab, suite};
 
 mod proxy;
 
 use proxy::Proxy;
 
 suite! {
-    #[ignore = "needs chromium-driver: run by .ci/run"]
+    #![ignore = "needs chromium-driver: run by .ci/run"]
     two_pages_talk,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_key_that_is_asked_for,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     one_name_on_two_devices,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     what_is_missing,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     what_is_new,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_reload,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_reload_in_the_middle,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     who_is_here,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     notifications,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_photo,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_screenshot,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     who_comes_back,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_server_that_is_killed,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     a_connection_that_is_dead,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     below_a_path,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     writing,
-    #[ignore = "needs chromium-driver: run by .ci/run"]
     reading_in_the_middle,
 }
 
 /// Two pages join, talk, exchange an image, one is loaded anew, and the server restarts under them.
 /// A program that knows nothing of the page's convention takes part.
 fn two_pages_talk(binary: &Binary) {
-    let home = Arc::new(TempDir::new());
-    let server = Launch::new(binary).home(&home).start();
-    let port = server.address().port().to_string();
+    let server = Server::start(binary, "");
     let browser = Browser::start();
     let (alice, bob) = (browser.open(), browser.open());
 
@@ -75,7 +55,7 @@ fn two_pages_talk(binary: &Binary) {
 
     // An image.
     let image = image();
-    bob.type_into("#file", &home.file("image.png", &image));
+    bob.type_into("#file", &server.home().file("image.png", &image));
     bob.wait_for("!document.getElementById('attached').hidden");
     say(&bob, "");
     alice.wait_for("document.querySelector('.message .picture img')?.naturalWidth === 2");
@@ -94,7 +74,9 @@ fn two_pages_talk(binary: &Binary) {
     // A file that is none is refused.
     bob.type_into(
         "#file",
-        &home.file("image.svg", "<svg xmlns='http://www.w3.org/2000/svg'/>"),
+        &server
+            .home()
+            .file("image.svg", "<svg xmlns='http://www.w3.org/2000/svg'/>"),
     );
     bob.wait_for("document.getElementById('say-hint').textContent.includes('Only images')");
 
@@ -132,16 +114,14 @@ fn two_pages_talk(binary: &Binary) {
 
     // The server restarts; what is written meanwhile is kept.
     terminal.leave();
+    let successor = server.successor();
     server.stop();
     for tab in [&alice, &bob] {
         tab.wait_for("document.body.dataset.status === 'waiting'");
     }
     say(&alice, "Still there?");
     alice.wait_for("document.querySelector('[data-sending=pending]') !== null");
-    let server = Launch::new(binary)
-        .home(&home)
-        .args(&["--port", &port])
-        .start();
+    let server = successor.start();
     bob.wait_for(&has("alice", "Still there?"));
     alice.wait_for("document.querySelector('[data-sending=pending]') === null");
     say(&bob, "Here I am.");
@@ -171,7 +151,7 @@ fn a_key_that_is_asked_for(binary: &Binary) {
     assert_eq!(tab.value("location.hash"), "#channel=example");
     // The key changes, and with it the name: what is written goes along.
     say(&tab, "one");
-    let (home, port) = (server.home().clone(), server.address().port().to_string());
+    let successor = server.successor();
     let refused = |log: Vec<String>| {
         let lines = log.into_iter().filter(|line| line.contains(" refused "));
         lines
@@ -181,12 +161,7 @@ fn a_key_that_is_asked_for(binary: &Binary) {
     assert_eq!(refused(server.stop().stderr), [true]);
     tab.wait_for("document.body.dataset.status === 'waiting'");
     say(&tab, "two");
-    let server = Launch::new(binary)
-        .home(&home)
-        .args(&["--port", &port])
-        .env("MLES_KEY", "other")
-        .env("RUST_LOG", "info")
-        .start();
+    let server = successor.line("MLES_KEY=other RUST_LOG=info").start();
     tab.wait_for("document.body.dataset.status === 'refused'");
     tab.reload();
     tab.wait_for("document.getElementById('join-hint').textContent.includes('asks for a key')");
@@ -221,8 +196,7 @@ fn one_name_on_two_devices(binary: &Binary) {
 fn what_is_missing(binary: &Binary) {
     let server = Server::start(binary, "--limit 2");
     let mut bob = server.join("bob", "example");
-    bob.send("bob: one");
-    bob.settle();
+    bob.send_and_settle("bob: one");
     let browser = Browser::start();
     let tab = browser.open();
     join(&tab, &server, "alice", "");
@@ -304,10 +278,10 @@ fn what_is_new(binary: &Binary) {
 
 /// Name, key, what was read, what is half written and what waits to be sent: all is there again.
 fn a_reload(binary: &Binary) {
-    let server = Server::start(binary, "MLES_KEY=mles-devel-frank");
+    let server = Server::start(binary, &format!("MLES_KEY={ALICES_KEY}"));
     let browser = Browser::start();
     let tab = browser.open();
-    join(&tab, &server, "carol", "mles-devel-frank");
+    join(&tab, &server, "carol", ALICES_KEY);
     say(&tab, "one");
     tab.type_into("#say", "\u{e013}"); // arrow up
     assert_eq!(tab.value("document.getElementById('say').value"), "one");
@@ -334,14 +308,12 @@ fn a_reload(binary: &Binary) {
     let kept = tab.value("location.href + JSON.stringify(localStorage)");
     let kept = kept.as_str().unwrap();
     assert!(
-        kept.contains("carol") && !kept.contains("mles-devel-frank"),
+        kept.contains("carol") && !kept.contains(ALICES_KEY),
         "{kept}"
     );
 
     // What comes while the page is away is new, and what it could not send is sent.
-    let mut alice = server.open();
-    alice.send(r#"{"uid":"alice","channel":"example","auth":"cddd69d5f9771d66"}"#);
-    alice.settle();
+    let mut alice = server.join_with(ALICE);
     alice.expect(["carol: one", r#"{"uid":"carol","channel":"example"}"#]);
     tab.wait_for("document.querySelector('.note:last-child')?.textContent === 'alice joined'");
     tab.run(
@@ -352,8 +324,7 @@ fn a_reload(binary: &Binary) {
         &[],
     );
     tab.wait_for("document.querySelector('[data-sending=pending]') !== null");
-    alice.send("alice: three");
-    alice.settle();
+    alice.send_and_settle("alice: three");
     tab.reload();
     tab.wait_for(&has("alice", "three"));
     alice.expect([r#"{"uid":"carol","channel":"example"}"#, "carol: two"]);
@@ -583,8 +554,7 @@ fn who_comes_back(binary: &Binary) {
         &[],
     );
     tab.wait_for("document.body.dataset.status === 'waiting'");
-    terminal.send("terminal: three");
-    terminal.settle();
+    terminal.send_and_settle("terminal: three");
     say(&tab, "four");
     tab.run("dispatchEvent(new Event('online'))", &[]);
     terminal.expect([r#"{"uid":"alice","channel":"example"}"#, "alice: four"]);
@@ -601,9 +571,7 @@ fn who_comes_back(binary: &Binary) {
 
 /// A connection that ends without a close frame.
 fn a_server_that_is_killed(binary: &Binary) {
-    let home = Arc::new(TempDir::new());
-    let mut server = Launch::new(binary).home(&home).start();
-    let port = server.address().port().to_string();
+    let mut server = Server::start(binary, "");
     let browser = Browser::start();
     let tab = browser.open();
     join(&tab, &server, "alice", "");
@@ -618,10 +586,7 @@ fn a_server_that_is_killed(binary: &Binary) {
     server.signal(Signal::KILL);
     server.wait();
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
-    let server = Launch::new(binary)
-        .home(&home)
-        .args(&["--port", &port])
-        .start();
+    let server = server.successor().start();
     // The history is gone, so nobody can tell: it is not sent by itself.
     tab.wait_for("document.querySelector('[data-sending=doubt] button') !== null");
     let mut bob = server.join("bob", "example");
@@ -675,8 +640,7 @@ fn a_connection_that_is_dead(binary: &Binary) {
     say(&tab, "one");
     bob.expect([r#"{"uid":"alice","channel":"example"}"#, "alice: one"]);
     proxy.forget();
-    bob.send("bob: two");
-    bob.settle();
+    bob.send_and_settle("bob: two");
     say(&tab, "three");
     tab.run(wake, &[]);
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");

@@ -1,14 +1,13 @@
 //! The certificate: made here and kept, or the operator's own.
 
 use std::fs;
-use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
 use black_box::{
     Binary, Certificate, Launch, Server, Signal, TempDir, fingerprint_of, header, request, suite,
-    tls,
+    tcp, tls,
 };
 
 suite! {
@@ -69,15 +68,11 @@ fn a_certificate_for_the_network(binary: &Binary) {
         format!(" talk wss://192.0.2.7:{port} "),
         format!("mles listens on https://192.0.2.7:{port}/ ("),
     ] {
-        assert_eq!(
-            server.stdout().count(&url),
-            1,
-            "{url}: {:#?}",
-            server.stdout().lines()
-        );
+        let stdout = server.stdout();
+        assert_eq!(stdout.count(&url), 1, "{url}: {:#?}", stdout.lines());
     }
-    server.log().wait_for_warning(&["without a shared key"]);
-    let tcp = || TcpStream::connect(("127.0.0.1", port)).unwrap();
+    server.wait_for_warning(&["without a shared key"]);
+    let tcp = || tcp::connect(([127, 0, 0, 1], port));
     let certificate = tls::certificate(&tls::connect(tcp(), &tls::config()).unwrap());
     let config = tls::config_trusting(certificate);
     for name in ["192.0.2.7", "nas.local", "localhost"] {
@@ -102,9 +97,7 @@ fn a_certificate_that_cannot_be_kept(binary: &Binary) {
     ] {
         let server = launch.start();
         server.assert_serves();
-        server
-            .log()
-            .wait_for_warning(&["is lost when the server stops"]);
+        server.wait_for_warning(&["is lost when the server stops"]);
         assert_eq!(server.log().count(" WARN "), 1);
     }
 }

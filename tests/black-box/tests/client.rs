@@ -3,17 +3,13 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
-use black_box::{Binary, Ended, Message, Server, Tool};
+use black_box::{Binary, Ended, Tool};
 
 mod library;
 mod receiving;
 mod refusals;
 mod sending;
 mod talking;
-
-fn url(server: &Server) -> String {
-    format!("wss://localhost:{}", server.address().port())
-}
 
 /// A client program on the channel `c` of any server, with more options: words with one space between them.
 fn start(client: &Binary, command: &str, url: &str, options: &str) -> Tool {
@@ -40,14 +36,4 @@ fn lines(numbers: RangeInclusive<u32>) -> String {
 /// The same numbers as messages.
 fn texts(numbers: RangeInclusive<u32>) -> Vec<String> {
     numbers.map(|number| number.to_string()).collect()
-}
-
-/// What a newcomer gets, by the channel's order.
-fn history(server: &Server) -> Vec<String> {
-    let messages = server.join("newcomer", "c").leave();
-    let texts = messages.iter().filter_map(|message| match message {
-        Message::Text(text) if !text.starts_with('{') => Some(text.to_string()),
-        _ => None,
-    });
-    texts.collect()
 }

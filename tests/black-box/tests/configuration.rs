@@ -175,5 +175,5 @@ fn logs_as_json(binary: &Binary) {
         .wait_for_all(&["\"level\":\"WARN\"", "MLES_LIMT"]);
     // The option wins here too.
     let server = Server::start(binary, &format!("{variables} --log-format text"));
-    server.log().wait_for_warning(&["MLES_LIMT"]);
+    server.wait_for_warning(&["MLES_LIMT"]);
 }

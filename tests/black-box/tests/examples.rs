@@ -5,7 +5,7 @@ use black_box::{Binary, Browser, Launch, SMOL, Server, Tool, fingerprint, header
 #[test]
 fn bot() {
     let server = Server::start(&SMOL, "");
-    let bot = start("bot", &[&url(&server), "lobby", &fingerprint(&server)], &[]);
+    let bot = start("bot", &[&server.url(), "lobby", &fingerprint(&server)], &[]);
     bot.stderr().wait_for("connected");
     let mut alice = server.join("alice", "lobby");
     alice.expect([
@@ -20,7 +20,7 @@ fn bot() {
 #[test]
 fn notify() {
     let server = Server::start(&SMOL, "");
-    let args = [&url(&server), "lobby", "disk full", &fingerprint(&server)];
+    let args = [&server.url(), "lobby", "disk full", &fingerprint(&server)];
     start("notify", &args, &[]).wait().assert_code(0);
     let mut alice = server.join("alice", "lobby");
     alice.expect([&*header("notify", "lobby"), "disk full"]);
@@ -33,7 +33,7 @@ fn websocket() {
     let certificate = server.home().path().join("mles/local.pem");
     let certificate = ("SSL_CERT_FILE", certificate.to_str().unwrap());
     let join = |name, key| {
-        let args = [&url(&server), "lobby", name];
+        let args = [&server.url(), "lobby", name];
         start("websocket", &args, &[certificate, ("MLES_KEY", key)])
     };
     let mut alice = join("alice", "secret");
@@ -76,8 +76,4 @@ fn start(name: &'static str, args: &[&str], variables: &[(&str, &str)]) -> Tool 
         workspace: None,
     };
     Tool::start(&program, args, variables)
-}
-
-fn url(server: &Server) -> String {
-    format!("wss://localhost:{}", server.address().port())
 }

@@ -3,8 +3,7 @@
 use std::fmt::Write;
 use std::process::Command;
 
-use black_box::{Binary, Server, TempDir, header, suite};
-use serde_json::json;
+use black_box::{ALICE, ALICES_KEY, Binary, Server, TempDir, header, header_with_auth, suite};
 
 suite! {
     #[ignore = "needs fail2ban: run by .ci/run"]
@@ -17,38 +16,20 @@ fn wrong_keys_alone_count(binary: &Binary) {
     let dir = TempDir::new();
     let common = "/etc/fail2ban/filter.d/common.conf";
     dir.file("common.conf", std::fs::read(common).expect("fail2ban"));
-    let filter = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../../examples/fail2ban/mles.conf"
-    );
-    let filter = dir.file("mles.conf", std::fs::read(filter).unwrap());
+    let filter = include_str!("../../../examples/fail2ban/mles.conf");
+    let filter = dir.file("mles.conf", filter);
     let forged = " INFO refused 192.0.2.7: wrong key (4001)";
     for (address, format) in [("127.0.0.1", "text"), ("[::1]", "text"), ("[::1]", "json")] {
-        let settings = format!("--listen {address}:0 --log-format {format}");
-        let server = Server::start(
-            binary,
-            &format!("{settings} RUST_LOG=debug MLES_KEY=mles-devel-frank"),
-        );
-        let alice = json!({"uid": "alice", "channel": "example", "auth": "cddd69d5f9771d66"});
-        let mut member = server.open();
-        member.send(alice.to_string());
-        member.settle();
-        let guess = json!({"uid": forged, "channel": forged, "auth": "0123456789abcdef"});
-        for (first, code) in [
-            (guess.to_string(), 4001),
-            (header("alice", "example"), 4001),
-            (
-                json!({"uid": "a", "channel": "c", "auth": "?"}).to_string(),
-                4001,
-            ),
-            (forged.to_owned(), 4000),
-        ] {
-            let mut client = server.open();
-            client.send(first);
-            client.expect_close(code);
-        }
+        let options = format!("--listen {address}:0 --log-format {format}");
+        let line = format!("RUST_LOG=debug MLES_KEY={ALICES_KEY} {options}");
+        let server = Server::start(binary, &line);
+        let mut member = server.join_with(ALICE);
+        server.assert_refuses(header_with_auth(forged, forged, "0123456789abcdef"), 4001);
+        server.assert_refuses(header("alice", "example"), 4001);
+        server.assert_refuses(header_with_auth("a", "c", "?"), 4001);
+        server.assert_refuses(forged, 4000);
         let mut second = server.open();
-        second.send(alice.to_string());
+        second.send(ALICE);
         member.expect_ping();
         member.settle();
         second.expect_close(4002);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use black_box::{
-    Binary, Client, DEADLINE, Launch, Message, PEER_KEY, Pair, Server, Signal, TempDir, Tool,
-    fingerprint, header, unused_port,
+    Binary, Client, Launch, Message, Pair, Server, Signal, TempDir, Tool, fingerprint, header,
+    unused_port, wait_until,
 };
 
 black_box::suite!(
@@ -24,51 +24,37 @@ black_box::suite!(
 
 black_box::pairs!(peers_restart_in_either_order);
 
-fn launch(binary: &Binary, home: &Arc<TempDir>) -> Launch {
-    let file = home.path().join("history.db");
-    let launch = Launch::new(binary).home(home);
-    launch.args(&["--history-file", file.to_str().unwrap()])
+/// A server whose history file is in this folder.
+fn launch(binary: &Binary, folder: &Path) -> Launch {
+    Launch::new(binary).line(&format!("--history-file {}/history.db", folder.display()))
 }
 
-/// What a newcomer gets of the history, without announcements.
-fn replay(server: &Server, channel: &str) -> Vec<String> {
-    let mut reader = server.join("reader", channel);
-    let texts = reader.recv_until_settled().into_iter();
-    let texts = texts.map(|message| message.into_text().unwrap().to_string());
-    texts.filter(|text| !text.starts_with('{')).collect()
+/// Alice says this in the room, and is gone.
+fn say(server: &Server, messages: &[Message]) {
+    let mut alice = server.join("alice", "room");
+    alice.send_all(messages.iter().cloned());
+    alice.settle();
 }
 
 fn stopped(binary: &Binary) {
-    let home = Arc::new(TempDir::new());
-    let server = launch(binary, &home).start();
-    let mut alice = server.join("alice", "room");
-    alice.send("one");
-    alice.send(Message::Binary(vec![0, 255].into()));
-    alice.settle();
-    drop(alice);
+    let home = TempDir::new();
+    let start = || launch(binary, home.path()).start();
+    let said = [Message::text("one"), Message::binary(vec![0, 255])];
+    let server = start();
+    say(&server, &said);
     server.stop().assert_code(0);
-    let server = launch(binary, &home).start();
+    let server = start();
     let mut bob = server.join("bob", "room");
-    bob.expect([
-        header("alice", "room").into(),
-        Message::from("one"),
-        Message::Binary(vec![0, 255].into()),
-    ]);
+    bob.expect([header("alice", "room")]);
+    bob.expect(said.clone());
     // New messages follow.
-    let mut alice = server.join("alice", "room");
-    alice.send("two");
-    alice.settle();
-    drop((alice, bob));
+    say(&server, &["two".into()]);
+    drop(bob);
     server.stop().assert_code(0);
-    let server = launch(binary, &home).start();
+    let server = start();
     let mut carol = server.join("carol", "room");
-    carol.expect([
-        Message::from("one"),
-        Message::Binary(vec![0, 255].into()),
-        header("bob", "room").into(),
-        header("alice", "room").into(),
-        "two".into(),
-    ]);
+    carol.expect(said);
+    carol.expect([header("bob", "room"), header("alice", "room"), "two".into()]);
 }
 
 fn killed(binary: &Binary) {
@@ -82,15 +68,15 @@ fn killed_a_hundred_times(binary: &Binary) {
 /// Some members send as fast as the server accepts. After `kill -9`, all that was accepted 2 s before is there.
 fn kill_under_load(binary: &Binary, times: usize) {
     const SENDERS: usize = 4;
-    let home = Arc::new(TempDir::new());
+    let home = TempDir::new();
     let mut next = [0_usize; SENDERS];
     // For each sender: numbers that have to be there, and numbers that it sent.
     let mut expected: Vec<Vec<(usize, usize)>> = vec![Vec::new(); SENDERS];
     for round in 0..=times {
         let options = "--limit 1000000 --history-bytes 1GiB --history-channel-bytes 200MiB";
-        let server = launch(binary, &home).line(options).start();
+        let server = launch(binary, home.path()).line(options).start();
         for (sender, runs) in expected.iter().enumerate() {
-            let found = replay(&server, &format!("room {sender}"));
+            let found = server.history(&format!("room {sender}"));
             check(&found, runs, round);
         }
         if round == times {
@@ -143,20 +129,14 @@ fn check(found: &[String], runs: &[(usize, usize)], round: usize) {
         let missing = format!("round {round}, run {number}: {expected} of {first}..{end}");
         assert!(expected >= *end, "{missing}");
     }
-    assert_eq!(
-        at,
-        numbers.len(),
-        "round {round}: {:?}",
-        &numbers[at..(at + 3).min(numbers.len())]
-    );
+    assert_eq!(numbers.get(at), None, "round {round}: at {at}");
 }
 
 /// The file that the first version with this format has left. It opens in all later ones.
 fn opens_version_1(binary: &Binary) {
-    let home = Arc::new(TempDir::new());
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/history/version-1.db");
-    std::fs::copy(file, home.path().join("history.db")).unwrap();
-    let server = launch(binary, &home).start();
+    let home = TempDir::new();
+    home.file("history.db", include_bytes!("history/version-1.db"));
+    let server = launch(binary, home.path()).start();
     let mut reader = server.join("reader", "room");
     reader.expect([
         header("alice", "room").into(),
@@ -165,35 +145,30 @@ fn opens_version_1(binary: &Binary) {
         header("bob", "room").into(),
         Message::from("größer"),
     ]);
-    assert_eq!(replay(&server, "another room"), [""]);
+    assert_eq!(server.history("another room"), [""]);
 }
 
 fn no_file_stops_the_server(binary: &Binary) {
+    let home = TempDir::new();
+    let path = |name| home.path().join(name);
+    home.file("damaged", "x".repeat(5000));
+    std::fs::create_dir(path("directory")).unwrap();
     let newer =
         "PRAGMA application_id = 0x4d6c6573; PRAGMA user_version = 9; CREATE TABLE new (id)";
+    let made = Command::new("sqlite3")
+        .arg(path("newer"))
+        .arg(newer)
+        .status();
     for (name, warning) in [
         ("damaged", "is damaged"),
         ("newer", "newer version"),
         ("directory", "can't write to"),
         ("missing/history.db", "can't write to"),
     ] {
-        let home = Arc::new(TempDir::new());
-        let file = home.path().join(name);
-        match name {
-            "damaged" => std::fs::write(&file, "x".repeat(5000)).unwrap(),
-            "newer" => {
-                let status = Command::new("sqlite3").arg(&file).arg(newer).status();
-                if status.is_err() {
-                    continue; // Without the program, the unit tests have to do.
-                }
-            }
-            "directory" => std::fs::create_dir(&file).unwrap(),
-            _ => {}
+        if name == "newer" && made.is_err() {
+            continue; // Without the program, the unit tests have to do.
         }
-        let launch = Launch::new(binary).home(&home);
-        let server = launch
-            .args(&["--history-file", file.to_str().unwrap()])
-            .start();
+        let server = Server::start(binary, &format!("--history-file {}", path(name).display()));
         server.log().wait_for(warning);
         server.assert_serves();
         server.stop().assert_code(0);
@@ -202,44 +177,34 @@ fn no_file_stops_the_server(binary: &Binary) {
 
 /// What is on it is read then, and nothing of it is lost.
 fn a_disk_that_comes_later(binary: &Binary) {
-    let home = Arc::new(TempDir::new());
+    let home = TempDir::new();
     let (away, place) = (home.path().join("away"), home.path().join("place"));
     std::fs::create_dir(&away).unwrap();
-    let start = |folder: &Path| {
-        let file = folder.join("history.db");
-        let launch = Launch::new(binary).home(&home);
-        launch
-            .args(&["--history-file", file.to_str().unwrap()])
-            .start()
-    };
+    let start = |folder: &Path| launch(binary, folder).start();
     let server = start(&away);
-    let mut alice = server.join("alice", "room");
-    alice.send("old");
-    alice.settle();
-    drop(alice);
+    say(&server, &["old".into()]);
     server.stop().assert_code(0);
 
     let server = start(&place);
     let mut bob = server.join("bob", "room");
-    bob.send("new");
-    bob.settle();
+    bob.send_and_settle("new");
     std::fs::rename(away, &place).unwrap();
     server.log().wait_for("it is complete again");
-    assert_eq!(replay(&server, "room"), ["old", "new"]);
+    assert_eq!(server.history("room"), ["old", "new"]);
     // Members do not get restored messages.
     bob.expect([header("reader", "room")]);
     drop(bob);
     server.stop().assert_code(0);
-    assert_eq!(replay(&start(&place), "room"), ["old", "new"]);
+    assert_eq!(start(&place).history("room"), ["old", "new"]);
 }
 
 /// While the server runs.
 fn a_command_shows_and_deletes(binary: &Binary) {
     // The list shows what can't be seen.
     let (private, listed) = ("private\u{200b}", "private\\u{200b}");
-    let home = Arc::new(TempDir::new());
+    let home = TempDir::new();
     let file = home.path().join("history.db");
-    let server = launch(binary, &home).start();
+    let server = launch(binary, home.path()).start();
     let mut alice = server.join("alice", "room");
     let mut bob = server.join("bob", private);
     alice.send("hello");
@@ -252,64 +217,44 @@ fn a_command_shows_and_deletes(binary: &Binary) {
         Tool::start(binary, &arguments, &[]).wait()
     };
     // What is said comes to the file in transactions, not at once.
-    let began = Instant::now();
-    loop {
-        let table = run(&[]).stdout;
+    let is_complete = |table: &Vec<String>| {
         let rows = table.iter().skip(1).map(|row| {
             let cells: Vec<&str> = row.split_whitespace().collect();
             (cells[0], cells[3])
         });
-        if rows.eq([("2", listed), ("3", "room")]) {
-            break;
-        }
-        assert!(began.elapsed() < DEADLINE, "{table:?}");
-    }
+        rows.eq([("2", listed), ("3", "room")])
+    };
+    wait_until("the list", || run(&[]).stdout, is_complete);
     let lines = run(&["--export", "room"]).stdout;
-    let lines: Vec<serde_json::Value> = lines
-        .iter()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect();
-    assert_eq!(
-        (&lines[1]["payload"], &lines[1]["uid"]),
-        (&"hello".into(), &"alice".into())
-    );
-    assert_eq!(
-        (&lines[2]["base64"], &lines[2]["kind"]),
-        (&"Ynl0ZXM=".into(), &"binary".into())
-    );
+    let line = |at: usize| serde_json::from_str::<serde_json::Value>(&lines[at]).unwrap();
+    assert_eq!(line(1)["payload"], "hello");
+    assert_eq!(line(1)["uid"], "alice");
+    assert_eq!(line(2)["base64"], "Ynl0ZXM=");
+    assert_eq!(line(2)["kind"], "binary");
 
     let done = run(&["--forget", listed]);
-    assert_eq!(done.status.code(), Some(0), "{done:?}");
+    done.assert_code(0);
     assert!(done.stderr.concat().contains("restart"), "{done:?}");
-    let everything = std::fs::read_dir(home.path()).unwrap();
-    for file in everything
-        .map(|file| file.unwrap().path())
-        .filter(|it| it.is_file())
-    {
-        let bytes = std::fs::read(&file).unwrap();
+    for file in std::fs::read_dir(home.path()).unwrap() {
+        let bytes = std::fs::read(file.as_ref().unwrap().path()).unwrap();
         assert!(!bytes.windows(8).any(|it| it == b"password"), "{file:?}");
     }
-    assert_eq!(run(&["--forget", listed]).status.code(), Some(1));
+    run(&["--forget", listed]).assert_code(1);
     // What is said later is news.
-    bob.send("later");
-    bob.settle();
+    bob.send_and_settle("later");
     drop((alice, bob));
     server.stop().assert_code(0);
-    let server = launch(binary, &home).start();
-    assert_eq!(replay(&server, private), ["later"]);
-    assert_eq!(
-        server.join("reader 2", "room").recv_until_settled().len(),
-        3
-    );
+    let server = launch(binary, home.path()).start();
+    assert_eq!(server.history(private), ["later"]);
+    assert_eq!(server.join("reader 2", "room").leave().len(), 3);
 }
 
 /// A file system in memory with room for little, if this user may mount one.
-struct SmallDisk(Arc<TempDir>);
+struct SmallDisk(TempDir);
 
 impl SmallDisk {
     fn new(size: &str) -> Option<Self> {
-        let home = Arc::new(TempDir::new());
-        let disk = Self(home);
+        let disk = Self(TempDir::new());
         let options = format!("size={size}");
         disk.mount(&["-t", "tmpfs", "-o", &options, "none"])
             .then_some(disk)
@@ -327,12 +272,8 @@ impl SmallDisk {
 impl Drop for SmallDisk {
     fn drop(&mut self) {
         // It may never have been mounted.
-        drop(
-            Command::new("umount")
-                .arg("--lazy")
-                .arg(self.0.path())
-                .output(),
-        );
+        let mut umount = Command::new("umount");
+        drop(umount.arg("--lazy").arg(self.0.path()).output());
     }
 }
 
@@ -341,36 +282,28 @@ fn a_full_disk(binary: &Binary) {
         eprintln!("not run: only root can mount a small disk");
         return;
     };
-    let server = launch(binary, &disk.0).start();
+    let server = launch(binary, disk.0.path()).start();
     let mut alice = server.join("alice", "room");
     let text = |number: usize| format!("{number} {}", "x".repeat(10_000));
-    for number in 0..100 {
-        alice.send(text(number));
-    }
+    alice.send_all((0..100).map(text));
     alice.settle();
     server.log().wait_for("can't write to");
     server.assert_serves();
     // Nothing was lost: it is written when there is room.
     assert!(disk.mount(&["-o", "remount,size=20m"]));
     server.log().wait_for("it is complete again");
-    alice.send("last");
-    alice.settle();
+    alice.send_and_settle("last");
     drop(alice);
     server.stop().assert_code(0);
-    let server = launch(binary, &disk.0).start();
+    let server = launch(binary, disk.0.path()).start();
     let expected: Vec<String> = (0..100).map(text).chain(["last".to_owned()]).collect();
-    assert!(replay(&server, "room") == expected);
+    assert!(server.history("room") == expected);
     server.stop().assert_code(0);
 
     // A disk that can only be read still gives what it has.
     assert!(disk.mount(&["-o", "remount,ro"]));
-    let home = Arc::new(TempDir::new());
-    let file = disk.0.path().join("history.db");
-    let launch = Launch::new(binary).home(&home);
-    let server = launch
-        .args(&["--history-file", file.to_str().unwrap()])
-        .start();
-    assert!(replay(&server, "room") == expected);
+    let server = launch(binary, disk.0.path()).start();
+    assert!(server.history("room") == expected);
     server.log().wait_for("can't write to");
 }
 
@@ -380,17 +313,16 @@ fn peers_restart_in_either_order(pair: &Pair) {
     let ports = [unused_port(), unused_port()];
     let file = |at: usize| home.path().join(format!("history-{at}.db"));
     let start = |at: usize, shown: &str| {
-        let launch = Launch::new(pair.node(at)).home(&home);
-        let launch = launch.env(PEER_KEY.0, PEER_KEY.1);
-        let launch = launch.args(&["--history-file", file(at).to_str().unwrap()]);
-        let launch = launch.args(&["--port", &ports[at].to_string()]);
-        let upper = format!("wss://localhost:{}", ports[0]);
-        match at {
-            0 => launch.start(),
-            _ => launch
-                .args(&["--peer", &upper, "--peer-fingerprint", shown])
-                .start(),
-        }
+        let line = format!("--port {} --history-file {}", ports[at], file(at).display());
+        let launch = Launch::new(pair.node(at))
+            .home(&home)
+            .below(&[])
+            .line(&line);
+        let peer = format!(
+            "--peer wss://localhost:{} --peer-fingerprint {shown}",
+            ports[0]
+        );
+        launch.line(if at == 0 { "" } else { &peer }).start()
     };
     let mut sent = Vec::new();
     let talk = |servers: &[Server; 2], sent: &mut Vec<String>| {
@@ -430,10 +362,7 @@ fn peers_restart_in_either_order(pair: &Pair) {
         let servers = servers.map(|(_, server)| server);
         servers[1].log().wait_for("linked to peer");
         for server in &servers {
-            let began = Instant::now();
-            while replay(server, "room") != sent {
-                assert!(began.elapsed() < DEADLINE, "{:?}", replay(server, "room"));
-            }
+            wait_until("the history", || server.history("room"), |all| *all == sent);
         }
         for server in servers {
             server.stop().assert_code(0);

@@ -30,7 +30,7 @@ fn a_flood_of_joins(binary: &Binary) {
     let (mut joined, mut refused) = (0, 0);
     for batch in 0..(CHANNELS + BATCH).div_ceil(BATCH) {
         for number in 0..BATCH {
-            peer.say(&peer.join_of(&format!("{batch}-{number}")));
+            peer.send_join(&format!("{batch}-{number}"));
         }
         while joined + refused < (batch + 1) * BATCH {
             let heard = peer.hear();
@@ -42,7 +42,7 @@ fn a_flood_of_joins(binary: &Binary) {
     assert_eq!(joined, CHANNELS);
     // One that is joined already may be joined again, and one that is left makes room for another.
     peer.join("0-0");
-    peer.say(&peer.leave_of("0-0"));
+    peer.send_leave("0-0");
     peer.join("one more");
     talk.end_of_links(96 * MIB);
 }
@@ -56,10 +56,10 @@ fn a_flood_of_leaves(binary: &Binary) {
         for number in 0..1_000 {
             let channel = format!("{round}-{number}");
             if number % 4 == 0 {
-                peer.say(&peer.join_of(&channel));
+                peer.send_join(&channel);
             }
-            peer.say(&peer.leave_of(&channel));
-            peer.say(&peer.leave_of(&channel));
+            peer.send_leave(&channel);
+            peer.send_leave(&channel);
         }
         // Replies to joins that were left at once may be there or not.
         let _ = peer.client.recv_until_settled();
@@ -75,8 +75,7 @@ fn a_flood_of_paths(binary: &Binary) {
     let mut peer = Peer::above(&talk.server);
     for number in 0..5_000 {
         let path: Vec<String> = (0..number % 60).map(|_| nonce()).collect();
-        let path: Vec<&str> = path.iter().map(|node| &**node).collect();
-        peer.say(&peer.path_of(&path));
+        peer.say(serde_json::json!({"peer": true, "path": path}));
         if number % 1_000 == 0 {
             talk.round();
         }

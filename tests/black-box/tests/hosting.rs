@@ -1,12 +1,11 @@
 //! Certificates from an authority, and the command lines of the public server.
 
 use std::fs;
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
 use black_box::{
     Authority, Binary, Client, Crowd, Launch, Pebble, Server, Signal, TempDir, exchange, header,
-    heavy, suite, tls, unused_port,
+    heavy, suite, tcp, tls, unused_port,
 };
 use data_encoding::BASE64URL_NOPAD;
 use ring::digest::{SHA256, digest};
@@ -43,29 +42,32 @@ const COMMANDS: [&str; 5] = [
 const SHORT: &str = "mles -d your.domain -e admin@your.domain -c . -w static -r -P /api=http://127.0.0.1:PORT -l 500 -f 1024 \
                      -C 0 --cors --per-ip-limit 32";
 
-/// The two ports that a public server has: 443 and 80.
-struct Ports {
+/// What a public server has: the ports 443 and 80, and an authority.
+struct Host {
     tls: u16,
     http: u16,
+    authority: Authority,
 }
 
-impl Ports {
+impl Host {
     fn new() -> Self {
         Self {
             tls: unused_port(),
             http: unused_port(),
+            authority: Authority::new(),
         }
     }
 
-    fn both(&self) -> [u16; 2] {
-        [self.tls, self.http]
+    /// Starts the authority, with these further members of its configuration.
+    fn pebble(&self, settings: &str) -> Pebble {
+        self.authority.start([self.tls, self.http], settings, &[])
     }
 
-    /// A server with these options, in a folder of its own.
-    fn launch(&self, binary: &Binary, folder: &Path, options: &str) -> Launch {
+    /// Starts a server with these options, in this folder.
+    fn start(&self, binary: &Binary, folder: &TempDir, options: &str) -> Server {
         let ports = format!("--port {} --redirect-port {}", self.tls, self.http);
-        let launch = Launch::new(binary).directory(folder);
-        launch.line(options).line(&ports)
+        let launch = Launch::new(binary).directory(folder.path()).line(options);
+        launch.line(&ports).line(&self.authority.options()).start()
     }
 }
 
@@ -74,10 +76,8 @@ fn sites(root: &str, names: &[&str]) -> TempDir {
     let folder = TempDir::new();
     for name in names {
         fs::create_dir_all(folder.path().join(root).join(name)).unwrap();
-        folder.file(
-            &format!("{root}/{name}/index.html"),
-            format!("the site of {name}"),
-        );
+        let index = format!("{root}/{name}/index.html");
+        folder.file(&index, format!("the site of {name}"));
     }
     folder
 }
@@ -88,10 +88,8 @@ fn assert_hosts(server: &Server, pebble: &Pebble, name: &str) {
     let connect = || tls::connect_to(server.tcp(), &config, name).unwrap();
     let mut stream = connect();
     let response = exchange(&mut stream, name, "GET /");
-    assert_eq!(
-        (response.status, response.text()),
-        (200, &*format!("the site of {name}"))
-    );
+    assert_eq!(response.status, 200);
+    assert_eq!(response.text(), format!("the site of {name}"));
     let [mut alice, mut bob] = [stream, connect()].map(Client::open);
     alice.join("alice", name);
     bob.join("bob", name);
@@ -102,8 +100,8 @@ fn assert_hosts(server: &Server, pebble: &Pebble, name: &str) {
 
 /// Each gets a certificate, and has the site, the redirect and the channels.
 fn command_lines_of_the_public_server(binary: &Binary) {
-    let (ports, authority) = (Ports::new(), Authority::new());
-    let pebble = authority.start(ports.both(), "", &[]);
+    let host = Host::new();
+    let pebble = host.pebble("");
     let short = SHORT.replace("PORT", &unused_port().to_string());
     for command in COMMANDS.into_iter().chain([&*short]) {
         let words: Vec<_> = command.split(' ').collect();
@@ -116,16 +114,15 @@ fn command_lines_of_the_public_server(binary: &Binary) {
         let folder = sites(root.trim_start_matches('/'), &names);
         let options = command.replacen("mles ", "", 1);
         let options = options.replace(" /var/", &format!(" {}/var/", folder.path().display()));
-        let options = format!("{options} {}", authority.options());
-        let server = ports.launch(binary, folder.path(), &options).start();
+        let server = host.start(binary, &folder, &options);
         for name in &names {
             server.log().wait_for(&format!("{name}: new certificate"));
             assert_hosts(&server, &pebble, name);
         }
         if words.contains(&"--redirect") || words.contains(&"-r") {
-            let mut stream = TcpStream::connect(("127.0.0.1", ports.http)).unwrap();
+            let mut stream = tcp::connect(([127, 0, 0, 1], host.http));
             let response = exchange(&mut stream, "your.domain", "GET /a?b=c");
-            let location = format!("https://your.domain:{}/a?b=c", ports.tls);
+            let location = format!("https://your.domain:{}/a?b=c", host.tls);
             assert_eq!(response.field("Location"), Some(&*location));
         }
         if command == short {
@@ -138,14 +135,11 @@ fn command_lines_of_the_public_server(binary: &Binary) {
 
 /// The authority reaches another server on port 443, such as that of a CDN.
 fn a_certificate_by_port_80(binary: &Binary) {
-    let (ports, authority) = (Ports::new(), Authority::new());
-    let pebble = authority.start([unused_port(), ports.http], "", &[]);
+    let host = Host::new();
+    let pebble = host.authority.start([unused_port(), host.http], "", &[]);
     let folder = sites("static", &["your.domain"]);
-    let options = format!(
-        "--domains your.domain --wwwroot static --redirect {}",
-        authority.options()
-    );
-    let server = ports.launch(binary, folder.path(), &options).start();
+    let options = "--domains your.domain --wwwroot static --redirect";
+    let server = host.start(binary, &folder, options);
     server.log().wait_for("your.domain: new certificate");
     assert_hosts(&server, &pebble, "your.domain");
 }
@@ -176,32 +170,27 @@ fn public_name(kind: &str, parts: &[&str], authority: &Authority) -> String {
 
 /// Certificate and account go on.
 fn the_cache_of_the_public_server(binary: &Binary) {
-    let (ports, authority) = (Ports::new(), Authority::new());
-    let pebble = authority.start(ports.both(), "", &[]);
+    let host = Host::new();
+    let pebble = host.pebble("");
     let folder = sites("static", &["your.domain"]);
-    let options = format!(
-        "--domains your.domain --email admin@your.domain --wwwroot static {}",
-        authority.options()
-    );
-    let first = ports.launch(binary, folder.path(), &format!("{options} --cache first"));
-    let first = first.start();
+    let options = "--domains your.domain --email admin@your.domain --wwwroot static";
+    let first = host.start(binary, &folder, &format!("{options} --cache first"));
     first.log().wait_for("your.domain: new certificate");
     first.stop().assert_code(0);
 
     fs::create_dir(folder.path().join("public")).unwrap();
     let kept = fs::read(find(folder.path(), "your.domain.pem")).unwrap();
-    let name = public_name("cert", &["your.domain"], &authority);
+    let name = public_name("cert", &["your.domain"], &host.authority);
     folder.file(&format!("public/{name}"), &kept);
     let account = fs::read(find(folder.path(), "account.json")).unwrap();
     let account: Value = serde_json::from_slice(&account).unwrap();
     let key = BASE64URL_NOPAD.decode(account["key"].as_str().unwrap().as_bytes());
-    let name = public_name("account", &["mailto:admin@your.domain"], &authority);
+    let name = public_name("account", &["mailto:admin@your.domain"], &host.authority);
     folder.file(&format!("public/{name}"), key.unwrap());
 
     let orders = pebble.log().count("/order-plz");
     assert!(orders > 0, "{:#?}", pebble.log().lines());
-    let second = ports.launch(binary, folder.path(), &format!("{options} --cache public"));
-    let second = second.start();
+    let second = host.start(binary, &folder, &format!("{options} --cache public"));
     second
         .log()
         .wait_for("your.domain: certificate valid until");
@@ -218,12 +207,10 @@ fn the_cache_of_the_public_server(binary: &Binary) {
 /// Sessions do not notice that the certificate is replaced.
 fn renewal_while_a_thousand_talk(binary: &Binary) {
     let _heavy = heavy();
-    let (ports, authority) = (Ports::new(), Authority::new());
-    let life = r#", "certificateValidityPeriod": 30"#;
-    let _pebble = authority.start(ports.both(), life, &[]);
-    let options = format!("--domains your.domain {}", authority.options());
+    let host = Host::new();
+    let _pebble = host.pebble(r#", "certificateValidityPeriod": 30"#);
     let folder = TempDir::new();
-    let server = ports.launch(binary, folder.path(), &options).start();
+    let server = host.start(binary, &folder, "--domains your.domain");
     let renewed = || server.log().count("your.domain: new certificate");
     server.log().wait_for("your.domain: new certificate");
     let mut crowd = Crowd::default();
@@ -243,22 +230,18 @@ fn an_authority_that_is_away(binary: &Binary) {
     let authority = Authority::new();
     let options = format!("--domains your.domain {}", authority.options());
     let server = Server::start(binary, &options);
-    let line = server
-        .log()
-        .wait_for_warning(&["your.domain: certificate missing", "can't reach localhost"]);
+    let line =
+        server.wait_for_warning(&["your.domain: certificate missing", "can't reach localhost"]);
     assert!(line.contains("; next try 20"), "{line}");
     server.assert_serves();
 }
 
 /// The next try would come much later.
 fn a_signal_repeats_a_failed_order(binary: &Binary) {
-    let (ports, authority) = (Ports::new(), Authority::new());
+    let host = Host::new();
     let folder = sites("static", &["your.domain"]);
-    let options = format!(
-        "--domains your.domain --cache . --wwwroot static {}",
-        authority.options()
-    );
-    let start = || ports.launch(binary, folder.path(), &options).start();
+    let options = "--domains your.domain --cache . --wwwroot static";
+    let start = || host.start(binary, &folder, options);
     let server = start();
     server.log().wait_for("certificate missing");
     server.stop().assert_code(0);
@@ -272,7 +255,7 @@ fn a_signal_repeats_a_failed_order(binary: &Binary) {
     }
     fs::write(&path, state.to_string()).unwrap();
 
-    let pebble = authority.start(ports.both(), "", &[]);
+    let pebble = host.pebble("");
     let server = start();
     server.log().wait_for("certificate missing");
     server.signal(Signal::HUP);

@@ -94,8 +94,7 @@ fn a_client_with_nagles_algorithm(binary: &Binary) {
         tcp.set_nodelay(false).unwrap();
         let mut client = Client::open(tls::connect(tcp, &tls::config()).unwrap());
         client.send(header(&number.to_string(), "segments"));
-        client.send("a small message");
-        client.settle();
+        client.send_and_settle("a small message");
         least = least.min(began.elapsed());
         if least < Duration::from_millis(38) {
             return;

@@ -1,13 +1,10 @@
 //! What the server tells its operator.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use black_box::{
-    Binary, DEADLINE, Response, Server, Signal, header, request, session_request, suite,
-};
+use black_box::{Binary, DEADLINE, Server, Signal, request, session_request, suite, tcp};
 
 suite! {
     a_line_of_numbers,
@@ -21,10 +18,8 @@ suite! {
 /// SIGUSR1 has it logged how the server is; nobody is named, and nothing ends.
 fn a_line_of_numbers(binary: &Binary) {
     let server = Server::start(binary, "--max-sessions 2 --threads 2");
-    let mut alice = server.join("alice", "numbers");
-    let mut bob = server.join("bob", "numbers");
-    alice.send("hello");
-    alice.settle();
+    let (mut alice, mut bob) = server.join_two("numbers");
+    alice.send_and_settle("hello");
     assert_eq!(server.get("/nothing").status, 404);
     assert_eq!(server.request(session_request(&[])).status, 503);
     // It is counted when the connection is over.
@@ -53,9 +48,9 @@ fn a_line_of_numbers(binary: &Binary) {
     server
         .log()
         .wait_for_all(&[" INFO ", "stats uptime_seconds="]);
-    bob.expect([header("alice", "numbers"), "hello".to_owned()]);
+    bob.expect(["hello"]);
     bob.send("and on");
-    alice.expect([header("bob", "numbers"), "and on".to_owned()]);
+    alice.expect(["and on"]);
 }
 
 /// It is no signal to end, not even while the server ends.
@@ -69,17 +64,6 @@ fn numbers_to_the_end(binary: &Binary) {
     server.wait().assert_code(0);
 }
 
-fn connect(address: SocketAddr) -> TcpStream {
-    let stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(DEADLINE)).unwrap();
-    stream
-}
-
-fn ask(address: SocketAddr, line: &str) -> Response {
-    let text = format!("{line} HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    request(connect(address), text.as_bytes())
-}
-
 /// The values of the series that begin like this.
 fn values(text: &str, series: &str) -> Vec<f64> {
     let lines = text.lines().filter(|line| line.starts_with(series));
@@ -90,19 +74,14 @@ fn values(text: &str, series: &str) -> Vec<f64> {
 /// On a port of their own, for this machine unless told otherwise; no word of a client is in them.
 fn metrics(binary: &Binary) {
     let server = Server::start(binary, "--metrics 0 --max-sessions 2 --threads 2");
-    let address = server.metrics_address();
-    assert!(address.ip().is_loopback());
+    assert!(server.metrics_address().ip().is_loopback());
     let mut alice = server.join("alice", "a place");
-    alice.send("hello");
-    alice.settle();
-    let mut bob = server.open();
-    bob.send("no header");
-    bob.expect_close(4000);
-    drop(bob);
+    alice.send_and_settle("hello");
+    server.assert_refuses("no header", 4000);
     assert_eq!(server.get("/metrics").status, 404);
     // It is counted when the connection is over.
     server.log().wait_for("answered with HTTP 404");
-    let response = ask(address, "GET /metrics");
+    let response = server.ask_metrics("GET /metrics");
     assert_eq!(response.status, 200);
     let media = response.field("Content-Type");
     assert_eq!(media, Some("text/plain; version=0.0.4; charset=utf-8"));
@@ -138,20 +117,25 @@ fn metrics(binary: &Binary) {
         assert!(is_named('`') || is_named('{'), "docs/metrics.md: {name}");
     }
 
-    let head = ask(address, "HEAD /metrics");
+    let head = server.ask_metrics("HEAD /metrics");
     assert_eq!((head.status, head.body.len()), (200, 0));
     for path in ["/", "/healthz", "/metrics/x", "/app.js"] {
-        assert_eq!(ask(address, &format!("GET {path}")).status, 404, "{path}");
+        assert_eq!(
+            server.ask_metrics(&format!("GET {path}")).status,
+            404,
+            "{path}"
+        );
     }
-    assert_eq!(ask(address, "POST /metrics").status, 405);
-    assert_eq!(ask(address, "GET metrics").status, 400);
+    assert_eq!(server.ask_metrics("POST /metrics").status, 405);
+    assert_eq!(server.ask_metrics("GET metrics").status, 400);
 }
 
 fn metrics_for_others(binary: &Binary) {
     let server = Server::start(binary, "MLES_METRICS=0.0.0.0:0");
-    server.log().wait_for_warning(&["other machines"]);
-    let address = ([127, 0, 0, 1], server.metrics_address().port()).into();
-    assert_eq!(ask(address, "GET /metrics").status, 200);
+    server.wait_for_warning(&["other machines"]);
+    let stream = tcp::connect(([127, 0, 0, 1], server.metrics_address().port()));
+    let response = request(stream, b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_eq!(response.status, 200);
 }
 
 /// Who connects and says nothing, or too much, or asks all the time, is in nobody's way: nobody's who talks,
@@ -159,7 +143,7 @@ fn metrics_for_others(binary: &Binary) {
 fn metrics_do_no_harm(binary: &Binary) {
     let server = Server::start(binary, "--metrics 0");
     let address = server.metrics_address();
-    let mut long = connect(address);
+    let mut long = tcp::connect(address);
     long.write_all(b"GET / HTTP/1.1\r\nHost: x\r\nX: ").unwrap();
     // A reset is an end too.
     let _ = long.write_all(&[b'x'; 8 * 1024]);
@@ -167,17 +151,21 @@ fn metrics_do_no_harm(binary: &Binary) {
     let _ = long.read_to_end(&mut answer);
     assert!(answer.is_empty(), "{answer:?}");
 
-    let silent = [(); 8].map(|()| connect(address));
-    let asking = thread::spawn(move || ask(address, "GET /metrics").status);
-    server.assert_serves();
-    assert_eq!(asking.join().unwrap(), 200);
+    let silent = [(); 8].map(|()| tcp::connect(address));
+    let ask = || assert_eq!(server.ask_metrics("GET /metrics").status, 200);
+    thread::scope(|scope| {
+        scope.spawn(ask);
+        server.assert_serves();
+    });
     drop(silent);
 
     let began = Instant::now();
-    let ask_ten = move || (0..10).for_each(|_| drop(ask(address, "GET /metrics")));
-    let asking = [(); 4].map(|()| thread::spawn(ask_ten));
-    server.assert_serves();
-    asking.into_iter().for_each(|it| it.join().unwrap());
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| (0..10).for_each(|_| ask()));
+        }
+        server.assert_serves();
+    });
     let took = began.elapsed();
     assert!(
         took >= Duration::from_millis(39 * 20),

@@ -1,11 +1,10 @@
 //! Servers that are linked: whom they trust, what crosses, and what their operators are told.
 
 use std::io::Read;
-use std::net::TcpStream;
 
 use black_box::{
     Binary, Launch, Message, Network, Pair, Server, Signal, Site, TempDir, fingerprint,
-    grant_session, header, pairs, peer_url, request, suite, unused_port,
+    grant_session, header, pairs, suite, unused_port,
 };
 
 pairs! {
@@ -33,26 +32,23 @@ pub(crate) fn upper(binary: &Binary) -> Server {
 /// Waits until a server has dialed this one, and is linked to it.
 #[track_caller]
 pub(crate) fn linked(lower: &Server, upper: &Server) {
-    let link = format!("linked to peer {}", peer_url(upper));
+    let link = format!("linked to peer {}", upper.url());
     lower.log().wait_for(&link);
 }
 
-/// Two servers, the first above the second.
-fn linked_pair(pair: &Pair) -> (Server, Server) {
-    let upper = upper(&pair.0);
-    let lower = Launch::new(&pair.1).below(&[&upper]).start();
-    linked(&lower, &upper);
-    (upper, lower)
+/// One that is linked to this one.
+pub(crate) fn lower(binary: &Binary, upper: &Server) -> Server {
+    let lower = Launch::new(binary).below(&[upper]).start();
+    linked(&lower, upper);
+    lower
 }
 
 /// D1: what is sent at one server is received at the other, once, and never by its sender: also what is longer than
 /// what is masked at once, and than what TLS takes at once.
 fn messages_cross_both_ways(pair: &Pair) {
-    let (upper, lower) = linked_pair(pair);
-    let mut alice = upper.join("alice", "c");
-    let mut bob = lower.join("bob", "c");
-    alice.expect([header("bob", "c")]);
-    bob.expect([header("alice", "c")]);
+    let upper = upper(&pair.0);
+    let lower = lower(&pair.1, &upper);
+    let (mut alice, mut bob) = upper.join_across(&lower, "c");
     for (seed, length) in [(3, 0), (5, 300), (7, 65_536), (11, 3 << 20)] {
         let bytes =
             |seed: usize| -> Vec<u8> { (0..length).map(|at| (at * seed % 251) as u8).collect() };
@@ -69,10 +65,7 @@ fn another_key(pair: &Pair) {
     let upper = upper(&pair.0);
     let launch = Launch::new(&pair.1).below(&[&upper]);
     let lower = launch.env("MLES_PEER_KEY", "another").start();
-    let url = peer_url(&upper);
-    lower
-        .log()
-        .wait_for_warning(&["the peer keys differ", &url]);
+    lower.wait_for_warning(&["the peer keys differ", &upper.url()]);
     // It goes on trying, and says nothing more.
     upper.log().wait_for_count(3, "wrong peer key (4001)");
     assert_eq!(lower.log().count(" WARN "), 1);
@@ -91,17 +84,12 @@ fn open_peering(pair: &Pair) {
 fn no_peering(pair: &Pair) {
     let upper = Server::start(&pair.0, "");
     let lower = Launch::new(&pair.1).below(&[&upper]).start();
-    let url = peer_url(&upper);
-    lower
-        .log()
-        .wait_for_warning(&["it does not accept peers", &url]);
+    lower.wait_for_warning(&["it does not accept peers", &upper.url()]);
 }
 
 /// The certificate of a server in local mode.
 fn certificate(server: &Server) -> String {
-    let directory = server.home().path().join("mles");
-    let mut files = std::fs::read_dir(directory).unwrap();
-    let pem = std::fs::read_to_string(files.next().unwrap().unwrap().path()).unwrap();
+    let pem = std::fs::read_to_string(server.home().path().join("mles/local.pem")).unwrap();
     pem[pem.find("-----BEGIN CERTIFICATE").unwrap()..].to_owned()
 }
 
@@ -111,25 +99,18 @@ fn certificates_from_a_file(pair: &Pair) {
     let [upper, other] = [(); 2].map(|()| upper(&pair.0));
     let files = TempDir::new();
     let file = files.file("peer.pem", certificate(&other));
-    let line = format!("--peer {} --peer-ca {file}", peer_url(&upper));
+    let line = format!("--peer {} --peer-ca {file}", upper.url());
     let lower = Launch::new(&pair.1).below(&[]).line(&line).start();
-    lower
-        .log()
-        .wait_for_warning(&["not trusted: ", "--peer-fingerprint"]);
+    lower.wait_for_warning(&["not trusted: ", "--peer-fingerprint"]);
     files.replace("peer.pem", "");
     let before = "old certificates";
-    lower.log().wait_for_warning(&[before, "--peer-ca"]);
+    lower.wait_for_warning(&[before, "--peer-ca"]);
     files.replace("peer.pem", certificate(&other) + &certificate(&upper));
     linked(&lower, &upper);
     assert_eq!(lower.log().count(before), 1);
-    assert_eq!(
-        lower.log().count("reloaded"),
-        1,
-        "{:#?}",
-        lower.log().lines()
-    );
+    assert_eq!(lower.log().count("reloaded"), 1);
     let nobody = files.file("nobody.pem", "");
-    let line = format!("--peer {} --peer-ca {nobody}", peer_url(&upper));
+    let line = format!("--peer {} --peer-ca {nobody}", upper.url());
     let ended = Launch::new(&pair.1).line(&line).run();
     ended.assert_error("--peer-ca: no certificate in");
 }
@@ -138,48 +119,43 @@ fn certificates_from_a_file(pair: &Pair) {
 fn peers_in_a_file(pair: &Pair) {
     let [one, other] = [&pair.0, &pair.1].map(upper);
     let files = TempDir::new();
-    let file = files.file("peers", format!("# the first\n{}\n", peer_url(&one)));
+    let file = files.file("peers", format!("# the first\n{}\n", one.url()));
     let known = [&one, &other].map(|server| format!("--peer-fingerprint {}", fingerprint(server)));
     let line = format!("--peers-file {file} {}", known.join(" "));
     let lower = Launch::new(&pair.1).below(&[]).line(&line).start();
     linked(&lower, &one);
     files.replace("peers", "wss//other");
     let stays = "the old list stays";
-    lower
-        .log()
-        .wait_for_warning(&[stays, "line 1: 'wss//other'"]);
+    lower.wait_for_warning(&[stays, "line 1: 'wss//other'"]);
     // Who asks gets an answer again.
     lower.signal(Signal::HUP);
     lower.log().wait_for_count(2, "stays in use");
     assert_eq!(lower.log().count(" closed, node "), 0);
-    files.replace("peers", peer_url(&other));
+    files.replace("peers", other.url());
     lower.signal(Signal::HUP);
     linked(&lower, &other);
 }
 
 /// X1.8: links do not keep a server from ending, and the other end goes on. Both say what has become of the link.
 fn a_server_stops_with_its_links(pair: &Pair) {
-    let (first, lower) = linked_pair(pair);
+    let [first, upper] = [&pair.0; 2].map(upper);
+    let lower = lower(&pair.1, &first);
     let line = first.log().wait_for_all(&[" INFO ", "linked from "]);
     let from = ["127.0.0.1", "::1"].map(|ip| format!("linked from {ip}, node "));
     assert!(from.iter().any(|it| line.contains(it)), "{line}");
-    let mut alice = first.join("alice", "c");
-    let mut bob = lower.join("bob", "c");
-    alice.expect([header("bob", "c")]);
-    bob.expect([header("alice", "c")]);
+    let (alice, mut bob) = first.join_across(&lower, "c");
     drop(alice);
-    let (log, peer) = (first.log().clone(), peer_url(&first));
+    let (log, peer) = (first.log().clone(), first.url());
     first.stop().assert_code(0);
     log.wait_for(", 1 of them with peers");
     log.wait_for("closed here with 1012: ");
     let link = format!("link to peer {peer} closed, node ");
     let why = "closed by the other end with 1012: it is restarting (received 1, sent 1 messages)";
     lower.log().wait_for_all(&[&link, why]);
-    bob.send("alone");
-    bob.settle();
+    bob.send_and_settle("alone");
     lower.assert_serves();
     // The same from below.
-    let (upper, lower) = linked_pair(pair);
+    let lower = self::lower(&pair.1, &upper);
     // The line of the link comes before it is counted.
     lower.wait_for_number("links", 1, "linked");
     let log = lower.log().clone();
@@ -189,12 +165,6 @@ fn a_server_stops_with_its_links(pair: &Pair) {
     upper
         .log()
         .wait_for_all(&[" link from ", " closed, node ", why]);
-}
-
-fn metrics(server: &Server) -> String {
-    let stream = TcpStream::connect(server.metrics_address()).unwrap();
-    let response = request(stream, b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
-    response.text().to_owned()
 }
 
 /// The operator sees where a server is in the tree, and what its links bring, in all places where numbers are.
@@ -215,6 +185,7 @@ fn links_in_health_and_numbers(pair: &Pair) {
     bob.expect(["three"]);
     assert_eq!(health(&upper), "ok\nlinks=1 upstream=0 hops=0\n");
     assert_eq!(health(&lower), "ok\nlinks=1 upstream=1 hops=1\n");
+    let metrics = |server: &Server| server.ask_metrics("GET /metrics").text().to_owned();
     let (above, below) = (metrics(&upper), metrics(&lower));
     for (text, line) in [
         (&below, "mles_links{to=\"upstream\"} 1"),
@@ -251,19 +222,21 @@ fn links_in_health_and_numbers(pair: &Pair) {
     drop(upper);
     lower.log().wait_for(" closed, node ");
     // A word from bob is taken through the node after what ended the link.
-    bob.send("alone");
-    bob.settle();
+    bob.send_and_settle("alone");
     assert_eq!(health(&lower), "ok\nlinks=0 upstream=0 hops=0\n");
 }
 
-/// U1.3: a peer that is away is told of once.
+/// U1.3, B1.10: a peer that is away is told of once, however often it is tried. So is the other end of a bridge.
 fn nobody_there(binary: &Binary) {
-    let peer = format!("wss://localhost:{}", unused_port());
-    let lower = Server::start(binary, &format!("--peer {peer}"));
-    let away = "cannot be reached: nobody listens";
-    lower.log().wait_for_warning(&[away, &peer]);
-    lower.log().wait_for_count(4, "nobody listens");
-    assert_eq!(lower.log().with(&[" WARN ", "nobody listens"]).len(), 1);
+    let url = format!("wss://localhost:{}", unused_port());
+    let start = |option| Server::start(binary, &format!("{option} {url}"));
+    let (lower, bridged) = (start("--peer"), start("--bridge"));
+    let _alice = bridged.join("alice", "c");
+    for (server, lines) in [(lower, 4), (bridged, 3)] {
+        server.wait_for_warning(&["cannot be reached: nobody listens", &url]);
+        server.log().wait_for_count(lines, "nobody listens");
+        assert_eq!(server.log().with(&[" WARN ", "nobody listens"]).len(), 1);
+    }
 }
 
 /// R1.1: one list of peers can be the same for all, each server among them; nothing is said of that.
@@ -289,6 +262,6 @@ fn a_peer_that_knows_no_peering(binary: &Binary) {
         let _ = stream.read_to_end(&mut rest);
         assert!(rest.is_empty(), "it is sent nothing");
     }
-    lower.log().wait_for_warning(&["without peering", &peer]);
+    lower.wait_for_warning(&["without peering", &peer]);
     assert_eq!(lower.log().with(&[" WARN ", "without peering"]).len(), 1);
 }

@@ -3,10 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpListener;
 
-use black_box::{
-    Binary, Launch, Server, Signal, Site, fingerprint, peer_url as url, read_head, suite,
-    unused_port,
-};
+use black_box::{Binary, Launch, Server, Signal, Site, fingerprint, read_head, suite, unused_port};
 
 use super::peering::{linked, upper};
 
@@ -71,20 +68,20 @@ fn peers_on_a_page(binary: &Binary) {
     let page = Page::new();
     let launch = page.reader(binary, &[&one, &other, &third]);
     let lower = launch.line("--peers-url-interval 1s").start();
-    let request = page.list(&format!("# ours\n{}\n", url(&one)));
+    let request = page.list(&format!("# ours\n{}\n", one.url()));
     let start = "GET /peers?token=hush HTTP/1.1\r\nHost: localhost:";
     assert!(request.starts_with(start), "{request}");
     linked(&lower, &one);
     let list = ["reloaded 'https://localhost:", "/peers?…': 1 peers"];
     lower.log().wait_for_all(&[&[" INFO "], &list[..]].concat());
-    let (first, second) = (format!("# ours\n{}", url(&other)), "\n# and\n");
+    let (first, second) = (format!("# ours\n{}", other.url()), "\n# and\n");
     page.answer(&format!(
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{first}\r\n{:X};a=b\r\n{second}\r\n0\r\n\r\n",
         first.len(),
         second.len(),
     ));
     linked(&lower, &other);
-    page.answer(&format!("HTTP/1.0 200 OK\r\n\r\n{}", url(&third)));
+    page.answer(&format!("HTTP/1.0 200 OK\r\n\r\n{}", third.url()));
     linked(&lower, &third);
     assert_eq!(lower.log().count("hush"), 0);
 }
@@ -101,20 +98,20 @@ fn a_page_that_is_away(binary: &Binary) {
     );
     let lower = Launch::new(binary).below(&[]).line(&line).start();
     let log = lower.log();
-    log.wait_for_warning(&[
+    lower.wait_for_warning(&[
         "MLES_PEERS_URL: 'https://localhost:",
         "nobody listens at localhost:",
         "there are no peers from it",
     ]);
     lower.assert_serves();
     page.0.listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
-    page.list(&url(&upper));
+    page.list(&upper.url());
     linked(&lower, &upper);
     for _ in 0..2 {
         page.answer("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
     }
-    log.wait_for_warning(&["it answers with HTTP 404; the old list"]);
-    page.list(&url(&upper));
+    lower.wait_for_warning(&["it answers with HTTP 404; the old list"]);
+    page.list(&upper.url());
     log.wait_for("' is unchanged: ");
     let warned = log.with(&[" WARN ", "PEERS_URL"]);
     assert_eq!(warned.len(), 2, "each state is told once: {warned:#?}");
@@ -127,7 +124,7 @@ fn a_page_that_hangs(binary: &Binary) {
     let lower = page.reader(binary, &[]).start();
     let silent = page.0.listener.accept().unwrap();
     lower.assert_serves();
-    lower.log().wait_for_warning(&["it did not answer in time"]);
+    lower.wait_for_warning(&["it did not answer in time"]);
     drop(silent);
     // And once more, a second later.
     drop(page.0.listener.accept().unwrap());
@@ -146,11 +143,7 @@ fn what_is_no_list(binary: &Binary) {
         format!("HTTP/1.1 302 Found\r\nLocation: https://{peer}/\r\nContent-Length: 0\r\n\r\n");
     let long = "#".repeat(1 << 16);
     let ok = "HTTP/1.1 200 OK\r\n";
-    let warned = |what: &str| {
-        lower
-            .log()
-            .wait_for_warning(&["--peers-url: 'https://", what])
-    };
+    let warned = |what: &str| lower.wait_for_warning(&["--peers-url: 'https://", what]);
     page.answer(&redirect);
     warned("it redirects (HTTP 302), which is not supported: give the final address");
     page.answer(&format!("{ok}\r\n#{long}"));
@@ -183,10 +176,10 @@ fn asked_by_a_signal(binary: &Binary) {
     let upper = upper(binary);
     let page = Page::new();
     let lower = page.reader(binary, &[&upper]).start();
-    page.list(&url(&upper));
+    page.list(&upper.url());
     linked(&lower, &upper);
     lower.signal(Signal::HUP);
-    page.list(&url(&upper));
+    page.list(&upper.url());
     lower.log().wait_for("' is unchanged: ");
     lower.signal(Signal::HUP);
     page.list("");

@@ -5,10 +5,9 @@ use std::path::Path;
 use std::process::Command;
 
 use black_box::{
-    Binary, Certificate, Client, Launch, Server, TempDir, header, session_request, suite, tls,
-    upgrade,
+    ALICE, Binary, Certificate, Client, Launch, Server, TempDir, header, header_with_auth,
+    session_request, suite, tcp, tls, upgrade,
 };
-use serde_json::json;
 
 suite! {
     refuses_to_start,
@@ -28,77 +27,48 @@ suite! {
 fn refuses_to_start(binary: &Binary) {
     let dir = TempDir::new();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = taken.local_addr().unwrap().port();
-    let [right, other] = [(); 2].map(|()| Certificate::new(&["localhost"]));
-    let (cert, key) = (dir.file("cert", &right.pem), dir.file("key", &right.key));
-    let other_key = dir.file("other", &other.key);
-    let secret = dir.file("secret", "hush\n");
-    let empty = dir.file("empty", "\n");
-    let folder = dir.path().display();
-    let cases = [
-        (format!("--port {port}"), "in use"),
-        (format!("--listen 127.0.0.1:{port}"), "in use"),
-        (format!("--metrics {port}"), "in use"),
-        ("--listen 192.0.2.1:0".into(), "does not have the address"),
-        (
-            format!("--tls-cert {folder}/none --tls-key {key}"),
-            "can't read",
-        ),
-        (
-            format!("--tls-cert {cert} --tls-key {folder}/none"),
-            "can't read",
-        ),
-        (format!("--tls-cert {folder} --tls-key {key}"), "can't read"),
-        (
-            format!("--tls-cert {cert} --tls-key {other_key}"),
-            "is not that of",
-        ),
-        (format!("--tls-cert {key} --tls-key {cert}"), "swapped"),
-        (
-            format!("--tls-cert {secret} --tls-key {key}"),
-            "no certificate",
-        ),
-        (format!("--tls-cert {cert}"), "--tls-key"),
-        (format!("--tls-key {key}"), "--tls-cert"),
-        ("MLES_KEY=".into(), "empty"),
-        (format!("--key-file {empty}"), "empty"),
-        (format!("--key-file {folder}/none"), "can't read"),
-        (format!("--key-file {key}"), "PEM"),
-        (format!("MLES_KEY=hush --key-file {secret}"), "both given"),
-        (
-            format!("MLES_KEY=hush MLES_KEY_FILE={secret}"),
-            "both given",
-        ),
-        ("--email me@example.org".into(), "--domains"),
-        ("--port 65536".into(), "--port"),
-        ("--max-message 1".into(), "--max-message"),
-        (
-            "--history-bytes 1MiB --history-channel-bytes 2MiB".into(),
-            "--history-channel-bytes",
-        ),
-        ("--no-such-option".into(), "--help"),
-        ("--key hush".into(), "--key"),
-    ];
-    for (line, part) in cases {
-        let launch = Launch::new(binary).line("RUST_BACKTRACE=1 RUST_LOG=error");
-        let port = if line.starts_with("--port") {
-            ""
-        } else {
-            "--port 0"
-        };
-        let ended = launch.line(port).line(&line).run();
+    let taken = taken.local_addr().unwrap().port().to_string();
+    Certificate::new(&["localhost"]).put(&dir, "a");
+    Certificate::new(&["localhost"]).put(&dir, "b");
+    dir.file("secret", "hush\n");
+    dir.file("empty", "\n");
+    for (line, part) in [
+        ("--port TAKEN", "in use"),
+        ("--listen 127.0.0.1:TAKEN", "in use"),
+        ("--metrics TAKEN", "in use"),
+        ("--listen 192.0.2.1:0", "does not have the address"),
+        ("--tls-cert none --tls-key a.key", "can't read"),
+        ("--tls-cert a.cert --tls-key none", "can't read"),
+        ("--tls-cert . --tls-key a.key", "can't read"),
+        ("--tls-cert a.cert --tls-key b.key", "is not that of"),
+        ("--tls-cert a.key --tls-key a.cert", "swapped"),
+        ("--tls-cert secret --tls-key a.key", "no certificate"),
+        ("--tls-cert a.cert", "--tls-key"),
+        ("--tls-key a.key", "--tls-cert"),
+        ("MLES_KEY=", "empty"),
+        ("--key-file empty", "empty"),
+        ("--key-file none", "can't read"),
+        ("--key-file a.key", "PEM"),
+        ("MLES_KEY=hush --key-file secret", "both given"),
+        ("MLES_KEY=hush MLES_KEY_FILE=secret", "both given"),
+        ("--email me@example.org", "--domains"),
+        ("--port 65536", "--port"),
+        ("--max-message 1", "--max-message"),
+        ("--history-channel-bytes 65MiB", "--history-channel-bytes"),
+        ("--no-such-option", "--help"),
+        ("--key hush", "--key"),
+    ] {
+        let launch = Launch::new(binary).directory(dir.path());
+        let launch = launch.line("RUST_BACKTRACE=1 RUST_LOG=error MLES_PORT=0");
+        let ended = launch.line(&line.replace("TAKEN", &taken)).run();
         assert!(!ended.status.success(), "{line}: {ended:?}");
         let [complaint] = &ended.stderr[..] else {
             panic!("{line}: {ended:#?}");
         };
-        assert!(
-            complaint.starts_with("error: ") && complaint.contains(part),
-            "{complaint}"
-        );
-        assert!(
-            !complaint.contains("hush") && ended.stdout.is_empty(),
-            "{ended:#?}"
-        );
+        assert!(complaint.starts_with("error: "), "{complaint}");
+        assert!(complaint.contains(part), "{complaint}");
+        assert!(!complaint.contains("hush"), "{complaint}");
+        assert!(ended.stdout.is_empty(), "{ended:#?}");
     }
 }
 
@@ -164,18 +134,12 @@ fn a_key_from_a_file(binary: &Binary) {
     ] {
         let file = dir.file("key", content);
         let server = Server::start(binary, &format!("--key-file {file}"));
-        let mut alice = server.open();
-        alice.send(authorised("cddd69d5f9771d66"));
-        alice.settle();
-        let mut mallory = server.open();
-        mallory.send(authorised("9b3b95527f7c2d80"));
-        mallory.expect_close(4001);
+        let _alice = server.join_with(ALICE);
+        server.assert_refuses(
+            header_with_auth("alice", "example", "9b3b95527f7c2d80"),
+            4001,
+        );
     }
-}
-
-/// The header of `alice` on `example` with this auth.
-fn authorised(auth: &str) -> String {
-    json!({"uid": "alice", "channel": "example", "auth": auth}).to_string()
 }
 
 /// Who is on which channel is known at debug level alone, and what they say at none.
@@ -198,13 +162,9 @@ fn what_is_logged(binary: &Binary) {
 fn secrets_are_not_logged(binary: &Binary) {
     let (auth, key) = ("cddd69d5f9771d66", "mles-devel-frank");
     let server = Server::start(binary, &format!("MLES_KEY={key} RUST_LOG=trace"));
-    let mut alice = server.open();
-    alice.send(authorised(auth));
-    alice.settle();
+    let alice = server.join_with(ALICE);
     for wrong in ["cddd69d5f9771d67", "not-hexadecimal", "CDDD69D5F9771D66x"] {
-        let mut mallory = server.open();
-        mallory.send(authorised(wrong));
-        mallory.expect_close(4001);
+        server.assert_refuses(header_with_auth("alice", "example", wrong), 4001);
     }
     alice.leave();
     let ended = server.stop();
@@ -261,14 +221,10 @@ fn the_port_it_has(binary: &Binary) {
 
 fn several_addresses(binary: &Binary) {
     let server = Server::start(binary, "--listen 127.0.0.1:0 --listen 127.0.0.2");
-    let ips: Vec<_> = server
-        .addresses()
-        .iter()
-        .map(|it| it.ip().to_string())
-        .collect();
-    assert_eq!(ips, ["127.0.0.1", "127.0.0.2"]);
+    let ips = server.addresses().iter().map(|it| it.ip().to_string());
+    assert_eq!(ips.collect::<Vec<_>>(), ["127.0.0.1", "127.0.0.2"]);
     let mut one = server.join("one", "addresses");
-    let tcp = TcpStream::connect(server.addresses()[1]).unwrap();
+    let tcp = tcp::connect(server.addresses()[1]);
     let mut two = Client::open(tls::connect(tcp, &tls::config()).unwrap());
     two.join("two", "addresses");
     two.expect([header("one", "addresses")]);
@@ -276,7 +232,7 @@ fn several_addresses(binary: &Binary) {
     server.assert_quiet();
     // Further than this machine, over IPv4 too: with a warning, as the certificate was made for this machine alone.
     let server = Server::start(binary, "--listen [::]:0");
-    server.log().wait_for_warning(&["other machines"]);
+    server.wait_for_warning(&["other machines"]);
     for host in ["127.0.0.1", "::1"] {
         let tcp = TcpStream::connect((host, server.address().port())).unwrap();
         Client::open(tls::connect(tcp, &tls::config()).unwrap()).join("alice", host);
@@ -287,7 +243,7 @@ fn several_addresses(binary: &Binary) {
 fn too_few_descriptors(binary: &Binary) {
     let server = Launch::new(binary).descriptors(64).start();
     let log = server.log();
-    log.wait_for_warning(&["64 descriptors", "--filelimit"]);
+    server.wait_for_warning(&["64 descriptors", "--filelimit"]);
     // More connections than there are descriptors: they displace each other, or are refused.
     let _waiting: Vec<_> = (0..100).map(|_| server.tcp()).collect();
     let mut members = Vec::new();
@@ -302,11 +258,7 @@ fn too_few_descriptors(binary: &Binary) {
         members.push(client);
     };
     assert_eq!(refused.status, 503);
-    assert!(
-        (10..50).contains(&members.len()),
-        "{} sessions",
-        members.len()
-    );
+    assert!((10..50).contains(&members.len()), "{}", members.len());
     while members.len() > 3 {
         drop(members.pop());
         log.wait_for(&format!("left: \"{}\"", members.len()));

@@ -1,6 +1,8 @@
 //! What an operator sees of clients that are refused.
 
-use black_box::{Binary, Log, Server, Signal, header, session_request, suite, upgrade};
+use black_box::{
+    Binary, Server, Signal, header, header_with_auth, session_request, suite, upgrade,
+};
 use serde_json::{Value, json};
 
 suite! {
@@ -11,58 +13,42 @@ suite! {
     nobody_forges_one,
 }
 
-/// So many refusals, without their time.
-fn refusals(log: &Log, count: usize) -> Vec<String> {
-    log.wait_for_count(count, " INFO refused ");
-    let lines = log.lines();
-    let lines = lines.iter().filter_map(|line| line.split_once(' '));
-    let refused = lines.filter(|(_, line)| line.starts_with(" INFO refused "));
-    refused.map(|(_, line)| line[6..].to_owned()).collect()
+/// These refusals are logged, and no others.
+#[track_caller]
+fn assert_logged(server: &Server, refusals: &[&str]) {
+    server.log().wait_for_count(refusals.len(), REFUSED);
+    let lines = server.log().with(&[REFUSED]);
+    let logged = lines.iter().map(|line| line.split_once(REFUSED).unwrap().1);
+    assert_eq!(logged.collect::<Vec<_>>(), refusals);
 }
 
-/// Has clients refused with this code, one after the other, for these first messages.
-fn refuse(server: &Server, code: u16, headers: &[String]) {
-    for header in headers {
-        let mut client = server.open();
-        client.send(header.clone());
-        client.expect_close(code);
-    }
-}
+const REFUSED: &str = " INFO refused ";
 
 fn wrong_key(uid: &str) -> String {
-    json!({"uid": uid, "channel": "c", "auth": "0123456789abcdef"}).to_string()
+    header_with_auth(uid, "c", "0123456789abcdef")
 }
 
 fn each_has_its_line(binary: &Binary) {
     let server = Server::start(binary, "RUST_LOG=info MLES_KEY=k");
-    refuse(&server, 4001, &[wrong_key("alice"), header("alice", "c")]);
-    assert_eq!(
-        refusals(server.log(), 2),
-        [
-            "refused 127.0.0.1: wrong key (4001)",
-            "refused 127.0.0.1: no key (4001)",
-        ]
-    );
+    server.assert_refuses(wrong_key("alice"), 4001);
+    server.assert_refuses(header("alice", "c"), 4001);
+    let refusals = ["127.0.0.1: wrong key (4001)", "127.0.0.1: no key (4001)"];
+    assert_logged(&server, &refusals);
     let server = Server::start(binary, "RUST_LOG=info --listen [::1]:0");
-    refuse(
-        &server,
-        4000,
-        &["hello".into(), r#"{"uid":"alice"}"#.into()],
-    );
+    server.assert_refuses("hello", 4000);
+    server.assert_refuses(r#"{"uid":"alice"}"#, 4000);
     let mut alice = server.join("alice", "c");
     let mut second = server.open();
     second.send(header("alice", "c"));
     alice.expect_ping();
     alice.settle();
     second.expect_close(4002);
-    assert_eq!(
-        refusals(server.log(), 3),
-        [
-            "refused ::1: bad header: not one JSON object (4000)",
-            "refused ::1: bad header: no name or no channel (4000)",
-            "refused ::1: name in use (4002)",
-        ]
-    );
+    let refusals = [
+        "::1: bad header: not one JSON object (4000)",
+        "::1: bad header: no name or no channel (4000)",
+        "::1: name in use (4002)",
+    ];
+    assert_logged(&server, &refusals);
 }
 
 fn limits_have_theirs(binary: &Binary) {
@@ -72,18 +58,16 @@ fn limits_have_theirs(binary: &Binary) {
     assert_eq!(response.status, 503);
     let _two = [server.tcp(), server.tcp()];
     server.log().wait_for("--rate-limit");
-    assert_eq!(
-        refusals(server.log(), 2),
-        [
-            "refused 127.0.0.1: too many sessions (--max-sessions)",
-            "refused 127.0.0.1: too many new connections from its source (--rate-limit)",
-        ]
-    );
+    let refusals = [
+        "127.0.0.1: too many sessions (--max-sessions)",
+        "127.0.0.1: too many new connections from its source (--rate-limit)",
+    ];
+    assert_logged(&server, &refusals);
 }
 
 fn as_json(binary: &Binary) {
     let server = Server::start(binary, "RUST_LOG=info MLES_KEY=k --log-format json");
-    refuse(&server, 4001, &[wrong_key("alice")]);
+    server.assert_refuses(wrong_key("alice"), 4001);
     let line: Value = serde_json::from_str(&server.log().wait_for("refused")).unwrap();
     let expected = json!({
         "level": "INFO",
@@ -100,25 +84,19 @@ fn as_json(binary: &Binary) {
 /// Ten lines a minute for an address, and what was left out is said at the latest when the server ends.
 fn a_flood_is_summed_up(binary: &Binary) {
     let mut server = Server::start(binary, "RUST_LOG=info MLES_KEY=k");
-    let headers: Vec<_> = (0..25)
-        .map(|number| wrong_key(&number.to_string()))
-        .collect();
-    refuse(&server, 4001, &headers);
+    for number in 0..25 {
+        server.assert_refuses(wrong_key(&number.to_string()), 4001);
+    }
     server.signal(Signal::TERM);
     server.wait().assert_code(0);
-    let lines = refusals(server.log(), 10);
+    let lines = server.log().with(&[REFUSED]);
     let left_out = server.log().with(&[" INFO omitted ", " more refusals"]);
     let (_, count) = left_out[0].split_once("omitted ").unwrap();
     let count: usize = count.split(' ').next().unwrap().parse().unwrap();
     // A minute may have ended meanwhile.
-    assert!(
-        lines.len() >= 10 && lines.len() + count <= 25,
-        "{lines:#?}, {count}"
-    );
-    assert!(
-        left_out.len() > 1 || lines.len() + count == 25,
-        "{lines:#?}, {count}"
-    );
+    let all = lines.len() + count;
+    assert!(lines.len() >= 10 && all <= 25, "{lines:#?}, {count}");
+    assert!(left_out.len() > 1 || all == 25, "{lines:#?}, {count}");
 }
 
 /// Names are logged at debug level, and may look like anything.
@@ -133,11 +111,9 @@ fn nobody_forges_one(binary: &Binary) {
     for format in ["text", "json"] {
         let server = Server::start(binary, &format!("RUST_LOG=trace --log-format {format}"));
         for name in &names {
-            let mut client = server.open();
-            client.send(json!({"uid": name, "channel": name}).to_string());
-            client.send(name.clone());
-            client.settle();
-            refuse(&server, 4000, std::slice::from_ref(name));
+            let mut client = server.join_with(json!({"uid": name, "channel": name}).to_string());
+            client.send_and_settle(name.clone());
+            server.assert_refuses(name.clone(), 4000);
         }
         let lines = server.stop().stderr;
         let is_forged = |line: &&String| match serde_json::from_str::<Value>(line) {

@@ -53,9 +53,7 @@ fn start_reload_and_stop(binary: &Binary) {
 /// A socket that is gone is warned of, and the server serves all the same.
 fn nobody_to_tell(binary: &Binary) {
     let server = Server::start(binary, "NOTIFY_SOCKET=/no/such/socket");
-    server
-        .log()
-        .wait_for_warning(&["NOTIFY_SOCKET", "No such file"]);
+    server.wait_for_warning(&["NOTIFY_SOCKET", "No such file"]);
     server.assert_serves();
 }
 
@@ -107,7 +105,5 @@ fn the_unit_reloads_or_fails(binary: &Binary) {
     renew();
     dir.file("etc/private.pem", &Certificate::new(&["localhost"]).key);
     assert!(!run("ExecReload=", &id));
-    server
-        .log()
-        .wait_for_warning(&["the old certificate stays in use"]);
+    server.wait_for_warning(&["the old certificate stays in use"]);
 }

@@ -12,8 +12,8 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use black_box::{
-    Binary, Browser, Certificate, Launch, PEER_KEY, Random, Relay, SMOL, STD, Server, Signal, Tab,
-    TempDir, Tool, fingerprint,
+    Binary, Browser, Certificate, Launch, Random, Relay, SMOL, STD, Server, Signal, Tab, TempDir,
+    Tool, fingerprint,
 };
 
 #[test]
@@ -61,10 +61,7 @@ impl<'a> Soak<'a> {
         let files = Files::new();
         let clocks = Clocks::find(&files.home);
         let stuck = Arc::new(AtomicBool::new(false));
-        let launch = |binary: &Binary| {
-            let launch = Launch::new(binary).env(PEER_KEY.0, PEER_KEY.1);
-            launch.line(HISTORY)
-        };
+        let launch = |binary| Launch::new(binary).below(&[]).line(HISTORY);
         let with_clock = |launch: Launch, number| match &clocks {
             Some(clocks) => clocks.give(launch, number),
             None => launch,
@@ -81,9 +78,8 @@ impl<'a> Soak<'a> {
         let one = with_clock(launch(&STD).line(&below), 1).log_to(log).start();
         relays.push(Relay::to(root.address()));
         files.name_peer(&relays[2].url(), 0);
-        let [cert, key] = &files.certificate;
-        let two = launch(&SMOL).line(&format!(
-            "--peers-file {} --peer-fingerprint {known} --tls-cert {cert} --tls-key {key} --listen 127.0.0.1",
+        let two = launch(&SMOL).args(&files.certificate).line(&format!(
+            "--peers-file {} --peer-fingerprint {known} --listen 127.0.0.1",
             files.peers
         ));
         let servers = vec![far, root, one, two.start()];
@@ -99,12 +95,8 @@ impl<'a> Soak<'a> {
             client(server, &binary, "sub", &format!("--name {name}"))
         });
         let writers = writers.map(|(server, binary, name)| {
-            client(
-                server,
-                &binary,
-                "pub",
-                &format!("--lines --names --name {name}"),
-            )
+            let options = format!("--lines --names --name {name}");
+            client(server, &binary, "pub", &options)
         });
         relays.push(Relay::to(servers[1].address()));
         let page = browser.open();
@@ -196,11 +188,10 @@ impl<'a> Soak<'a> {
     }
 
     fn signal(&self, who: usize, signal: Signal) {
-        let (servers, writers) = (self.servers.len(), self.writers.len());
-        match who {
-            _ if who < servers => self.servers[who].signal(signal),
-            _ if who < servers + writers => self.writers[who - servers].signal(signal),
-            _ => self.readers[who - servers - writers].signal(signal),
+        let mut clients = self.writers.iter().chain(&self.readers);
+        match who.checked_sub(self.servers.len()) {
+            None => self.servers[who].signal(signal),
+            Some(client) => clients.nth(client).unwrap().signal(signal),
         }
     }
 
@@ -334,32 +325,24 @@ impl Clocks {
 /// What a server reads again while it runs.
 struct Files {
     home: TempDir,
-    certificate: [String; 2],
+    /// The options that name it.
+    certificate: [String; 4],
     peers: String,
 }
 
 impl Files {
     fn new() -> Self {
         let home = TempDir::new();
-        let certificate = Certificate::new(&["localhost"]);
-        let [cert, key] = [
-            ("cert.pem", &certificate.pem),
-            ("key.pem", &certificate.key),
-        ]
-        .map(|(name, text)| home.file(name, text));
-        let peers = home.file("peers", "");
         Self {
+            certificate: Certificate::new(&["localhost"]).put(&home, "own"),
+            peers: home.file("peers", ""),
             home,
-            certificate: [cert, key],
-            peers,
         }
     }
 
     /// As certbot does it, one file after the other.
     fn renew(&self) {
-        let certificate = Certificate::new(&["localhost"]);
-        self.home.replace("cert.pem", certificate.pem);
-        self.home.replace("key.pem", certificate.key);
+        Certificate::new(&["localhost"]).put(&self.home, "own");
     }
 
     /// The same peer as different editors save it.

@@ -8,7 +8,7 @@ use std::time::Instant;
 use black_box::wire::CLOSE;
 use black_box::{
     Binary, Client, DEADLINE, Launch, Message, Pair, Server, Signal, Talk, TempDir, fingerprint,
-    header, heavy, pairs, peer_url, suite, unused_port,
+    header, heavy, pairs, suite, unused_port,
 };
 
 suite! {
@@ -54,9 +54,9 @@ fn push(talk: &mut Talk, members: usize, count: usize) -> Vec<Client> {
     let mut first = talk.server.join("first", "pushed");
     let join = |number: usize| talk.server.join_narrow(&number.to_string(), "pushed");
     let mut members: Vec<_> = (0..members).map(join).collect();
-    members
-        .iter_mut()
-        .for_each(|it| drop(it.recv_until_settled()));
+    for member in &mut members {
+        member.recv_until_settled();
+    }
     // Its frame stays in progress until they read: a lagging member is not closed before it has sent everything.
     first.send(huge());
     for member in &mut members {
@@ -164,8 +164,7 @@ fn a_goodbye_behind_a_full_socket(binary: &Binary) {
     let mut bob = server.join_narrow("bob", "late");
     let mut alice = server.join("alice", "late");
     bob.expect([header("alice", "late")]);
-    alice.send(huge());
-    alice.settle();
+    alice.send_and_settle(huge());
     bob.send_frame(CLOSE, &1000_u16.to_be_bytes());
     bob.stream().conn.send_close_notify();
     bob.send_bytes(b"");
@@ -207,13 +206,12 @@ fn histories_that_meet(pair: &Pair) {
     let mut members = [0, 1].map(|side| -> Vec<_> {
         let join = |at| {
             let mut member = servers[side].join(&format!("on {side}"), &channel(at));
-            (0..EACH).for_each(|number| member.send(numbered(side, number)));
-            member.settle();
+            (0..EACH).for_each(|number| member.send_and_settle(numbered(side, number)));
             member
         };
         (0..CHANNELS).map(join).collect()
     });
-    files.file("peers", peer_url(&upper));
+    files.file("peers", upper.url());
     lower.signal(Signal::HUP);
     lower.log().wait_for("linked to peer");
     for (side, members) in members.iter_mut().enumerate() {

@@ -5,8 +5,10 @@ use std::net::{Shutdown, TcpStream};
 
 use black_box::tcp::{is_open, reset};
 use black_box::wire::{CLOSE, TEXT, frame};
-use black_box::{Binary, Client, Launch, Message, Pair, Server, Signal, heavy, pairs};
+use black_box::{Binary, Client, Message, Pair, Server, Signal, heavy, pairs};
 use black_box::{request, suite, tls};
+
+use super::peering::{lower, upper};
 
 suite! {
     sessions_come_and_go,
@@ -95,54 +97,42 @@ fn half_a_hello(server: &Server) -> TcpStream {
 }
 
 /// X1.9, X1.11, X1.13, X1.14, X1.15, H3.1: connections that end before the join: within the TLS handshake, with an
-/// answer, without one, with no header. Those that are given back stay until the server has let them go.
+/// answer, without one, with no header.
 fn connections_that_never_become_sessions(binary: &Binary) {
     const HEALTH: &[u8] = b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n";
-    type Way = fn(&Server) -> Option<TcpStream>;
-    let ways: [(&str, Way); 9] = [
-        ("half a hello, dropped", |server| {
-            drop(half_a_hello(server));
-            None
-        }),
-        ("half a hello, reset", |server| {
-            reset(&half_a_hello(server));
-            None
-        }),
-        ("half a hello, no more", |server| Some(half_a_hello(server))),
+    let server = Server::start(binary, "--handshake-timeout 1s --header-timeout 1s");
+    let before = server.threads();
+    let assert_none = |way| {
+        server.wait_for_threads(before, way);
+        server.wait_for_number("opening", 0, way);
+    };
+    type Way = fn(&Server);
+    let ways: [(&str, Way); 7] = [
+        ("half a hello, dropped", |server| drop(half_a_hello(server))),
+        ("half a hello, reset", |server| reset(&half_a_hello(server))),
         ("plain HTTP", |server| {
-            assert_eq!(request(server.tcp(), HEALTH).status, 400);
-            None
+            assert_eq!(request(server.tcp(), HEALTH).status, 400)
         }),
-        ("dropped after the handshake", |server| {
-            drop(server.tls());
-            None
-        }),
+        ("dropped after the handshake", |server| drop(server.tls())),
         ("half a request, reset", |server| {
             let mut stream = server.tls();
             stream.write_all(&HEALTH[..20]).unwrap();
             reset(&stream.sock);
-            None
         }),
         ("answered", |server| {
-            assert_eq!(server.request(HEALTH).status, 200);
-            None
+            assert_eq!(server.request(HEALTH).status, 200)
         }),
-        ("upgraded, dropped", |server| {
-            drop(server.open());
-            None
-        }),
-        ("upgraded, no header", |server| {
-            Some(server.open().stream().sock.try_clone().unwrap())
-        }),
+        ("upgraded, dropped", |server| drop(server.open())),
     ];
-    let server = Server::start(binary, "--handshake-timeout 1s --header-timeout 1s");
-    let before = server.threads();
     for (way, connect) in ways {
-        let stay: Vec<_> = (0..COUNT).map(|_| connect(&server)).collect();
-        server.wait_for_threads(before, way);
-        server.wait_for_number("opening", 0, way);
-        drop(stay);
+        (0..COUNT).for_each(|_| connect(&server));
+        assert_none(way);
     }
+    // These stay until the server has let them go.
+    let _halves = [(); COUNT].map(|()| half_a_hello(&server));
+    assert_none("half a hello, no more");
+    let _upgraded = [(); COUNT].map(|()| server.open());
+    assert_none("upgraded, no header");
     server.assert_serves();
 }
 
@@ -171,26 +161,20 @@ fn metrics_are_asked_for(binary: &Binary) {
     let server = Server::start(binary, "--metrics 0");
     let address = server.metrics_address();
     let before = server.threads();
-    let connect = || TcpStream::connect(address).unwrap();
     for _ in 0..10 {
-        let answer = request(connect(), b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
-        assert_eq!(answer.status, 200);
+        assert_eq!(server.ask_metrics("GET /metrics").status, 200);
     }
     server.wait_for_threads(before, "asked");
-    drop([(); 8].map(|()| connect()));
+    drop([(); 8].map(|()| TcpStream::connect(address).unwrap()));
     server.wait_for_threads(before, "silent");
 }
 
 /// X1.15: a link that ends, by whichever end, leaves no thread behind at the server that was dialed, nor one for each
 /// try at the one that dials.
 fn links_come_and_go(pair: &Pair) {
-    let upper = Launch::new(&pair.0).below(&[]).start();
+    let upper = upper(&pair.0);
     let before = upper.threads();
-    let link = || {
-        let lower = Launch::new(&pair.1).below(&[&upper]).start();
-        lower.log().wait_for("linked to peer");
-        lower
-    };
+    let link = || lower(&pair.1, &upper);
     for _ in 0..3 {
         drop(link());
         upper.wait_for_threads(before, "the lower one is killed");

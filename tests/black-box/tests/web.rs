@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
@@ -11,7 +11,7 @@ use std::thread;
 use black_box::wire::{TEXT, frame};
 use black_box::{
     Binary, Browser, Client, Server, Signal, TempDir, Tls, exchange, header, heavy, read_head,
-    session_request, suite, upgrade, wait_until,
+    session_request, suite, tcp, unused_port, upgrade, wait_until,
 };
 
 suite! {
@@ -132,12 +132,10 @@ fn clients_behind_a_proxy(binary: &Binary) {
 }
 
 fn a_redirect(binary: &Binary) {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = free.local_addr().unwrap().port();
-    drop(free);
+    let port = unused_port();
     let options = format!("--redirect --redirect-port {port}");
     let server = Server::start(binary, &options);
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let mut stream = tcp::connect(([127, 0, 0, 1], port));
     let response = exchange(&mut stream, "localhost", "GET /a?b=c");
     let location = format!("https://localhost:{}/a?b=c", server.address().port());
     assert_eq!(response.status, 301);

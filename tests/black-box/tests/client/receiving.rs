@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tungstenite::WebSocket;
 use tungstenite::protocol::Role;
 
-use super::{history, lines, publish, start, texts, url};
+use super::{lines, publish, start, texts};
 
 black_box::suite! {
     binary_and_json,
@@ -22,11 +22,10 @@ black_box::suite! {
 /// M1.1: bytes stay bytes, and each of the formats can be told apart.
 fn binary_and_json(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     let mut alice = server.join("alice", "c");
     alice.send("a \"text\"\n\u{e9}");
-    alice.send(Message::binary(vec![0_u8, 255, b'\n']));
-    alice.settle();
+    alice.send_and_settle(Message::binary(vec![0_u8, 255, b'\n']));
     let file = format!(
         "--uid bob --file {}",
         server.home().file("bytes", [0xff, 0xfe])
@@ -57,7 +56,7 @@ fn binary_and_json(client: &Binary) {
 
 fn counts_and_signals(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     publish(client, &url, "--lines", lines(1..=5)).assert_code(0);
     let ended = start(client, "sub", &url, "-n 2").wait();
     ended.assert_code(0);
@@ -81,7 +80,7 @@ fn live_begins_with_the_join(client: &Binary) {
     let server = Server::start(client, "");
     let mut alice = server.join("alice", "c");
     alice.send_all(texts(1..=5));
-    let mut sub = start(client, "sub", &url(&server), "--live -n 3 -u s");
+    let mut sub = start(client, "sub", &server.url(), "--live -n 3 -u s");
     alice.recv_until(header("s", "c"));
     alice.send_all(texts(6..=9));
     let ended = sub.wait();
@@ -92,7 +91,7 @@ fn live_begins_with_the_join(client: &Binary) {
 /// `mles sub … | head -1`
 fn nobody_reads(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     let (reader, writer) = std::io::pipe().unwrap();
     let args = ["sub", &url, "-c", "c", "--insecure"];
     let mut sub = Tool::with_stdout(client, &args, &[], writer.into());
@@ -137,7 +136,7 @@ fn others_in_the_place_of_the_server(client: &Binary) {
 /// Two people, with pipes for terminals.
 fn a_conversation(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     let mut alice = start(client, "talk", &url, "--uid alice");
     alice.stderr().wait_for("connected to");
     alice.write("Hello Bob!\n");
@@ -152,13 +151,13 @@ fn a_conversation(client: &Binary) {
     ended.assert_code(0);
     let said = ["Hello Bob!", "Hello Alice!", "How are you?"];
     assert_eq!(ended.stdout, said[1..], "messages, and nothing else");
-    assert_eq!(history(&server), said);
+    assert_eq!(server.history("c"), said);
 }
 
 fn talk_in_a_pipe(client: &Binary) {
     let server = Server::start(client, "--limit 100000");
-    let mut talk = start(client, "talk", &url(&server), "--uid alice");
+    let mut talk = start(client, "talk", &server.url(), "--uid alice");
     talk.write(lines(1..=10_000));
     talk.wait().assert_code(0);
-    assert!(history(&server) == texts(1..=10_000));
+    assert!(server.history("c") == texts(1..=10_000));
 }

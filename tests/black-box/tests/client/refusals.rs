@@ -5,7 +5,7 @@ use std::net::TcpListener;
 
 use black_box::{Binary, Certificate, Launch, Server, Tool, fingerprint, unused_port};
 
-use super::{publish, start, url};
+use super::{publish, start};
 
 black_box::suite! {
     what_goes_wrong,
@@ -17,7 +17,7 @@ black_box::suite! {
 
 fn what_goes_wrong(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     let nobody = format!("wss://127.0.0.1:{}", unused_port());
     let mute = TcpListener::bind("127.0.0.1:0").unwrap();
     let plain = format!("wss://{}", mute.local_addr().unwrap());
@@ -49,7 +49,7 @@ fn what_goes_wrong(client: &Binary) {
     drop(carol);
     // M4.2
     let server = Server::start(client, "--max-message 4KiB");
-    let url = self::url(&server);
+    let url = server.url();
     let long = format!("-m {}", "x".repeat(5000));
     publish(client, &url, &long, "").assert_error("(1009)");
     publish(client, &url, "-m x -l", "").assert_code(2);
@@ -64,7 +64,7 @@ fn an_unknown_host(client: &Binary) {
 /// A2.1, A2.2, A2.3: with the key, without, with another one; in the environment and in a file.
 fn keys(client: &Binary) {
     let server = Launch::new(client).env("MLES_KEY", "the secret").start();
-    let url = url(&server);
+    let url = server.url();
     let file = server.home().file("key", "the secret\n");
     let args = ["pub", &url, "-c", "c", "--insecure", "-m", "x"];
     let with_file = [&args[..], &["--key-file", &file]].concat();
@@ -135,7 +135,7 @@ fn certificates(client: &Binary) {
     ] {
         trusts(client, &server, host, options, error);
     }
-    let args = ["sub", &url(&server), "-c", "c", "--fingerprint", "AB:CD"];
+    let args = ["sub", &server.url(), "-c", "c", "--fingerprint", "AB:CD"];
     let ended = Tool::start(client, &args, &[]).wait();
     ended.assert_code(2);
     assert!(
@@ -151,11 +151,6 @@ fn certificates(client: &Binary) {
     let server = launch.args(&files).start();
     let authority = ["--ca", &files[1]];
     trusts(client, &server, "localhost", &authority, "");
-    trusts(
-        client,
-        &server,
-        "127.0.0.1",
-        &authority,
-        "is for other names",
-    );
+    let other = "is for other names";
+    trusts(client, &server, "127.0.0.1", &authority, other);
 }

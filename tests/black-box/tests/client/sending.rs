@@ -6,7 +6,7 @@ use black_box::{Binary, Relay, Server, Signal, Site, grant_session, heavy, unuse
 use tungstenite::WebSocket;
 use tungstenite::protocol::Role;
 
-use super::{history, lines, publish, start, texts, url};
+use super::{lines, publish, start, texts};
 
 black_box::suite! {
     one_message,
@@ -33,7 +33,7 @@ fn one_message(client: &Binary) {
         ("-m ", ""),
         ("--message -dash", ""),
     ] {
-        let ended = publish(client, &url(&server), options, input);
+        let ended = publish(client, &server.url(), options, input);
         ended.assert_code(0);
         assert!(
             ended.stdout.is_empty() && ended.stderr.is_empty(),
@@ -41,18 +41,18 @@ fn one_message(client: &Binary) {
         );
     }
     let expected = ["argument", "all of\nstdin\n", "from a file\n", "", "-dash"];
-    assert_eq!(history(&server), expected);
+    assert_eq!(server.history("c"), expected);
 }
 
 /// M1.3: a pipe, without losing a line, and more than the client keeps in doubt at once.
 fn thousands_of_lines(client: &Binary) {
     let _heavy = heavy();
     let server = Server::start(client, "--limit 100000");
-    let url = url(&server);
+    let url = server.url();
     let mut sub = start(client, "sub", &url, "--count 40000");
     publish(client, &url, "--lines", lines(1..=40_000)).assert_code(0);
     let expected = texts(1..=40_000);
-    assert!(history(&server) == expected);
+    assert!(server.history("c") == expected);
     let got = sub.wait();
     assert_eq!(got.status.code(), Some(0), "{:?}", got.stderr);
     assert!(got.stdout == expected);
@@ -61,7 +61,7 @@ fn thousands_of_lines(client: &Binary) {
 /// M4.2, M4.5: a line that can't be sent as it is does not stop a log, and is told of.
 fn odd_lines(client: &Binary) {
     let server = Server::start(client, "--max-message 4KiB");
-    let url = url(&server);
+    let url = server.url();
     let long = "x".repeat(5000);
     let input = [b"one\nJ\xf6rg\n", long.as_bytes(), b"\nlast\n"].concat();
     let ended = publish(client, &url, "--lines", input);
@@ -74,7 +74,7 @@ fn odd_lines(client: &Binary) {
     ] {
         assert!(said.contains(part), "{part}: {said}");
     }
-    assert_eq!(history(&server), ["one", "J\u{fffd}rg", "last"]);
+    assert_eq!(server.history("c"), ["one", "J\u{fffd}rg", "last"]);
     // A command in front of the pipe has failed.
     publish(client, &url, "", "").assert_error("-m ''");
 }
@@ -82,7 +82,7 @@ fn odd_lines(client: &Binary) {
 /// A signal ends it also where it is the first process, as in a container: the system's own way does not hold there.
 fn a_stop_in_the_middle(client: &Binary) {
     let server = Server::start(client, "");
-    let mut tool = start(client, "pub", &url(&server), "--lines");
+    let mut tool = start(client, "pub", &server.url(), "--lines");
     tool.write("one\n");
     server.join("alice", "c").recv_until("one");
     tool.signal(Signal::TERM);
@@ -107,7 +107,7 @@ fn a_line_that_breaks(client: &Binary) {
     }
     tool.wait().assert_code(0);
     let expected = texts(1..=4000);
-    assert!(history(&server) == expected, "accepted once, in order");
+    assert!(server.history("c") == expected, "accepted once, in order");
     let got = sub.wait();
     assert_eq!(got.status.code(), Some(0), "{:?}", got.stderr);
     assert!(got.stdout == expected, "printed once, in order");
@@ -126,7 +126,7 @@ fn a_server_that_comes_later(client: &Binary) {
     ended.assert_code(0);
     let said = format!("mles: connected to {url}");
     assert!(ended.stderr.contains(&said), "{ended:?}");
-    assert_eq!(history(&server), ["late"]);
+    assert_eq!(server.history("c"), ["late"]);
 }
 
 /// A server that is killed has accepted some and remembers nothing: everything that it did not confirm is sent to
@@ -134,7 +134,7 @@ fn a_server_that_comes_later(client: &Binary) {
 fn a_server_that_is_killed(client: &Binary) {
     let line = format!("--limit 100000 --port {}", unused_port());
     let server = Server::start(client, &line);
-    let mut tool = start(client, "pub", &url(&server), "--lines");
+    let mut tool = start(client, "pub", &server.url(), "--lines");
     let mut alice = server.join("alice", "c");
     tool.write(lines(1..=5000));
     alice.recv_until("3000");
@@ -143,7 +143,7 @@ fn a_server_that_is_killed(client: &Binary) {
     let server = Server::start(client, &line);
     tool.write(lines(5001..=10_000));
     tool.wait().assert_code(0);
-    let got = history(&server);
+    let got = server.history("c");
     let first = 10_001 - u32::try_from(got.len()).unwrap();
     assert!(first <= 5001 && got == texts(first..=10_000), "{first}");
     tool.stderr().wait_for("trying again in");
@@ -154,7 +154,7 @@ fn a_server_that_is_killed(client: &Binary) {
 fn a_server_that_restarts(client: &Binary) {
     let line = format!("--port {}", unused_port());
     let server = Server::start(client, &line);
-    let url = url(&server);
+    let url = server.url();
     let mut sub = start(client, "sub", &url, "");
     publish(client, &url, "-m before", "").assert_code(0);
     sub.stdout().wait_for("before");
@@ -202,7 +202,7 @@ fn a_server_that_stays_away(client: &Binary) {
     assert_eq!(ended.stderr.last().unwrap(), last);
     // Later, in the middle of the input.
     let server = Server::start(client, "");
-    let mut tool = start(client, "pub", &url(&server), "-l --timeout=5s");
+    let mut tool = start(client, "pub", &server.url(), "-l --timeout=5s");
     let mut alice = server.join("alice", "c");
     tool.write(lines(1..=10));
     alice.recv_until("10");
@@ -217,7 +217,7 @@ fn a_server_that_stays_away(client: &Binary) {
 /// One that takes everything and confirms nothing.
 fn a_server_that_hangs(client: &Binary) {
     let server = Server::start(client, "");
-    let mut tool = start(client, "pub", &url(&server), "-l --timeout=5s");
+    let mut tool = start(client, "pub", &server.url(), "-l --timeout=5s");
     let mut alice = server.join("alice", "c");
     tool.write("one\n");
     alice.recv_until("one");

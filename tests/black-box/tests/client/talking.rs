@@ -2,8 +2,6 @@
 
 use black_box::{Binary, Message, Server, Signal, Terminal};
 
-use super::{history, url};
-
 black_box::suite! {
     a_conversation_on_a_terminal,
     two_terminals,
@@ -13,18 +11,20 @@ black_box::suite! {
     control_c_before_all_is_sent,
 }
 
+/// Alice on a terminal, once she has joined.
 fn talk(client: &Binary, server: &Server, channel: &str) -> Terminal {
-    let url = url(server);
+    let url = server.url();
     let args = ["talk", &url, "-u", "alice", "-c", channel, "--insecure"];
-    Terminal::start(env!("CARGO_BIN_EXE_foreground"), client, &args)
+    let alice = Terminal::start(env!("CARGO_BIN_EXE_foreground"), client, &args);
+    alice.screen().wait_for("You are alice");
+    alice
 }
 
 /// The line that is being typed survives what arrives; names are sent and shown.
 fn a_conversation_on_a_terminal(client: &Binary) {
     let server = Server::start(client, "");
     let mut bob = server.join("bob", "c");
-    bob.send("bob: Hello?");
-    bob.settle();
+    bob.send_and_settle("bob: Hello?");
     let mut alice = talk(client, &server, "c");
     alice.screen().wait_for("bob: Hello?");
     alice.screen().wait_for("You are alice on c");
@@ -44,13 +44,13 @@ fn a_conversation_on_a_terminal(client: &Binary) {
         "alice: Hello B\u{e9}la!",
         "alice: Bye",
     ];
-    assert_eq!(history(&server), said);
+    assert_eq!(server.history("c"), said);
 }
 
 /// Whoever has a name already is somebody else: the second terminal of a user gets a number.
 fn two_terminals(client: &Binary) {
     let server = Server::start(client, "");
-    let url = url(&server);
+    let url = server.url();
     let args = ["talk", &url, "-c", "c", "--insecure"];
     let start = || Terminal::start(env!("CARGO_BIN_EXE_foreground"), client, &args);
     let mut first = start();
@@ -73,15 +73,11 @@ const HOSTILE: &str =
 /// that somebody else has written.
 fn nobody_commands_the_terminal(client: &Binary) {
     let server = Server::start(client, "");
-    let mut mallory = server.open();
-    mallory.send(escaped_header(HOSTILE));
-    mallory.send(HOSTILE);
-    mallory.settle();
+    let mut mallory = server.join_with(escaped_header(HOSTILE));
+    mallory.send_and_settle(HOSTILE);
     let mut alice = talk(client, &server, HOSTILE);
-    alice.screen().wait_for("You are alice");
-    let mut mallory = server.open();
     let name = format!("second {HOSTILE}");
-    mallory.send(escaped_header(&name));
+    let mut mallory = server.join_with(escaped_header(&name));
     mallory.send(HOSTILE);
     mallory.send(format!("{name}: {HOSTILE}"));
     mallory.send("the end");
@@ -109,7 +105,6 @@ fn escaped_header(uid: &str) -> String {
 fn a_signal_while_typing(client: &Binary) {
     let server = Server::start(client, "");
     let mut alice = talk(client, &server, "c");
-    alice.screen().wait_for("You are alice");
     alice.wait_for_editor();
     alice.type_in("half");
     alice.signal(Signal::TERM);
@@ -121,7 +116,6 @@ fn a_signal_while_typing(client: &Binary) {
 fn control_c(client: &Binary) {
     let server = Server::start(client, "");
     let mut alice = talk(client, &server, "c");
-    alice.screen().wait_for("You are alice");
     let mut bob = server.join("bob", "c");
     alice.type_in("said\r");
     bob.recv_until("alice: said");
@@ -141,7 +135,6 @@ fn control_c_before_all_is_sent(client: &Binary) {
 fn leave_before_all_is_sent(client: &Binary, leave: fn(&mut Terminal)) {
     let server = Server::start(client, "");
     let mut alice = talk(client, &server, "c");
-    alice.screen().wait_for("You are alice");
     server.signal(Signal::STOP);
     // The answer to the command shows that the line before it is taken.
     alice.type_in("unheard\r/who\r");

@@ -4,6 +4,7 @@
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -26,7 +27,7 @@ pub struct Browser {
 impl Browser {
     /// Starts the driver on a free port.
     #[must_use]
-    pub fn start() -> Self {
+    pub fn start() -> Arc<Self> {
         let kind = std::env::var("MLES_BROWSER").unwrap_or_else(|_| "chromium".to_owned());
         let (program, args) = match &*kind {
             "chromium" => ("chromedriver", &["--port=0"][..]),
@@ -51,17 +52,17 @@ impl Browser {
             assert!(log.count("port not available") > 0, "{:#?}", log.lines());
         };
         let port = line.trim_end_matches('.').rsplit(' ').next().unwrap();
-        Self {
+        Arc::new(Self {
             _driver: driver,
             address: SocketAddr::from(([127, 0, 0, 1], port.parse().expect(&line))),
             opened: AtomicU32::new(0),
             profiles: TempDir::new(),
-        }
+        })
     }
 
     /// A browser of its own with one empty tab, which takes the server's own certificate.
     #[must_use]
-    pub fn open(&self) -> Tab<'_> {
+    pub fn open(self: &Arc<Self>) -> Tab {
         let profile = self.opened.fetch_add(1, Ordering::Relaxed).to_string();
         let profile = self.profiles.path().join(profile);
         let data = format!("--user-data-dir={}", profile.display());
@@ -89,7 +90,7 @@ impl Browser {
         let id = session["sessionId"].as_str().expect("a session").to_owned();
         let process = session["capabilities"]["goog:processID"].as_i64();
         Tab {
-            browser: self,
+            browser: self.clone(),
             path: format!("/session/{id}"),
             process: process.and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)),
         }
@@ -130,15 +131,15 @@ impl Drop for Browser {
     }
 }
 
-/// A page in a browser of its own. Dropping it ends that.
+/// A page in a browser of its own, which keeps its driver running. Dropping it ends that browser.
 #[derive(Debug)]
-pub struct Tab<'a> {
-    browser: &'a Browser,
+pub struct Tab {
+    browser: Arc<Browser>,
     path: String,
     process: Option<Pid>,
 }
 
-impl Tab<'_> {
+impl Tab {
     fn command(&self, name: &str, body: &Value) -> Value {
         let path = format!("{}/{name}", self.path);
         match self.browser.command("POST", &path, body) {
@@ -158,14 +159,20 @@ impl Tab<'_> {
     }
 
     /// Runs JavaScript, a function's body, and gives what it returns.
-    pub fn run(&self, script: &str, args: &[&str]) -> Value {
-        self.command("execute/sync", &json!({ "script": script, "args": args }))
+    pub fn run(&self, script: &str) -> Value {
+        self.command("execute/sync", &json!({ "script": script, "args": [] }))
     }
 
     /// The value of a JavaScript expression.
     #[must_use]
     pub fn value(&self, expression: &str) -> Value {
-        self.run(&format!("return {expression}"), &[])
+        self.run(&format!("return {expression}"))
+    }
+
+    /// A JavaScript expression has this value.
+    #[track_caller]
+    pub fn expect(&self, expression: &str, value: impl Into<Value>) {
+        assert_eq!(self.value(expression), value.into(), "{expression}");
     }
 
     /// Waits until a JavaScript expression is true, looking whenever the document changes.
@@ -206,13 +213,8 @@ impl Tab<'_> {
     fn element(&self, selector: &str) -> String {
         let by = json!({ "using": "css selector", "value": selector });
         let element = self.command("element", &by);
-        let id = element
-            .as_object()
-            .and_then(|element| element.values().next());
-        format!(
-            "element/{}",
-            id.and_then(Value::as_str).expect("an element")
-        )
+        let (_, id) = element.as_object().unwrap().iter().next().unwrap();
+        format!("element/{}", id.as_str().expect("an element"))
     }
 
     /// What the page and the browser have written to the console since this was asked last.
@@ -226,7 +228,7 @@ impl Tab<'_> {
     }
 }
 
-impl Drop for Tab<'_> {
+impl Drop for Tab {
     fn drop(&mut self) {
         let ended = self.browser.command("DELETE", &self.path, &Value::Null);
         if let (Err(_), Some(process)) = (ended, self.process) {

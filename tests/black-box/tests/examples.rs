@@ -54,8 +54,7 @@ fn websocket() {
 fn page() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/page");
     let server = Launch::new(&SMOL).args(&["--wwwroot", folder]).start();
-    let browser = Browser::start();
-    let tab = browser.open();
+    let tab = Browser::start().open();
     let mut alice = server.join("alice", "lobby");
     alice.send("alice: Anybody here?");
     tab.go(&format!("https://localhost:{}/", server.address().port()));

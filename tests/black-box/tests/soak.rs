@@ -24,8 +24,7 @@ fn everything_breaks() {
     let seed = number("SOAK_SEED").unwrap_or_else(|| now().as_secs());
     let minutes = number("SOAK_MINUTES").unwrap_or(30);
     eprintln!("SOAK_MINUTES={minutes} SOAK_SEED={seed}");
-    let browser = Browser::start();
-    let mut soak = Soak::start(seed, &browser);
+    let mut soak = Soak::start(seed);
     let until = Instant::now() + Duration::from_secs(60 * minutes);
     while Instant::now() < until {
         soak.go_on();
@@ -37,7 +36,7 @@ fn everything_breaks() {
 /// recognises.
 const HISTORY: &str = "--limit 4000";
 
-struct Soak<'a> {
+struct Soak {
     random: Random,
     began: Instant,
     servers: Vec<Server>,
@@ -45,7 +44,7 @@ struct Soak<'a> {
     relays: Vec<Relay>,
     writers: Vec<Tool>,
     readers: Vec<Tool>,
-    page: Tab<'a>,
+    page: Tab,
     /// Lines that each writer was given.
     said: u64,
     /// Who does not run, and until when: servers first, then writers, then readers.
@@ -55,9 +54,9 @@ struct Soak<'a> {
     files: Files,
 }
 
-impl<'a> Soak<'a> {
+impl Soak {
     /// A server that knows no peers, one that is bridged to it, and two below that.
-    fn start(seed: u64, browser: &'a Browser) -> Self {
+    fn start(seed: u64) -> Self {
         let files = Files::new();
         let clocks = Clocks::find(&files.home);
         let stuck = Arc::new(AtomicBool::new(false));
@@ -99,7 +98,7 @@ impl<'a> Soak<'a> {
             client(server, &binary, "pub", &options)
         });
         relays.push(Relay::to(servers[1].address()));
-        let page = browser.open();
+        let page = Browser::start().open();
         let address = relays[9].url().replace("wss", "https");
         page.go(&format!("{address}/#channel=soak"));
         page.wait_for("document.querySelector('h2').innerText === 'Join soak'");

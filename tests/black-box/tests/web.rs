@@ -295,8 +295,7 @@ fn a_page_of_60_files(binary: &Binary) {
     let page = format!("<!doctype html><body>{}", scripts.collect::<String>());
     dir.file("localhost/index.html", page);
     let server = Server::start(binary, &format!("--wwwroot {}", dir.path().display()));
-    let browser = Browser::start();
-    let tab = browser.open();
+    let tab = Browser::start().open();
     tab.go(&format!("https://localhost:{}/", server.address().port()));
     let expected: String = (0..60).map(|number| format!("{number} ")).collect();
     assert_eq!(tab.value("document.body.textContent"), expected);

@@ -1,0 +1,100 @@
+//! Images that are sent from the page.
+
+use black_box::{Binary, Message};
+
+use super::user::{ALICE_JOINED, IMAGE, alice_alone, assert_clean, say};
+
+/// A photo is made smaller and stands upright, and what its file tells besides the picture stays with its sender.
+pub(super) fn a_photo(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    let mut terminal = server.join("terminal", "example");
+    terminal.expect([ALICE_JOINED]);
+    let drawn = tab.run(
+        "const canvas = document.createElement('canvas');
+         canvas.width = 4096;
+         canvas.height = 1024;
+         canvas.getContext('2d').fillRect(0, 0, 100, 100);
+         return [...atob(canvas.toDataURL('image/jpeg').split(',')[1])].map((c) => c.charCodeAt(0))");
+    let drawn: Vec<u8> = serde_json::from_value(drawn).expect("bytes");
+    // One entry: the picture is turned by 90°, as a phone is that is held upright.
+    let place =
+        b"Exif\0\0II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0\0\0\0\0A SECRET PLACE";
+    let length = [0, place.len() as u8 + 2];
+    let photo = [&drawn[..2], b"\xff\xe1", &length, place, &drawn[2..]].concat();
+    tab.type_into("#file", &server.home().file("photo.jpg", photo));
+    tab.wait_for("!document.getElementById('attached').hidden");
+    say(&tab, "");
+    let Message::Binary(sent) = terminal.recv() else {
+        panic!("an image is a binary message");
+    };
+    assert!(sent.starts_with(b"\xff\xd8\xff") && sent.ends_with(b"\0alice\0mles"));
+    assert!(!sent.windows(6).any(|part| part == b"SECRET"));
+    terminal.send(Message::Binary(sent));
+    tab.wait_for(
+        "[...document.querySelectorAll('.message:not(.own) img')].some((it) => \
+         it.naturalWidth === 512 && it.naturalHeight === 2048 && it.alt === 'Image from alice')",
+    );
+    // What not every browser can show becomes what it can.
+    let bitmap = [
+        &b"BM\x3e\0\0\0\0\0\0\0\x36\0\0\0\x28\0\0\0\x02\0\0\0\x01\0\0\0\x01\0\x18\0"[..],
+        &[0; 32],
+    ]
+    .concat();
+    tab.type_into("#file", &server.home().file("image.bmp", bitmap));
+    tab.wait_for("document.querySelector('#attached img')?.naturalWidth === 2");
+    say(&tab, "");
+    let Message::Binary(sent) = terminal.recv() else {
+        panic!("an image is a binary message");
+    };
+    assert!(sent.starts_with(b"RIFF") || sent.starts_with(b"\x89PNG"));
+    // Several in one go, which are sent as soon as they are ready.
+    let pictures = ["a.png", "b.png"].map(|name| server.home().file(name, IMAGE));
+    tab.type_into("#file", &pictures.join("\n"));
+    say(&tab, "two");
+    let framed = [IMAGE, b"\0alice\0mles"].concat();
+    terminal.expect([
+        Message::binary(framed.clone()),
+        Message::binary(framed),
+        Message::text("alice: two"),
+    ]);
+    assert_clean(&tab, &[]);
+}
+
+/// An image that is pasted is made smaller if it is large: a history holds 8 MiB.
+pub(super) fn a_screenshot(binary: &Binary) {
+    let (_server, tab) = alice_alone(binary);
+    tab.run(
+        "const canvas = document.createElement('canvas');
+         canvas.width = canvas.height = 1024;
+         const context = canvas.getContext('2d');
+         const noise = context.createImageData(1024, 1024);
+         for (let at = 0; at < noise.data.length; at += 65536) crypto.getRandomValues(noise.data.subarray(at, at + 65536));
+         context.putImageData(noise, 0, 0);
+         canvas.toBlob((blob) => {
+           document.body.dataset.size = blob.size;
+           const paste = (clipboardData) =>
+             document.getElementById('say').dispatchEvent(new ClipboardEvent('paste', { clipboardData, cancelable: true }));
+           // What office programs do: the browser pastes the text.
+           const cells = new DataTransfer();
+           cells.setData('text/plain', 'text');
+           cells.setData('text/html', '<b>text</b>');
+           cells.items.add(new File([blob], 'image.png', { type: 'image/png' }));
+           document.body.dataset.isText = paste(cells) && cells.files.length === 1;
+           // What WebKitGTK does: the event has nothing.
+           const item = { types: ['text/html', 'image/png'], getType: async () => blob };
+           Object.defineProperty(navigator, 'clipboard', { value: { read: async () => [item] } });
+           Object.defineProperty(navigator, 'vendor', { value: 'Apple' });
+           paste(new DataTransfer());
+         })");
+    tab.wait_for("!document.getElementById('attached').hidden");
+    let sizes = tab.value(
+        "(() => {
+           const [number, unit] = document.querySelector('#attached span').textContent.split(' ');
+           return [Number(document.body.dataset.size), number * { KiB: 2 ** 10, MiB: 2 ** 20 }[unit]];
+         })()",
+    );
+    let [drawn, sent] = [0, 1].map(|at| sizes[at].as_f64().unwrap());
+    assert!(sent < drawn / 2.0, "{sizes}");
+    tab.expect("document.body.dataset.isText", "true");
+    assert_clean(&tab, &[]);
+}

@@ -1,0 +1,99 @@
+//! The page when its connection is lost.
+
+use black_box::{Binary, Browser, Server, Signal};
+
+use super::proxy::Proxy;
+use super::user::{
+    ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, alice_alone, assert_clean, follow, has, say,
+};
+
+/// What was said meanwhile is shown once and in its place; what was written meanwhile comes after it.
+pub(super) fn who_comes_back(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    say(&tab, "one");
+    let mut terminal = server.join("terminal", "example");
+    terminal.expect([ALICE_JOINED, "alice: one"]);
+    terminal.send("terminal: two");
+    tab.wait_for(&has("terminal", "two"));
+    // The page lets go of its connection when it is left; here it stays, and does not connect again by itself.
+    tab.run(
+        "window.setTimeout = () => 0;
+         dispatchEvent(new PageTransitionEvent('pagehide'))",
+    );
+    tab.wait_for("document.body.dataset.status === 'waiting'");
+    terminal.send_and_settle("terminal: three");
+    say(&tab, "four");
+    tab.run("dispatchEvent(new Event('online'))");
+    terminal.expect([ALICE_JOINED, "alice: four"]);
+    terminal.send("terminal: five");
+    tab.wait_for(&has("terminal", "five"));
+    tab.expect(ORDER, ["one", "two", "New", "three", "four", "five"]);
+    let doubts = "document.querySelectorAll('[data-sending]:not([data-sending=sent])').length";
+    tab.expect(doubts, 0);
+    assert_clean(&tab, &[]);
+}
+
+/// A connection that ends without a close frame.
+pub(super) fn a_server_that_is_killed(binary: &Binary) {
+    let (mut server, tab) = alice_alone(binary);
+    let mut bob = server.join("bob", "example");
+    tab.wait_for("document.querySelector('.note') !== null");
+    say(&tab, "Is this safe?");
+    bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
+    server.signal(Signal::KILL);
+    server.wait();
+    tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
+    let server = server.successor().start();
+    // The history is gone, so nobody can tell: it is not sent by itself.
+    tab.wait_for("document.querySelector('[data-sending=doubt] button') !== null");
+    let mut bob = server.join("bob", "example");
+    tab.run("document.querySelector('[data-sending=doubt] button').click()");
+    bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
+    tab.wait_for("document.querySelectorAll('.message').length === 1");
+    assert_clean(&tab, &[CONNECTION_REFUSED]);
+}
+
+/// What is between the browser and the server forgets the connection, and tells nobody: a laptop has slept, or a phone has
+/// changed networks.
+pub(super) fn a_connection_that_is_dead(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let proxy = Proxy::new(&server);
+    let tab = Browser::start().open();
+    follow(&tab, &proxy.url());
+    tab.run(
+        "window.WebSocket = class extends WebSocket {
+           constructor(...given) {
+             super(...given);
+             this.addEventListener('close', ({ code }) => { document.body.dataset.closed = code; });
+           }
+         }",
+    );
+    tab.type_into("#name", "alice\u{e007}");
+    tab.wait_for(JOINED);
+    let mut bob = server.join("bob", "example");
+    tab.wait_for("document.querySelector('.note') !== null");
+    // A page that was hidden tests its connection. While that is alive, nobody notices.
+    let wake = "const { Date } = window; // Firefox has another one for the driver's scripts
+         const now = Date.now;
+         const look = (hidden) => {
+           Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
+           document.dispatchEvent(new Event('visibilitychange'));
+         };
+         look(true);
+         Date.now = () => now() + 61_000;
+         look(false);
+         Date.now = now";
+    tab.run(wake);
+    tab.wait_for("document.body.dataset.closed === '4002'");
+    say(&tab, "one");
+    bob.expect([ALICE_JOINED, "alice: one"]);
+    proxy.forget();
+    bob.send_and_settle("bob: two");
+    say(&tab, "three");
+    tab.run(wake);
+    tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
+    tab.wait_for(&has("bob", "two"));
+    bob.expect([ALICE_JOINED, "alice: three"]);
+    tab.expect(ORDER, ["one", "New", "two", "three"]);
+    assert_clean(&tab, &[]);
+}

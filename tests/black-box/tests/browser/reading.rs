@@ -1,0 +1,189 @@
+//! What the page shows as old and new, and where the reader is, also after a reload.
+
+use black_box::{ALICE, ALICES_KEY, Binary, Browser, Server};
+
+use super::user::{
+    ALICE_JOINED, ORDER, alice_alone, assert_clean, enter, has, join, say, scroll_to,
+};
+
+/// A line above the first message tells that older ones are gone.
+pub(super) fn what_is_missing(binary: &Binary) {
+    let server = Server::start(binary, "--limit 2");
+    let mut bob = server.join("bob", "example");
+    bob.send_and_settle("bob: one");
+    let tab = Browser::start().open();
+    join(&tab, &server, "alice", "");
+    bob.send("bob: two");
+    tab.wait_for(&has("bob", "two"));
+    let above = "document.querySelector('#log > .above:first-child')";
+    assert!(tab.value(above).is_null());
+    tab.reload();
+    tab.wait_for(&format!(
+        "{above}?.textContent === 'Older messages are not kept.'"
+    ));
+    assert_clean(&tab, &[]);
+}
+
+/// The line is above the first message that was sent after the join, however soon that was; and after a connection that
+/// was lost, above the first that was missed.
+pub(super) fn what_is_new(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let mut terminal = server.join("terminal", "example");
+    terminal.send("terminal: one");
+    terminal.send("terminal: two");
+    let tab = Browser::start().open();
+    enter(&tab, &server, "alice", "");
+    terminal.expect([ALICE_JOINED]);
+    terminal.send("terminal: three");
+    terminal.send("terminal: four");
+    tab.wait_for(&has("terminal", "four"));
+    tab.expect(ORDER, ["one", "two", "New", "three", "four"]);
+    let times =
+        "[...document.querySelectorAll('.message')].map((it) => it.querySelector('time') !== null)";
+    tab.expect(times, [false, false, true, true]);
+    // There is one such line, and none above what follows an own message.
+    say(&tab, "five");
+    terminal.expect(["alice: five"]);
+    terminal.send("terminal: six");
+    tab.wait_for(&has("terminal", "six"));
+    tab.expect(ORDER, ["one", "two", "New", "three", "four", "five", "six"]);
+    // Who copies several messages gets the names, too.
+    let copied = tab.run(
+        "getSelection().selectAllChildren(document.getElementById('log'));
+         const event = new ClipboardEvent('copy', { clipboardData: new DataTransfer(), bubbles: true, cancelable: true });
+         document.querySelector('.text').dispatchEvent(event);
+         return event.clipboardData.getData('text/plain')");
+    let copied = copied.as_str().unwrap();
+    assert!(
+        copied.ends_with("terminal: four\nalice: five\nterminal: six"),
+        "{copied}"
+    );
+    // On the next day, times have a date. Screen readers would read out what is written again.
+    let time = "document.querySelector('time span:not([hidden])').textContent";
+    let today = tab.value(time);
+    tab.run(
+        "const log = document.getElementById('log');
+         window.written = new MutationObserver(() => {});
+         written.observe(log, { subtree: true, childList: true, characterData: true });
+         const { Date } = window;
+         const tomorrow = Date.now() + 86_400_000;
+         Date.now = () => tomorrow;
+         document.dispatchEvent(new Event('visibilitychange'))",
+    );
+    let [today, dated] = [today, tab.value(time)].map(|time| time.as_str().unwrap().to_owned());
+    assert!(
+        dated.len() > today.len() && dated.ends_with(&today),
+        "{dated}"
+    );
+    tab.expect("written.takeRecords().length", 0);
+    assert_clean(&tab, &[]);
+}
+
+/// Name, key, what was read, what is half written and what waits to be sent: all is there again.
+pub(super) fn a_reload(binary: &Binary) {
+    let server = Server::start(binary, &format!("MLES_KEY={ALICES_KEY}"));
+    let tab = Browser::start().open();
+    join(&tab, &server, "carol", ALICES_KEY);
+    say(&tab, "one");
+    tab.type_into("#say", "\u{e013}"); // arrow up
+    tab.expect("document.getElementById('say').value", "one");
+    tab.type_into("#say", &"\u{e003}".repeat(3)); // backspace
+    // What is half written is kept soon: a browser that crashes does not tell.
+    tab.run(
+        "const later = window.setTimeout;
+         window.setTimeout = (run, ms) => (ms === 1000 ? run() : later(run, ms))",
+    );
+    tab.type_into("#say", "half");
+    let kept = tab.value("JSON.parse(sessionStorage.getItem('mles.session')).draft");
+    assert_eq!(kept, "half");
+    tab.reload();
+    tab.wait_for(&has("carol", "one"));
+    tab.expect("document.getElementById('say').value", "half");
+    tab.expect("document.activeElement.id", "say");
+    tab.expect("document.querySelectorAll('.past.own time').length", 1);
+    assert!(tab.value("document.querySelector('.line')").is_null());
+    // The key stays with the tab: not in the address, and not where the next tab would find it.
+    let kept = tab.value("location.href + JSON.stringify(localStorage)");
+    let kept = kept.as_str().unwrap();
+    assert!(
+        kept.contains("carol") && !kept.contains(ALICES_KEY),
+        "{kept}"
+    );
+
+    // What comes while the page is away is new, and what it could not send is sent.
+    let mut alice = server.join_with(ALICE);
+    alice.expect(["carol: one", r#"{"uid":"carol","channel":"example"}"#]);
+    tab.wait_for("document.querySelector('.note:last-child')?.textContent === 'alice joined'");
+    tab.run(
+        "window.setTimeout = () => 0; // it does not connect again
+         dispatchEvent(new PageTransitionEvent('pagehide'));
+         document.getElementById('say').value = 'two';
+         document.getElementById('say-form').requestSubmit()",
+    );
+    tab.wait_for("document.querySelector('[data-sending=pending]') !== null");
+    alice.send_and_settle("alice: three");
+    tab.reload();
+    tab.wait_for(&has("alice", "three"));
+    alice.expect([r#"{"uid":"carol","channel":"example"}"#, "carol: two"]);
+    tab.expect(ORDER, ["one", "New", "three", "two"]);
+
+    // Leaving ends it.
+    tab.run("document.getElementById('leave').click()");
+    tab.reload();
+    tab.expect("document.body.dataset.view", "join");
+    tab.expect("document.getElementById('name').value", "carol");
+    // It has asked whether to leave, with a message unsent; there was no user to answer.
+    assert_clean(&tab, &["'beforeunload' confirmation"]);
+}
+
+/// Who has scrolled up is at the same message after a reload, and still has the new ones below.
+pub(super) fn a_reload_in_the_middle(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let tab = Browser::start().open();
+    let mut bob = server.join("bob", "example");
+    bob.send_all((0..60).map(|number| format!("bob: old {number}")));
+    join(&tab, &server, "alice", "");
+    tab.wait_for(&has("bob", "old 59"));
+    tab.type_into("#say", "\u{e00e}"); // page up
+    tab.wait_for("!document.getElementById('jump').hidden");
+    scroll_to(&tab, 20);
+    bob.send_all((0..30).map(|number| format!("bob: new {number}")));
+    let new = "document.getElementById('jump').innerText.trim() === '30 new messages'";
+    tab.wait_for(new);
+    tab.reload();
+    tab.wait_for(new);
+    let top = "[...document.querySelectorAll('.message')].find((it) => it.getBoundingClientRect().bottom > \
+               document.getElementById('log').getBoundingClientRect().top).querySelector('.text').textContent";
+    tab.expect(top, "old 20");
+    let line = "document.querySelector('.line + .message .text').textContent";
+    tab.expect(line, "new 0");
+    tab.run("document.getElementById('jump').click()");
+    tab.wait_for("document.getElementById('jump').hidden");
+    assert_clean(&tab, &[]);
+}
+
+/// Who reads further up in a conversation that is full stays there, though old messages go.
+pub(super) fn reading_in_the_middle(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    let mut bob = server.join("bob", "example");
+    // To draw each of so many takes long.
+    tab.run("document.getElementById('log').style.display = 'none'");
+    bob.send_all((0..2100).map(|number| format!("bob: old {number}")));
+    // Quick, because it looks at each change.
+    let last = |text| {
+        format!("document.querySelector('.message:last-child .text')?.textContent === {text:?}")
+    };
+    tab.wait_for(&last("old 2099"));
+    tab.run("document.getElementById('log').style.display = ''");
+    scroll_to(&tab, 1000);
+    let top = "(() => {
+        const { top } = document.getElementById('log').getBoundingClientRect();
+        const first = [...document.querySelectorAll('.message')].find((it) => it.getBoundingClientRect().bottom > top);
+        return [first.querySelector('.text').textContent, Math.round(first.getBoundingClientRect().top - top)];
+      })()";
+    let seen = tab.value(top);
+    bob.send_all((0..50).map(|number| format!("bob: new {number}")));
+    tab.wait_for(&last("new 49"));
+    tab.expect(top, seen);
+    assert_clean(&tab, &[]);
+}

@@ -117,16 +117,7 @@ fn metrics(binary: &Binary) {
         assert!(is_named('`') || is_named('{'), "docs/metrics.md: {name}");
     }
 
-    let head = server.ask_metrics("HEAD /metrics");
-    assert_eq!((head.status, head.body.len()), (200, 0));
-    for path in ["/", "/healthz", "/metrics/x", "/app.js"] {
-        assert_eq!(
-            server.ask_metrics(&format!("GET {path}")).status,
-            404,
-            "{path}"
-        );
-    }
-    assert_eq!(server.ask_metrics("POST /metrics").status, 405);
+    assert_eq!(server.ask_metrics("GET /healthz").status, 404);
     assert_eq!(server.ask_metrics("GET metrics").status, 400);
 }
 

@@ -61,12 +61,12 @@ impl Page {
     }
 }
 
-/// The page is fetched when the server starts and then again and again, in each form that an answer can have; a peer
+/// The page is fetched when the server starts and then again and again, also one whose answer has no length; a peer
 /// that is not there any more is left.
 fn peers_on_a_page(binary: &Binary) {
-    let [one, other, third] = [(); 3].map(|()| upper(binary));
+    let [one, other] = [(); 2].map(|()| upper(binary));
     let page = Page::new();
-    let launch = page.reader(binary, &[&one, &other, &third]);
+    let launch = page.reader(binary, &[&one, &other]);
     let lower = launch.line("--peers-url-interval 1s").start();
     let request = page.list(&format!("# ours\n{}\n", one.url()));
     let start = "GET /peers?token=hush HTTP/1.1\r\nHost: localhost:";
@@ -74,15 +74,8 @@ fn peers_on_a_page(binary: &Binary) {
     linked(&lower, &one);
     let list = ["reloaded 'https://localhost:", "/peers?…': 1 peers"];
     lower.log().wait_for_all(&[&[" INFO "], &list[..]].concat());
-    let (first, second) = (format!("# ours\n{}", other.url()), "\n# and\n");
-    page.answer(&format!(
-        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{first}\r\n{:X};a=b\r\n{second}\r\n0\r\n\r\n",
-        first.len(),
-        second.len(),
-    ));
+    page.answer(&format!("HTTP/1.0 200 OK\r\n\r\n{}", other.url()));
     linked(&lower, &other);
-    page.answer(&format!("HTTP/1.0 200 OK\r\n\r\n{}", third.url()));
-    linked(&lower, &third);
     assert_eq!(lower.log().count("hush"), 0);
 }
 

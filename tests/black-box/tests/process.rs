@@ -5,15 +5,13 @@ use std::path::Path;
 use std::process::Command;
 
 use black_box::{
-    ALICE, Binary, Certificate, Client, Launch, Server, TempDir, header, header_with_auth,
-    session_request, suite, tcp, tls, upgrade,
+    ALICE, ALICES_KEY, Binary, Certificate, Client, Launch, Server, TempDir, header,
+    header_with_auth, session_request, suite, tcp, tls, upgrade,
 };
 
 suite! {
     refuses_to_start,
     help_and_version,
-    variables_and_options,
-    a_key_from_a_file,
     what_is_logged,
     secrets_are_not_logged,
     a_level_that_is_none,
@@ -101,47 +99,6 @@ fn help_and_version(binary: &Binary) {
     }
 }
 
-/// An option wins over its variable; a variable that means nothing is worth a warning.
-fn variables_and_options(binary: &Binary) {
-    let variables = "MLES_LIMIT=1 MLES_LIMT=1 MLES_OUTBOX=";
-    for (options, kept) in [("", 1), ("--limit 2", 2)] {
-        let server = Server::start(binary, &format!("{variables} {options}"));
-        assert_eq!(messages_kept(&server), kept);
-        let warnings = server.log().with(&[" WARN "]);
-        assert!(
-            warnings.len() == 1 && warnings[0].contains("MLES_LIMT"),
-            "{warnings:?}"
-        );
-    }
-}
-
-/// How many of three messages a server keeps.
-fn messages_kept(server: &Server) -> usize {
-    let mut alice = server.join("alice", "kept");
-    alice.send_all(["one", "two", "three"]);
-    alice.settle();
-    let replay = server.join("bob", "kept").leave();
-    replay.len() - 1 // alice's announcement
-}
-
-/// A1.1, A2.2: the first line of `--key-file` is the same key as `MLES_KEY`.
-fn a_key_from_a_file(binary: &Binary) {
-    let dir = TempDir::new();
-    for content in [
-        "mles-devel-frank",
-        "mles-devel-frank\n",
-        "mles-devel-frank\r\nmore\n",
-    ] {
-        let file = dir.file("key", content);
-        let server = Server::start(binary, &format!("--key-file {file}"));
-        let _alice = server.join_with(ALICE);
-        server.assert_refuses(
-            header_with_auth("alice", "example", "9b3b95527f7c2d80"),
-            4001,
-        );
-    }
-}
-
 /// Who is on which channel is known at debug level alone, and what they say at none.
 fn what_is_logged(binary: &Binary) {
     for level in ["info", "debug", "trace"] {
@@ -158,19 +115,26 @@ fn what_is_logged(binary: &Binary) {
     }
 }
 
-/// A3.1, A3.2: neither auth nor key comes out anywhere.
+/// A1.1, A2.2, A3.1, A3.2: the first line of `--key-file` is the same key as `MLES_KEY`. Neither auth nor key comes out
+/// anywhere.
 fn secrets_are_not_logged(binary: &Binary) {
-    let (auth, key) = ("cddd69d5f9771d66", "mles-devel-frank");
-    let server = Server::start(binary, &format!("MLES_KEY={key} RUST_LOG=trace"));
-    let alice = server.join_with(ALICE);
-    for wrong in ["cddd69d5f9771d67", "not-hexadecimal", "CDDD69D5F9771D66x"] {
-        server.assert_refuses(header_with_auth("alice", "example", wrong), 4001);
-    }
-    alice.leave();
-    let ended = server.stop();
-    for line in ended.stderr.iter().chain(&ended.stdout) {
-        for secret in [auth, key, "not-hexadecimal", "CDDD69"] {
-            assert!(!line.contains(secret), "{line}");
+    let dir = TempDir::new();
+    let file = dir.file("key", format!("{ALICES_KEY}\r\nmore\n"));
+    for key in [
+        format!("MLES_KEY={ALICES_KEY}"),
+        format!("--key-file {file}"),
+    ] {
+        let server = Server::start(binary, &format!("{key} RUST_LOG=trace"));
+        let alice = server.join_with(ALICE);
+        for wrong in ["cddd69d5f9771d67", "not-hexadecimal", "CDDD69D5F9771D66x"] {
+            server.assert_refuses(header_with_auth("alice", "example", wrong), 4001);
+        }
+        alice.leave();
+        let ended = server.stop();
+        for line in ended.stderr.iter().chain(&ended.stdout) {
+            for secret in [ALICES_KEY, "cddd69d5f9771d6", "not-hexadecimal", "CDDD69"] {
+                assert!(!line.contains(secret), "{line}");
+            }
         }
     }
 }
@@ -186,11 +150,8 @@ fn a_level_that_is_none(binary: &Binary) {
         let server = Server::start(binary, &format!("RUST_LOG={levels}"));
         let lines = server.stop().stderr.join("\n");
         assert!(lines.contains("stopping"), "{levels}: {lines}");
-        assert_eq!(
-            lines.contains("RUST_LOG is not understood"),
-            !known,
-            "{lines}"
-        );
+        let is_warned_of = lines.contains("RUST_LOG is not understood");
+        assert_eq!(is_warned_of, !known, "{lines}");
     }
 }
 

@@ -120,6 +120,15 @@ macro_rules! pairs {
     };
 }
 
+/// Makes one test of each function in the list: for the client commands, which are the same code in both programs,
+/// where it does not matter which server they talk to.
+#[macro_export]
+macro_rules! once {
+    ($($list:tt)+) => {
+        $crate::tests_of!(once: &black_box::SMOL; $($list)+);
+    };
+}
+
 /// A module with a test of each function in the list, which is called with this argument.
 #[doc(hidden)]
 #[macro_export]

@@ -13,9 +13,12 @@ black_box::suite! {
     binary_and_json,
     counts_and_signals,
     live_begins_with_the_join,
+    a_conversation,
+}
+
+black_box::once! {
     nobody_reads,
     others_in_the_place_of_the_server,
-    a_conversation,
     talk_in_a_pipe,
 }
 

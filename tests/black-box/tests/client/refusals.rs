@@ -9,10 +9,13 @@ use super::{publish, start};
 
 black_box::suite! {
     what_goes_wrong,
-    #[ignore = "asks the system's name server: run by .ci/run deep"]
-    an_unknown_host,
     keys,
     certificates,
+}
+
+black_box::once! {
+    #[ignore = "asks the system's name server: run by .ci/run deep"]
+    an_unknown_host,
 }
 
 fn what_goes_wrong(client: &Binary) {

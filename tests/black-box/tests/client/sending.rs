@@ -12,11 +12,14 @@ black_box::suite! {
     one_message,
     thousands_of_lines,
     odd_lines,
-    a_stop_in_the_middle,
     a_line_that_breaks,
+    a_server_that_restarts,
+}
+
+black_box::once! {
+    a_stop_in_the_middle,
     a_server_that_comes_later,
     a_server_that_is_killed,
-    a_server_that_restarts,
     a_server_that_does_not_answer,
     a_server_that_stays_away,
     a_server_that_hangs,

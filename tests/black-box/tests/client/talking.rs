@@ -2,7 +2,7 @@
 
 use black_box::{Binary, Message, Server, Signal, Terminal};
 
-black_box::suite! {
+black_box::once! {
     a_conversation_on_a_terminal,
     two_terminals,
     nobody_commands_the_terminal,

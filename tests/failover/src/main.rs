@@ -14,31 +14,22 @@
 
 use std::time::{Duration, Instant};
 
-use black_box::{Binary, Random, SMOL, STD};
+use black_box::{Binary, Random};
 use cluster::Cluster;
 use members::Members;
 
 mod cluster;
 mod members;
 
-#[test]
-#[ignore = "takes minutes, and needs haproxy and redis-server: run by .ci/run deep"]
-fn smol() {
-    run(&SMOL);
+black_box::suite! {
+    #[ignore = "takes minutes, and needs haproxy and redis-server: run by .ci/run deep"]
+    random_kills,
 }
 
-#[test]
-#[ignore = "takes minutes, and needs haproxy and redis-server: run by .ci/run deep"]
-fn mles_std() {
-    run(&STD);
-}
-
-fn run(binary: &Binary) {
+fn random_kills(binary: &Binary) {
     let seconds = number("FAILOVER_SECONDS", 60);
-    let (channels, members) = (
-        number("FAILOVER_CHANNELS", 500),
-        number("FAILOVER_MEMBERS", 6),
-    );
+    let channels = number("FAILOVER_CHANNELS", 500);
+    let members = number("FAILOVER_MEMBERS", 6);
     let seed = number("FAILOVER_SEED", 1);
     eprintln!("{channels} channels of {members} members for {seconds} s, seed {seed}");
     let mut random = Random(seed);

@@ -44,6 +44,7 @@ struct Shared {
     joined: AtomicU64,
     sends: AtomicBool,
     stops: AtomicBool,
+    report: Mutex<Report>,
 }
 
 struct Member {
@@ -58,7 +59,6 @@ struct Seen {
     /// Whether messages may be missing since the last reconnect.
     has_gap: bool,
     senders: HashMap<usize, Sender>,
-    report: Report,
 }
 
 #[derive(Default)]
@@ -88,10 +88,8 @@ impl Members {
         };
         let trust = Trust::fingerprint(&cluster.certificate.fingerprint()).unwrap();
         for number in 0..members.all.len() {
-            let mut options = Options::new(
-                format!("m{number}"),
-                format!("c{}", members.all[number].channel),
-            );
+            let channel = members.all[number].channel;
+            let mut options = Options::new(format!("m{number}"), format!("c{channel}"));
             options.config.patient = true;
             options.trust = trust.clone();
             let client = Client::start(&cluster.url, options).unwrap();
@@ -99,9 +97,7 @@ impl Members {
             smol::spawn(async move { run(number, &client, &all[number], &shared).await }).detach();
         }
         let all = members.all.len() as u64;
-        wait(PATIENCE, || {
-            members.shared.joined.load(Ordering::Relaxed) == all
-        });
+        wait(|| members.shared.joined.load(Ordering::Relaxed) == all);
         members
     }
 
@@ -112,22 +108,10 @@ impl Members {
     /// Waits for the last messages. Returns how many were sent, and what became of them.
     pub(crate) fn finish(self) -> (u64, Report) {
         self.shared.sends.store(false, Ordering::Relaxed);
-        wait(PATIENCE, || self.incomplete() == 0);
+        wait(|| self.incomplete() == 0);
         self.shared.stops.store(true, Ordering::Relaxed);
         let sent = self.all.iter().map(|it| it.sent.load(Ordering::Relaxed));
-        let mut sum = Report::default();
-        for member in self.all.iter() {
-            let seen = member.seen.lock().unwrap();
-            let report = &seen.report;
-            sum.received += report.received;
-            sum.own += report.own;
-            sum.repeated += report.repeated;
-            sum.repeated_after_gap += report.repeated_after_gap;
-            sum.disordered += report.disordered;
-            sum.gaps += report.gaps;
-            sum.reconnects += report.reconnects;
-            sum.ended += report.ended;
-        }
+        let mut sum = self.shared.report.lock().unwrap().clone();
         sum.missing = self.incomplete();
         (sent.sum(), sum)
     }
@@ -172,20 +156,21 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
             Some(None) => break,
             Some(Some(event)) => {
                 let mut seen = member.seen.lock().unwrap();
+                let mut report = shared.report.lock().unwrap();
                 match event {
-                    Event::Received(delivery) => seen.receive(&delivery, number),
+                    Event::Received(delivery) => seen.receive(&delivery, number, &mut report),
                     Event::CaughtUp { .. } if !joined => {
                         joined = true;
                         shared.joined.fetch_add(1, Ordering::Relaxed);
                     }
                     Event::Resumed { gap_possible } => {
-                        seen.report.reconnects += 1;
-                        seen.report.gaps += u64::from(gap_possible);
+                        report.reconnects += 1;
+                        report.gaps += u64::from(gap_possible);
                         seen.has_gap = gap_possible;
                     }
                     Event::Ended { why, .. } => {
                         eprintln!("m{number}: {why}");
-                        seen.report.ended += 1;
+                        report.ended += 1;
                     }
                     Event::Waiting { .. } | Event::Connected | Event::CaughtUp { .. } => {}
                 }
@@ -195,34 +180,34 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
 }
 
 impl Seen {
-    fn receive(&mut self, delivery: &Delivery, own: usize) {
+    fn receive(&mut self, delivery: &Delivery, own: usize, report: &mut Report) {
         let text = std::str::from_utf8(&delivery.frame.payload).unwrap();
         let (None, Some((from, number))) = (&delivery.joined, text.split_once(' ')) else {
             return;
         };
         let from = from.parse().unwrap();
         if from == own {
-            self.report.own += 1;
+            report.own += 1;
             return;
         }
         let sender = self.senders.entry(from).or_default();
         let number: u64 = number.parse().unwrap();
-        self.report.received += 1;
+        report.received += 1;
         if number > sender.last {
             sender.missing.extend(sender.last + 1..number);
             sender.last = number;
         } else if sender.missing.remove(&number) {
-            self.report.disordered += 1;
+            report.disordered += 1;
         } else if self.has_gap {
-            self.report.repeated_after_gap += 1;
+            report.repeated_after_gap += 1;
         } else {
-            self.report.repeated += 1;
+            report.repeated += 1;
         }
     }
 }
 
-fn wait(patience: Duration, is_met: impl Fn() -> bool) {
-    let deadline = Instant::now() + patience;
+fn wait(is_met: impl Fn() -> bool) {
+    let deadline = Instant::now() + PATIENCE;
     while !is_met() && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(100));
     }

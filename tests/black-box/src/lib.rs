@@ -51,7 +51,7 @@ pub use client::{ALICE, ALICES_KEY, Client, header, header_with_auth};
 pub use crowd::Crowd;
 pub use engine::Engine;
 pub use http::{Response, exchange, grant_session, read_head, request, session_request, upgrade};
-pub use launch::{Launch, Starting};
+pub use launch::Launch;
 pub use log::Log;
 pub use network::{Network, PEER_KEY, fingerprint, unused_port};
 pub use pebble::{Authority, Pebble};

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use socket2::{Domain, Socket, Type};
 
+use crate::launch::listening;
 use crate::{Launch, Pair, Server, TempDir, lock, wait_until};
 
 /// The variable with the peer key, and one.
@@ -74,8 +75,7 @@ impl Network {
         let starting: Vec<_> = (0..peers.len())
             .map(|at| network.launch(at).begin())
             .collect();
-        let listening = starting.into_iter().map(|node| Some(node.listening()));
-        network.nodes = listening.collect();
+        network.nodes = starting.into_iter().map(listening).map(Some).collect();
         network
     }
 

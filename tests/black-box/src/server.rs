@@ -30,7 +30,6 @@ impl Server {
     }
 
     /// How to start its successor: the same program, home directory and port.
-    #[must_use]
     pub fn successor(&self) -> Launch {
         let launch = Launch::new(&self.binary).home(&self.home);
         launch.line(&format!("--port {}", self.address().port()))

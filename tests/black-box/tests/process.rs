@@ -202,7 +202,7 @@ fn several_addresses(binary: &Binary) {
 
 /// X1.10, X1.12: fewer descriptors than the limits need are said, and the limits made to fit.
 fn too_few_descriptors(binary: &Binary) {
-    let server = Launch::new(binary).descriptors(64).start();
+    let server = Launch::with_descriptors(binary, 64).start();
     let log = server.log();
     server.wait_for_warning(&["64 descriptors", "--filelimit"]);
     // More connections than there are descriptors: they displace each other, or are refused.

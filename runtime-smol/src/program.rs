@@ -6,6 +6,5 @@ use crate::server;
 
 /// Runs `mles` with the arguments of the process.
 pub fn main() -> ExitCode {
-    mles_server::config::version_is(env!("VERSION_OF_BUILD"));
     mles_commands::main(server::run)
 }

@@ -8,6 +8,5 @@ mod main_loop;
 mod server;
 
 fn main() -> ExitCode {
-    mles_server::config::version_is(env!("VERSION_OF_BUILD"));
     mles_commands::main(server::run)
 }

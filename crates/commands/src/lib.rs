@@ -30,6 +30,7 @@ mod talk;
 
 /// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
 pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
+    mles_server::config::version_is(env!("VERSION_OF_BUILD"));
     match HistoryCommand::load(std::env::args_os()) {
         Ok(None) => startup::run(run, server),
         Ok(Some(command)) => exit_code(history(&command)),

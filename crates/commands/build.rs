@@ -5,8 +5,8 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    // Only the one above: a repository in which somebody has unpacked the source knows nothing of it.
-    let repository = Path::new("../.git");
+    // Only that of the workspace: a repository in which somebody has unpacked the source knows nothing of it.
+    let repository = Path::new("../../.git");
     let git = |args: &[&str]| {
         let mut command = Command::new("git");
         let output = command.arg("--git-dir").arg(repository).args(args).output();

@@ -14,6 +14,7 @@ use std::io;
 use std::time::Instant;
 
 use mles_sansio::{Action, ConnId, Ending, Event, Fault, Role, Source};
+use slab::Slab;
 
 use crate::admission::refusals;
 use crate::batch::{Batch, EVENT_COST, READ_BUDGET};
@@ -29,8 +30,7 @@ use crate::transport::{Socket, Transport};
 #[derive(Debug)]
 pub struct Connections<S> {
     thread: u8,
-    sessions: Vec<Option<Session<S>>>,
-    free: Vec<u32>,
+    sessions: Slab<Session<S>>,
     generation: u32,
     outbound: Outbound,
     /// Events for the next iteration.
@@ -78,8 +78,7 @@ impl<S: Socket> Connections<S> {
         let limits = limits.into();
         Self {
             thread,
-            sessions: Vec::new(),
-            free: Vec::new(),
+            sessions: Slab::new(),
             generation: 0,
             outbound: Outbound::new(limits),
             batch: Batch::default(),
@@ -98,10 +97,7 @@ impl<S: Socket> Connections<S> {
         opened: Opened,
         transport: impl FnOnce(ConnId) -> io::Result<Transport<S>>,
     ) -> ConnId {
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.sessions.push(None);
-            u32::try_from(self.sessions.len() - 1).unwrap_or(u32::MAX)
-        });
+        let place = u32::try_from(self.sessions.vacant_key()).unwrap_or(u32::MAX);
         self.generation = self.generation.wrapping_add(1);
         let conn = conn_id(self.generation, self.thread, place);
         let (role, source) = (opened.role, opened.source);
@@ -112,13 +108,12 @@ impl<S: Socket> Connections<S> {
         match transport(conn) {
             Ok(transport) => {
                 let session = Session::new(conn, source, transport, opened.rest);
-                self.sessions[slot(conn)] = Some(session);
+                self.sessions.insert(session);
                 self.outbound.open(conn);
                 self.enqueue(conn); // TLS or `rest` may have input.
             }
             Err(error) => {
                 tracing::warn!("cannot wait for a socket: {error}; the connection is closed");
-                self.free.push(place);
                 let how = Ending::Lost;
                 self.report(Event::Closed { conn, how });
             }
@@ -133,7 +128,7 @@ impl<S: Socket> Connections<S> {
 
     /// The socket in this slot has reported something: its session has to run.
     pub fn notify(&mut self, slot: usize, update: impl FnOnce(&mut S)) {
-        if let Some(session) = self.sessions.get_mut(slot).and_then(Option::as_mut) {
+        if let Some(session) = self.sessions.get_mut(slot) {
             update(session.transport.socket());
             let conn = session.conn;
             self.enqueue(conn);
@@ -248,7 +243,7 @@ impl<S: Socket> Connections<S> {
 
     /// Number of sessions.
     pub fn len(&self) -> usize {
-        self.sessions.len() - self.free.len()
+        self.sessions.len()
     }
 
     /// Whether there are no sessions.
@@ -280,8 +275,7 @@ impl<S: Socket> Connections<S> {
     fn remove(&mut self, conn: ConnId) {
         if let Some(session) = find(&mut self.sessions, conn) {
             session.forget_unsent(&mut self.tls_batch);
-            self.sessions[slot(conn)] = None;
-            self.free.push(slot(conn) as u32);
+            self.sessions.remove(slot(conn));
             self.outbound.remove(conn);
             self.reassembly.forget(conn);
         }
@@ -341,8 +335,8 @@ impl<S: Socket> Connections<S> {
     }
 }
 
-fn find<S>(sessions: &mut [Option<Session<S>>], conn: ConnId) -> Option<&mut Session<S>> {
-    let session = sessions.get_mut(slot(conn))?.as_mut();
+fn find<S>(sessions: &mut Slab<Session<S>>, conn: ConnId) -> Option<&mut Session<S>> {
+    let session = sessions.get_mut(slot(conn));
     session.filter(|session| session.conn == conn)
 }
 

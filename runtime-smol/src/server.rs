@@ -1,56 +1,18 @@
 //! Runs the server.
 
-use std::rc::Rc;
 use std::sync::Arc;
 
 use mles_common::io::clock::Clock;
-use mles_connection::admission::{Accepted, Acceptor, Place};
-use mles_host::{Runtime, SENDING_INTERVAL, Server};
-use mles_sansio::Event;
+use mles_connection::admission::Accepted;
+use mles_host::{Input, SENDING_INTERVAL, Server};
 use mles_server::config::Config;
-use mles_server::peers::dial::Dialed;
 use mles_server::program::logging;
-use smol::channel::Sender;
 
 use crate::handover::Handover;
 use crate::host::OnDrop;
 use crate::node_loop::{run_io_thread, run_node};
 use crate::timers::sleep;
 use crate::worker::{Handovers, Worker};
-
-/// How other threads reach the I/O threads.
-struct Threads {
-    /// Leads to the node's thread, which is I/O thread 0.
-    jobs: Sender<Job>,
-    others: Handovers,
-}
-
-type Job = Box<dyn FnOnce(&Rc<Worker>) + Send>;
-
-impl Threads {
-    fn on_node_thread(&self, job: impl FnOnce(&Rc<Worker>) + Send + 'static) {
-        // An error means that the server has ended.
-        drop(self.jobs.try_send(Box::new(job)));
-    }
-}
-
-impl Runtime for Threads {
-    fn report(&self, event: Event) {
-        self.on_node_thread(|worker| worker.io.report(event));
-    }
-
-    fn listen(&self, acceptor: Acceptor) {
-        let others = self.others.clone();
-        self.on_node_thread(|worker| {
-            let task = worker.clone().listen(acceptor, others);
-            worker.executor.spawn(task).detach();
-        });
-    }
-
-    fn open(&self, dialed: Dialed, place: Place) {
-        self.on_node_thread(|worker| worker.open(dialed, place));
-    }
-}
 
 /// Runs the server until it is stopped.
 ///
@@ -59,21 +21,28 @@ impl Runtime for Threads {
 /// One line that says what to do. Nothing is served then.
 pub(crate) fn run(config: Config) -> Result<(), String> {
     let server = Server::new(config)?;
-    let own = Worker::new(0, server.config(), server.accept_context())?;
+    let own = Worker::new(0, server.config(), server.context.clone())?;
     let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
-    let others = others.collect::<Result<_, _>>()?;
-    let (jobs, queued) = smol::channel::unbounded();
-    let threads = Arc::new(Threads { jobs, others });
-    let admission = server.admission().clone();
-    let mut running = server.start(&threads)?;
+    let others: Handovers = others.collect::<Result<_, _>>()?;
+    let admission = server.context.admission.clone();
+    let (inbox, inputs) = smol::channel::unbounded();
+    // An error means that the server has ended.
+    let (mut running, acceptors) = server.start(move |input| drop(inbox.try_send(input)))?;
+    for acceptor in acceptors {
+        let task = own.clone().listen(acceptor, others.clone());
+        own.executor.spawn(task).detach();
+    }
 
     let worker = own.clone();
-    let _jobs = own.executor.spawn(async move {
-        while let Ok(job) = queued.recv().await {
-            job(&worker);
+    let _inputs = own.executor.spawn(async move {
+        while let Ok(input) = inputs.recv().await {
+            match input {
+                Input::Event(event) => worker.io.report(event),
+                Input::Session(arrival) => worker.open(*arrival),
+            }
         }
     });
-    let (worker, others) = (own.clone(), threads.others.clone());
+    let worker = own.clone();
     // A task, so that it is scheduled fairly with the connections.
     let node_loop = own.executor.spawn(async move {
         let (clock, stopping) = (Clock::new(), &admission.stopping);
@@ -93,7 +62,7 @@ pub(crate) fn run(config: Config) -> Result<(), String> {
 fn spawn(thread: u8, server: &Server) -> Result<Arc<Handover<Accepted>>, String> {
     let handover = Arc::new(Handover::default());
     let node = handover.clone();
-    let (config, context) = (server.config().clone(), server.accept_context());
+    let (config, context) = (server.config().clone(), server.context.clone());
     let body = move || {
         let _exit = OnDrop(exit);
         let worker = match Worker::new(thread, &config, context) {

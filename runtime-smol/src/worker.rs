@@ -7,11 +7,10 @@ use std::sync::Arc;
 use mles_connection::admission::{self, Accepted, Acceptor, Attempt, Place};
 use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
-use mles_connection::transport::{Tls, Transport};
-use mles_host::AcceptContext;
+use mles_connection::transport::Tls;
+use mles_host::{AcceptContext, Arrival};
 use mles_sansio::ConnId;
 use mles_server::config::Config;
-use mles_server::peers::dial::Dialed;
 use smol::LocalExecutor;
 
 use crate::handover::Handover;
@@ -86,13 +85,10 @@ impl Worker {
     }
 
     /// Starts the task of a session with another server.
-    pub(crate) fn open(self: &Rc<Self>, dialed: Dialed, place: Place) {
+    pub(crate) fn open(self: &Rc<Self>, arrival: Arrival) {
         let worker = self.clone();
-        let socket = self
-            .reactor
-            .register(Arc::new(dialed.stream), Some(place))
-            .map(|socket| Transport::dialed(dialed.tls, socket));
-        let conn = self.io.connections().open(dialed.opened, |_| socket);
+        let register = |_, stream, place| self.reactor.register(stream, Some(place));
+        let conn = arrival.open(&mut self.io.connections(), register);
         let task = async move { worker.io.run_session(conn).await };
         self.executor.spawn(task).detach();
     }

@@ -13,11 +13,10 @@ use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::socket::{Readiness, TcpSocket};
 use mles_connection::transport::Tls;
-use mles_host::AcceptContext;
+use mles_host::{AcceptContext, Arrival};
 use slab::Slab;
 
 use crate::inbox::Inbox;
-use crate::main_loop::{self, Arrival};
 
 /// Leads to the threads. The first one accepts connections, and all take turns.
 pub(crate) struct Handshakes(Inboxes);
@@ -25,7 +24,7 @@ pub(crate) struct Handshakes(Inboxes);
 type Inboxes = Arc<[Arc<Inbox<Input>>]>;
 
 /// Leads to the main loop.
-type Sessions = Arc<Inbox<main_loop::Input>>;
+type Sessions = Arc<Inbox<mles_host::Input>>;
 
 enum Input {
     Listen(Acceptor),
@@ -221,10 +220,9 @@ impl Thread {
                     opened: Opened::new(role, accepted.source(), rest),
                     stream: accepted.stream,
                     tls,
-                    is_dialed: false,
                     place: accepted.place,
                 });
-                self.sessions.put(main_loop::Input::Session(arrival));
+                self.sessions.put(mles_host::Input::Session(arrival));
             }
             (Progress::Web(received), Ok(_)) => {
                 if let Some(web) = &self.context.web {
@@ -309,7 +307,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let acceptor = Acceptor::new(Listener::Tcp(listener), true, &admission);
-        handshakes.unwrap().listen(acceptor.unwrap().0);
+        handshakes.unwrap().listen(acceptor.unwrap());
         // Each thread has two.
         for _ in 0..2 * THREADS_MAX {
             let mut client = TcpStream::connect(address).unwrap();

@@ -1,8 +1,6 @@
 //! The main loop. Its thread owns the node and all sessions, and never blocks on a socket. Each iteration reads what has
 //! arrived, passes it to the node, and then writes.
 
-use std::io;
-use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -11,29 +9,13 @@ use mio::{Events, Poll, Token};
 use mles_common::io::clock::Clock;
 use mles_connection::admission::{Admission, Place};
 use mles_connection::batch::Batch;
-use mles_connection::connections::{Connections, Opened};
+use mles_connection::connections::Connections;
 use mles_connection::groups::slot;
 use mles_connection::socket::TcpSocket;
-use mles_connection::transport::{Tls, Transport};
-use mles_host::NodeHost;
+use mles_host::{Arrival, Input, NodeHost};
 use mles_sansio::Event;
 
 use crate::inbox::Inbox;
-
-/// What other threads send to the main loop.
-pub(crate) enum Input {
-    Event(Event),
-    Session(Box<Arrival>),
-}
-
-/// A connection whose WebSocket is open.
-pub(crate) struct Arrival {
-    pub(crate) stream: Arc<TcpStream>,
-    pub(crate) tls: Tls,
-    pub(crate) opened: Opened,
-    pub(crate) is_dialed: bool,
-    pub(crate) place: Place,
-}
 
 pub(crate) struct MainLoop {
     pub(crate) poll: Poll,
@@ -108,20 +90,8 @@ impl MainLoop {
     }
 
     fn open(&mut self, arrival: Arrival) {
-        let Arrival {
-            stream,
-            tls,
-            opened,
-            is_dialed,
-            place,
-        } = arrival;
-        let registry = self.poll.registry();
-        self.connections.open(opened, |conn| -> io::Result<_> {
-            let socket = TcpSocket::new(stream, registry, Token(slot(conn)), place)?;
-            Ok(match is_dialed {
-                true => Transport::dialed(tls, socket),
-                false => Transport::accepted(tls, socket),
-            })
+        arrival.open(&mut self.connections, |conn, stream, place| {
+            TcpSocket::new(stream, self.poll.registry(), Token(slot(conn)), place)
         });
     }
 }

@@ -19,7 +19,7 @@ use mles_common::io::network::ipv6_bits;
 use mles_common::io::thread::lock;
 
 pub use self::accepted::{Accepted, Place};
-pub use self::acceptor::{Acceptor, AcceptorHandle, Attempt};
+pub use self::acceptor::{Acceptor, Attempt};
 use self::counters::ConnectionCounters;
 use self::limits::{Admitted, Limiter, Limits, Refused};
 use self::proxies::Proxies;

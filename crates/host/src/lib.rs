@@ -2,14 +2,16 @@
 //! them: startup, listening, signals, dialing and shutdown.
 //!
 //! 1. [`Server::new`] prepares everything that can fail.
-//! 2. The runtime prepares its threads, and implements [`Runtime`], by which others reach them.
-//! 3. [`Server::start`] begins to serve.
+//! 2. The runtime prepares its threads, and a queue by which others send [`Input`] to the node's thread.
+//! 3. [`Server::start`] starts the services, and returns the listening sockets for the runtime.
 //! 4. The main loop passes events to the node with [`NodeHost::handle`].
 
+mod input;
 mod node;
 mod server;
 
+pub use input::{Arrival, Input};
 pub use mles_history::Recorder;
 pub use mles_web::{SENDING_INTERVAL, Web};
 pub use node::{NodeHost, SideEffect};
-pub use server::{AcceptContext, Running, Runtime, Server};
+pub use server::{AcceptContext, Running, Server};

@@ -1,10 +1,10 @@
 //! Startup, listening and shutdown.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
-use mles_common::io::thread::{SERVICE, lock, spawn};
-use mles_connection::admission::{Accepted, Acceptor, AcceptorHandle, Admission, Place};
+use mles_common::io::thread::{SERVICE, spawn};
+use mles_connection::admission::{Accepted, Acceptor, Admission, Place};
 use mles_connection::pending::{AcceptConfig, Pending};
 use mles_connection::transport::Socket;
 use mles_engine::Backbone;
@@ -14,26 +14,13 @@ use mles_sansio::Event;
 use mles_server::Node;
 use mles_server::config::Config;
 use mles_server::observe::metrics::Meter;
-use mles_server::peers::dial::Dialed;
 use mles_server::peers::registry::unreachable;
 use mles_server::program::services::{Services, Signals, receive_signals};
 use mles_server::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
 use mles_web::Web;
 use mles_web::hosting::Hosting;
 
-use crate::{NodeHost, SideEffect};
-
-/// What other threads ask of a runtime.
-pub trait Runtime: Send + Sync + 'static {
-    /// Passes an event to the node.
-    fn report(&self, event: Event);
-
-    /// Accepts connections and serves them, until the listening socket is closed.
-    fn listen(&self, acceptor: Acceptor);
-
-    /// Starts a session with another server.
-    fn open(&self, dialed: Dialed, place: Place);
-}
+use crate::{Arrival, Input, NodeHost, SideEffect};
 
 /// What a thread needs to take new connections through their handshakes.
 #[derive(Clone, Debug)]
@@ -61,7 +48,8 @@ pub struct Server {
     signals: Signals,
     ready: Startup,
     reload: Option<std::sync::mpsc::Sender<()>>,
-    context: AcceptContext,
+    /// For the threads that run handshakes.
+    pub context: AcceptContext,
 }
 
 impl Server {
@@ -97,34 +85,25 @@ impl Server {
         &self.ready.config
     }
 
-    /// Admission of connections.
-    pub fn admission(&self) -> &Arc<Admission> {
-        self.ready.admission()
-    }
-
-    /// For the threads that run handshakes.
-    pub fn accept_context(&self) -> AcceptContext {
-        self.context.clone()
-    }
-
-    /// Begins to serve.
+    /// Starts everything beside the loops. `send` leads to the node's thread. The runtime has to accept connections
+    /// from the returned sockets until they are closed.
     ///
     /// # Errors
     /// One line that says what to do. Nothing is served then.
-    pub fn start<R: Runtime>(mut self, runtime: &Arc<R>) -> Result<Running, String> {
+    pub fn start(
+        mut self,
+        send: impl Fn(Input) + Clone + Send + Sync + 'static,
+    ) -> Result<(Running, Vec<Acceptor>), String> {
         // The main loop looks after the history file in each iteration.
-        let woken = runtime.clone();
-        let wake = move || woken.report(Event::Timeout);
+        let report = send.clone();
+        let wake = move || report(Input::Event(Event::Timeout));
         let history = Recorder::start(&mut self.ready, wake)?;
-        let (banner, admission) = (self.ready.banner(), self.ready.admission().clone());
-        let mut listening = Vec::new();
-        for (listener, is_plain) in self.ready.take_listeners() {
-            let acceptor = Acceptor::new(listener, !is_plain, &admission);
-            let (acceptor, handle) = acceptor.map_err(|error| format!("cannot listen: {error}"))?;
-            runtime.listen(acceptor);
-            listening.push(handle);
-        }
-        let listening = Mutex::new(listening);
+        let (banner, admission) = (self.ready.banner(), self.context.admission);
+        let acceptor =
+            |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
+        let acceptors: Result<Vec<_>, _> = self.ready.take_listeners().map(acceptor).collect();
+        let acceptors = acceptors.map_err(|error| format!("cannot listen: {error}"))?;
+        let closers: Vec<_> = acceptors.iter().map(Acceptor::closer).collect();
         let (peers, meter) = (self.ready.peers().clone(), self.ready.meter.clone());
         let services = Services {
             config: self.ready.config.clone(),
@@ -134,15 +113,14 @@ impl Server {
             metrics: self.ready.metrics,
             reload: self.reload,
         };
-        let (reporter, stopped) = (runtime.clone(), admission.clone());
-        let counted = meter.clone();
+        let (report, stopped, counted) = (send.clone(), admission.clone(), meter.clone());
         services.start(self.signals, move |event| {
             if event == Event::Shutdown {
                 // No socket is listening when the shutdown is logged.
-                lock(&listening).drain(..).for_each(AcceptorHandle::close);
+                closers.iter().for_each(|close| close());
                 startup::begin_shutdown(&stopped, &counted);
             }
-            reporter.report(event);
+            report(Input::Event(event));
         })?;
         startup::announce_ready(&banner)?;
         let dialer = Dialer {
@@ -150,13 +128,14 @@ impl Server {
             peers,
             admission,
         };
-        Ok(Running {
-            run_side_effect: Box::new(side_effects(runtime.clone(), dialer)),
+        let running = Running {
+            run_side_effect: Box::new(side_effects(send, dialer)),
             node: self.ready.node,
             history,
             meter,
             web: self.context.web,
-        })
+        };
+        Ok((running, acceptors))
     }
 }
 
@@ -192,19 +171,27 @@ impl Running {
 }
 
 /// Logs notices, and dials on threads of their own.
-fn side_effects<R: Runtime>(runtime: Arc<R>, dialer: Dialer) -> impl Fn(SideEffect) {
+fn side_effects(
+    send: impl Fn(Input) + Clone + Send + 'static,
+    dialer: Dialer,
+) -> impl Fn(SideEffect) {
     move |effect| match effect {
         SideEffect::Notice(notice) => dialer.peers.servers.log(&notice),
         SideEffect::Dial(target) => {
-            let (inner, dial) = (runtime.clone(), dialer.clone());
+            let (report, dial) = (send.clone(), dialer.clone());
             let body = move || match dial.dial(target) {
                 Ok(None) => {}
-                Ok(Some(dialed)) => inner.open(dialed, Place::dialed(&dial.admission)),
-                Err(event) => inner.report(event),
+                Ok(Some(dialed)) => report(Input::Session(Box::new(Arrival {
+                    stream: Arc::new(dialed.stream),
+                    tls: dialed.tls,
+                    opened: dialed.opened,
+                    place: Place::dialed(&dial.admission),
+                }))),
+                Err(event) => report(Input::Event(event)),
             };
             if let Err(error) = spawn("dial", SERVICE, body) {
                 let failed = unreachable(format!("cannot start a thread: {error}"));
-                runtime.report(dialer.peers.dial_failed(target, failed));
+                send(Input::Event(dialer.peers.dial_failed(target, failed)));
             }
         }
     }

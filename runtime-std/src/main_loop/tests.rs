@@ -1,14 +1,16 @@
 //! Shutdown of the main loop.
 
 use std::io::{Read, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::num::NonZeroU32;
 use std::thread::JoinHandle;
 
 use mles_connection::admission::Accepted;
 use mles_connection::admission::limits::Limits;
+use mles_connection::connections::Opened;
 use mles_connection::http::{Availability, Health};
 use mles_connection::pending::Policy;
+use mles_connection::transport::Tls;
 use mles_host::SideEffect;
 use mles_sansio::{Role, Seed, Source};
 use mles_server::Node;
@@ -64,7 +66,6 @@ fn connection(admission: &Arc<Admission>) -> (Input, TcpStream) {
             is_live: false,
             rest: Vec::new(),
         },
-        is_dialed: false,
         place: accepted.place,
     };
     (Input::Session(Box::new(arrival)), client)

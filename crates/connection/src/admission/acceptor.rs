@@ -21,10 +21,6 @@ pub struct Acceptor {
     backoff: AcceptBackoff,
 }
 
-/// Closes a listening socket.
-#[derive(Debug)]
-pub struct AcceptorHandle(Arc<SharedListener>);
-
 /// The result of an attempt.
 #[derive(Debug)]
 pub enum Attempt {
@@ -41,20 +37,24 @@ pub enum Attempt {
 impl Acceptor {
     /// # Errors
     /// The operating system refuses it.
-    pub fn new(
-        listener: Listener,
-        has_tls: bool,
-        admission: &Arc<Admission>,
-    ) -> io::Result<(Self, AcceptorHandle)> {
+    pub fn new(listener: Listener, has_tls: bool, admission: &Arc<Admission>) -> io::Result<Self> {
         SockRef::from(&listener).set_nonblocking(true)?;
-        let listener = SharedListener::new(listener);
-        let acceptor = Self {
-            listener: listener.clone(),
+        Ok(Self {
+            listener: SharedListener::new(listener),
             admission: admission.clone(),
             has_tls,
             backoff: AcceptBackoff::new(),
-        };
-        Ok((acceptor, AcceptorHandle(listener)))
+        })
+    }
+
+    /// A function for any thread that stops listening before it returns, where the system supports it.
+    pub fn closer(&self) -> impl Fn() + use<> {
+        let listener = Arc::downgrade(&self.listener);
+        move || {
+            if let Some(listener) = listener.upgrade() {
+                listener.close();
+            }
+        }
     }
 
     /// Accepts a connection if one waits.
@@ -81,13 +81,6 @@ impl Acceptor {
 impl AsFd for Acceptor {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.listener.socket.as_fd()
-    }
-}
-
-impl AcceptorHandle {
-    /// Stops listening before it returns, where the system supports it.
-    pub fn close(self) {
-        self.0.close();
     }
 }
 

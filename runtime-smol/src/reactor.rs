@@ -2,7 +2,6 @@
 //! another thread for each timer.
 
 use std::cell::RefCell;
-use std::future::poll_fn;
 use std::io;
 use std::net::TcpStream;
 use std::os::fd::BorrowedFd;
@@ -14,6 +13,7 @@ use std::task::{Context, Poll as Progress, Wake, Waker};
 use std::time::{Duration, Instant};
 
 use mio::{Events, Poll, Token};
+use mles_connection::admission::Place;
 use mles_connection::socket::{Readiness, TcpSocket};
 use slab::Slab;
 
@@ -36,13 +36,14 @@ struct Thread {
 }
 
 /// A socket whose events wake the task of its connection.
-pub(crate) type Socket<T> = TcpSocket<Registration<T>>;
+pub(crate) type Socket = TcpSocket<Registration>;
 
 /// Ends with the socket.
-pub(crate) struct Registration<T> {
+pub(crate) struct Registration {
     reactor: Rc<Reactor>,
     key: usize,
-    pub(crate) guard: T,
+    /// `None` until the connection is a session.
+    pub(crate) place: Option<Place>,
 }
 
 impl Reactor {
@@ -100,57 +101,46 @@ impl Reactor {
         }
     }
 
-    /// Registers a socket. `guard` is dropped with it.
+    /// Registers a socket. `place` is dropped with it.
     ///
     /// # Errors
     /// The system can't wait for more sockets.
-    pub(crate) fn register<T>(
+    pub(crate) fn register(
         self: &Rc<Self>,
         stream: Arc<TcpStream>,
-        guard: T,
-    ) -> io::Result<Socket<T>> {
+        place: Option<Place>,
+    ) -> io::Result<Socket> {
         let mut sockets = self.sockets.borrow_mut();
-        let place = sockets.vacant_entry();
+        let entry = sockets.vacant_entry();
         let registration = Registration {
             reactor: self.clone(),
-            key: place.key(),
-            guard,
+            key: entry.key(),
+            place,
         };
-        let (poll, token) = (self.poll.borrow(), Token(place.key()));
+        let (poll, token) = (self.poll.borrow(), Token(entry.key()));
         let socket = TcpSocket::new(stream, poll.registry(), token, registration)?;
-        place.insert(socket.readiness().clone());
+        entry.insert(socket.readiness().clone());
         Ok(socket)
     }
 
-    /// Registers a listening socket. The function waits for the next event.
+    /// Registers a listening socket.
     ///
     /// # Errors
     /// The system can't wait for more sockets.
-    pub(crate) fn watch(&self, socket: BorrowedFd<'_>) -> io::Result<impl AsyncFn() + use<>> {
-        let mut sockets = self.sockets.borrow_mut();
-        let place = sockets.vacant_entry();
-        let poll = self.poll.borrow();
-        let readiness = Readiness::of(&socket, poll.registry(), Token(place.key()))?;
-        place.insert(readiness.clone());
-        Ok(async move || {
-            poll_fn(|cx| {
-                readiness.set_waker(cx.waker());
-                match readiness.take_readable() {
-                    true => Progress::Ready(()),
-                    false => Progress::Pending,
-                }
-            })
-            .await;
-        })
+    pub(crate) fn watch(&self, socket: BorrowedFd<'_>) -> io::Result<Rc<Readiness>> {
+        let token = Token(self.sockets.borrow().vacant_key());
+        let readiness = Readiness::of(&socket, self.poll.borrow().registry(), token)?;
+        self.sockets.borrow_mut().insert(readiness.clone());
+        Ok(readiness)
     }
 
     /// Ends the registration of a socket, so that another thread can use it.
-    pub(crate) fn release<T>(&self, socket: Socket<T>) -> io::Result<()> {
-        socket.release(self.poll.borrow().registry()).map(drop)
+    pub(crate) fn release(&self, socket: Socket) -> io::Result<()> {
+        socket.release(self.poll.borrow().registry())
     }
 }
 
-impl<T> Drop for Registration<T> {
+impl Drop for Registration {
     fn drop(&mut self) {
         // It is borrowed if the registration has just failed.
         if let Ok(mut sockets) = self.reactor.sockets.try_borrow_mut() {

@@ -1,10 +1,11 @@
 //! The executor of an I/O thread, with a task for each connection.
 
+use std::future::poll_fn;
 use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use mles_connection::admission::{self, Accepted, Acceptor, Attempt, Place};
+use mles_connection::admission::{self, Accepted, Acceptor, Attempt};
 use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::transport::Tls;
@@ -19,7 +20,7 @@ use crate::tasks::{Tasks, handshake};
 use crate::timers::sleep;
 
 pub(crate) struct Worker {
-    pub(crate) io: Tasks<Socket<Option<Place>>>,
+    pub(crate) io: Tasks<Socket>,
     pub(crate) executor: LocalExecutor<'static>,
     pub(crate) reactor: Rc<Reactor>,
     context: AcceptContext,
@@ -51,14 +52,14 @@ impl Worker {
             0 => self.accept(accepted),
             other => others[other - 1].put_arrival(accepted),
         };
-        let waits = match self.reactor.watch(acceptor.as_fd()) {
-            Ok(waits) => waits,
+        let readiness = match self.reactor.watch(acceptor.as_fd()) {
+            Ok(readiness) => readiness,
             Err(error) => return tracing::error!("cannot wait for connections: {error}"),
         };
         for count in 1_u64.. {
             match acceptor.accept() {
                 Attempt::Accepted(accepted) => accepted.into_iter().for_each(take),
-                Attempt::Empty => waits().await,
+                Attempt::Empty => poll_fn(|cx| readiness.poll_readable(cx)).await,
                 Attempt::Pause(pause) => sleep(pause).await,
                 Attempt::Closed => return,
             }
@@ -102,7 +103,7 @@ impl Worker {
                 Progress::Session { rest, role } => {
                     let source = accepted.source();
                     let mut transport = pending.into_transport();
-                    transport.socket().guard.guard = Some(accepted.place);
+                    transport.socket().guard.place = Some(accepted.place);
                     return Some(self.io.open(Opened::new(role, source, rest), transport));
                 }
                 Progress::Web(received) => {
@@ -128,7 +129,7 @@ impl Worker {
         }
     }
 
-    fn register(&self, accepted: &Accepted) -> Option<Socket<Option<Place>>> {
+    fn register(&self, accepted: &Accepted) -> Option<Socket> {
         let socket = self.reactor.register(accepted.stream.clone(), None);
         let warn =
             |error| tracing::warn!("cannot wait for a socket: {error}; the connection is closed");

@@ -1,17 +1,18 @@
 //! Threads that bring connections up to their session, so that handshakes do not hold up messages.
 
 use std::io;
+use std::os::fd::{AsFd, AsRawFd};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mio::{Events, Poll, Token};
+use mio::unix::SourceFd;
+use mio::{Events, Interest, Poll, Token};
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_connection::admission::{Accepted, Acceptor, Attempt};
 use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
-use mles_connection::socket::{Readiness, TcpSocket};
+use mles_connection::socket::TcpSocket;
 use mles_connection::transport::Tls;
 use mles_host::{AcceptContext, Arrival};
 use slab::Slab;
@@ -21,7 +22,7 @@ use crate::inbox::Inbox;
 /// Leads to the threads. The first one accepts connections, and all take turns.
 pub(crate) struct Handshakes(Inboxes);
 
-type Inboxes = Arc<[Arc<Inbox<Input>>]>;
+type Inboxes = Arc<[Inbox<Input>]>;
 
 /// Leads to the main loop.
 type Sessions = Arc<Inbox<mles_host::Input>>;
@@ -42,7 +43,7 @@ impl Handshakes {
         let (mut polls, mut inboxes) = (Vec::new(), Vec::new());
         for _ in 0..cores.min(THREADS_MAX) {
             let poll = Poll::new()?;
-            inboxes.push(Arc::new(Inbox::new(poll.registry())?));
+            inboxes.push(Inbox::new(poll.registry())?);
             polls.push(poll);
         }
         let inboxes: Inboxes = inboxes.into();
@@ -86,11 +87,8 @@ struct Thread {
 
 struct Listening {
     acceptor: Acceptor,
-    readiness: Rc<Readiness>,
-    /// Connections may wait.
-    is_ready: bool,
-    /// The system has no resources until then.
-    pause: Instant,
+    /// Time of the next attempt, which is later if the system has no resources. `None` if no connection waits.
+    due: Option<Instant>,
 }
 
 impl Thread {
@@ -99,8 +97,8 @@ impl Thread {
         let (mut ready, mut next_check) = (Vec::new(), Instant::now());
         loop {
             let now = Instant::now();
-            let listening = self.listening.iter().filter(|it| it.is_ready);
-            let pause = listening.map(|it| it.pause.saturating_duration_since(now));
+            let due = self.listening.iter().filter_map(|it| it.due);
+            let pause = due.map(|due| due.saturating_duration_since(now));
             let check = (!self.pending.is_empty()).then_some(CHECK_INTERVAL);
             let timeout = match ready.is_empty() {
                 true => pause.chain(check).min(),
@@ -114,9 +112,9 @@ impl Thread {
                         pending.socket().readiness().notify(event);
                         ready.push(key);
                     } else if let Some(index) = LISTENING.checked_sub(key)
-                        && let Some(listening) = self.listening.get(index)
+                        && let Some(listening) = self.listening.get_mut(index)
                     {
-                        listening.readiness.notify(event);
+                        listening.due.get_or_insert(now);
                     }
                 }
             }
@@ -140,18 +138,17 @@ impl Thread {
                 next_check = Instant::now() + CHECK_INTERVAL;
                 ready.extend(self.pending.iter().map(|(key, _)| key));
             }
-            ready = ready.drain(..).filter(|key| self.step(*key)).collect();
+            ready.retain(|key| self.step(*key));
         }
     }
 
     fn listen(&mut self, acceptor: Acceptor) -> io::Result<()> {
         let token = Token(LISTENING - self.listening.len());
-        self.listening.push(Listening {
-            readiness: Readiness::of(&acceptor, self.poll.registry(), token)?,
-            acceptor,
-            is_ready: true,
-            pause: Instant::now(),
-        });
+        let socket = &mut SourceFd(&acceptor.as_fd().as_raw_fd());
+        let registry = self.poll.registry();
+        registry.register(socket, token, Interest::READABLE)?;
+        let due = Some(Instant::now());
+        self.listening.push(Listening { acceptor, due });
         Ok(())
     }
 
@@ -159,8 +156,7 @@ impl Thread {
     fn accept(&mut self, index: usize, ready: &mut Vec<usize>) {
         for _ in 0..ACCEPTS {
             let listening = &mut self.listening[index];
-            listening.is_ready |= listening.readiness.take_readable();
-            if !listening.is_ready || listening.pause > Instant::now() {
+            if listening.due.is_none_or(|due| due > Instant::now()) {
                 return;
             }
             match listening.acceptor.accept() {
@@ -173,8 +169,8 @@ impl Thread {
                         ready.push(key);
                     }
                 }
-                Attempt::Empty | Attempt::Closed => listening.is_ready = false,
-                Attempt::Pause(pause) => listening.pause = Instant::now() + pause,
+                Attempt::Empty | Attempt::Closed => listening.due = None,
+                Attempt::Pause(pause) => listening.due = Some(Instant::now() + pause),
             }
         }
     }
@@ -215,7 +211,7 @@ impl Thread {
         let (tls, socket) = pending.into_transport().into_parts();
         let released = socket.release(self.poll.registry());
         match (progress, released) {
-            (Progress::Session { rest, role }, Ok(_)) => {
+            (Progress::Session { rest, role }, Ok(())) => {
                 let arrival = Box::new(Arrival {
                     opened: Opened::new(role, accepted.source(), rest),
                     stream: accepted.stream,
@@ -224,18 +220,19 @@ impl Thread {
                 });
                 self.sessions.put(mles_host::Input::Session(arrival));
             }
-            (Progress::Web(received), Ok(_)) => {
+            (Progress::Web(received), Ok(())) => {
                 if let Some(web) = &self.context.web {
-                    let inbox = self.inboxes[self.number].clone();
+                    let (inboxes, number) = (self.inboxes.clone(), self.number);
                     let resume = move |accepted, tls, received| {
-                        inbox.put(Input::Handshake(accepted, Some(Box::new((tls, received)))));
+                        let left = Some(Box::new((tls, received)));
+                        inboxes[number].put(Input::Handshake(accepted, left));
                     };
                     web.serve_aside(accepted, tls, received, &self.context.admission, resume);
                 }
             }
             (Progress::Closed(outcome), _) => outcome.count(&self.context.admission),
             (_, Err(error)) => tracing::debug!("a socket is not registered: {error}"),
-            (Progress::Wait(_) | Progress::Yield, Ok(_)) => {}
+            (Progress::Wait(_) | Progress::Yield, Ok(())) => {}
         }
         false
     }

@@ -6,7 +6,7 @@ use std::net::{Shutdown, TcpStream};
 use std::os::fd::{AsFd, AsRawFd};
 use std::rc::Rc;
 use std::sync::Arc;
-use std::task::Waker;
+use std::task::{Context, Poll, Waker};
 
 use mio::event::Event;
 use mio::unix::SourceFd;
@@ -54,9 +54,13 @@ impl Readiness {
         }))
     }
 
-    /// Whether there was an event for reading since the last call.
-    pub fn take_readable(&self) -> bool {
-        self.is_readable.replace(false)
+    /// Waits for an event for reading since the last call.
+    pub fn poll_readable(&self, cx: &Context<'_>) -> Poll<()> {
+        self.set_waker(cx.waker());
+        match self.is_readable.replace(false) {
+            true => Poll::Ready(()),
+            false => Poll::Pending,
+        }
     }
 
     /// Sets the task to wake.
@@ -111,9 +115,8 @@ impl<G> TcpSocket<G> {
     ///
     /// # Errors
     /// It was not registered there.
-    pub fn release(self, registry: &Registry) -> io::Result<(Arc<TcpStream>, G)> {
-        registry.deregister(&mut SourceFd(&self.stream.as_raw_fd()))?;
-        Ok((self.stream, self.guard))
+    pub fn release(self, registry: &Registry) -> io::Result<()> {
+        registry.deregister(&mut SourceFd(&self.stream.as_raw_fd()))
     }
 
     fn try_write(&self, write: impl Fn(&mut &TcpStream) -> io::Result<usize>) -> io::Result<usize> {

@@ -1,9 +1,9 @@
 //! Startup, listening and shutdown.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use mles_common::io::thread::{SERVICE, spawn};
+use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_connection::admission::{Accepted, Acceptor, Admission, Place};
 use mles_connection::pending::{AcceptConfig, Pending};
 use mles_connection::transport::Socket;
@@ -114,8 +114,11 @@ impl Server {
             reload: self.reload,
         };
         let (report, stopped, counted) = (send.clone(), admission.clone(), meter.clone());
+        let announcing = Arc::new(Mutex::new(()));
+        let shutdown = announcing.clone();
         services.start(self.signals, move |event| {
             if event == Event::Shutdown {
+                let _announcing = lock(&announcing);
                 // No socket is listening when the shutdown is logged.
                 closers.iter().for_each(|close| close());
                 startup::begin_shutdown(&stopped, &counted);
@@ -134,6 +137,7 @@ impl Server {
             history,
             meter,
             web: self.context.web,
+            shutdown,
         };
         Ok((running, acceptors))
     }
@@ -146,6 +150,8 @@ pub struct Running {
     history: Recorder,
     meter: Arc<Meter>,
     web: Option<Arc<Web>>,
+    /// Locked while another thread announces the shutdown. An idle main loop may end before that is done.
+    shutdown: Arc<Mutex<()>>,
 }
 
 impl Running {
@@ -162,6 +168,7 @@ impl Running {
     /// Waits for the history file. The main loop has ended, because the node is shut down and there are no sessions.
     /// The function says whether downloads go on. Until they end, clients without a session still get their responses.
     pub fn finish(self) -> impl Fn() -> bool {
+        drop(lock(&self.shutdown));
         // The process ends before that.
         let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         self.history.finish(&self.node, deadline);

@@ -9,16 +9,16 @@ mod tests;
 
 use std::collections::HashMap;
 use std::io::{self, ErrorKind};
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::sync::Arc;
 
-use rustix::buffer::spare_capacity;
-use rustix::event::epoll::{self, EventData, EventFlags};
+use rustix::event::epoll::EventFlags;
 use rustls::ServerConfig;
 use rustls::server::UnbufferedServerConnection;
 
+use crate::poller::{EDGES, Poller};
 use crate::tls::{Scratch, TlsSocket};
-use session::{Input, Session};
+use session::{Input, Session, State};
 
 /// Marks events of the listening socket.
 const LISTENER: u64 = u64::MAX;
@@ -32,9 +32,28 @@ struct Channel {
     ends: Vec<(usize, usize)>,
 }
 
-pub(crate) struct Floor {
-    listener: TcpListener,
-    config: Arc<ServerConfig>,
+/// Serves until the process ends.
+pub(crate) fn serve(listener: &TcpListener, config: &Arc<ServerConfig>) -> io::Result<()> {
+    listener.set_nonblocking(true)?;
+    let (mut floor, poller) = (Floor::default(), Poller::new()?);
+    poller.add(listener, LISTENER, EventFlags::IN)?;
+    let mut events = Vec::with_capacity(4096);
+    loop {
+        poller.wait(&mut events, None)?;
+        for event in &events {
+            match event.data.u64() {
+                LISTENER => floor.accept(listener, config, &poller)?,
+                index => floor.serve(index as usize, event.flags),
+            }
+        }
+        for channel in std::mem::take(&mut floor.pending) {
+            floor.broadcast(channel);
+        }
+    }
+}
+
+#[derive(Default)]
+struct Floor {
     sessions: Vec<Option<Session>>,
     vacant: Vec<usize>,
     channels: Vec<Channel>,
@@ -45,74 +64,26 @@ pub(crate) struct Floor {
 }
 
 impl Floor {
-    pub(crate) fn bind(address: SocketAddr, config: Arc<ServerConfig>) -> io::Result<Self> {
-        let listener = TcpListener::bind(address)?;
-        listener.set_nonblocking(true)?;
-        Ok(Self {
-            listener,
-            config,
-            sessions: vec![],
-            vacant: vec![],
-            channels: vec![],
-            names: HashMap::new(),
-            pending: vec![],
-            scratch: Scratch::default(),
-        })
-    }
-
-    #[cfg(test)]
-    pub(crate) fn address(&self) -> io::Result<SocketAddr> {
-        self.listener.local_addr()
-    }
-
-    /// Serves until the process ends.
-    pub(crate) fn run(mut self) -> io::Result<()> {
-        let epoll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
-        epoll::add(
-            &epoll,
-            &self.listener,
-            EventData::new_u64(LISTENER),
-            EventFlags::IN,
-        )?;
-        let mut events = Vec::with_capacity(4096);
+    fn accept(
+        &mut self,
+        listener: &TcpListener,
+        config: &Arc<ServerConfig>,
+        poller: &Poller,
+    ) -> io::Result<()> {
         loop {
-            events.clear();
-            match epoll::wait(&epoll, spare_capacity(&mut events), None) {
-                Err(rustix::io::Errno::INTR) => continue,
-                result => result?,
-            };
-            for event in &events {
-                match event.data.u64() {
-                    LISTENER => self.accept(&epoll)?,
-                    index => self.serve(index as usize, event.flags),
-                }
-            }
-            for channel in std::mem::take(&mut self.pending) {
-                self.broadcast(channel);
-            }
-        }
-    }
-
-    fn accept(&mut self, epoll: &rustix::fd::OwnedFd) -> io::Result<()> {
-        loop {
-            let socket = match self.listener.accept() {
+            let socket = match listener.accept() {
                 Ok((socket, _)) => socket,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
                 Err(error) => return Err(error),
             };
-            let tls = UnbufferedServerConnection::new(self.config.clone());
-            let session = Session::new(TlsSocket::new(socket, tls.map_err(io::Error::other)?)?);
+            let tls = UnbufferedServerConnection::new(config.clone());
+            let tls = TlsSocket::new(socket, tls.map_err(io::Error::other)?)?;
             let index = self.vacant.pop().unwrap_or_else(|| {
                 self.sessions.push(None);
                 self.sessions.len() - 1
             });
-            epoll::add(
-                epoll,
-                session.socket(),
-                EventData::new_u64(index as u64),
-                EventFlags::IN | EventFlags::OUT | EventFlags::ET,
-            )?;
-            self.sessions[index] = Some(session);
+            poller.add(&tls.socket, index as u64, EDGES)?;
+            self.sessions[index] = Some(Session::new(tls));
         }
     }
 
@@ -154,7 +125,7 @@ impl Floor {
                 continue;
             };
             let result = if channel.ends.iter().all(|(_, sender)| *sender != member) {
-                session.send(&channel.frames, &mut self.scratch)
+                session.tls.send(&channel.frames, &mut self.scratch)
             } else {
                 let mut start = 0;
                 channel.ends.iter().try_for_each(|&(end, sender)| {
@@ -163,7 +134,7 @@ impl Floor {
                     if sender == member {
                         return Ok(());
                     }
-                    session.send(frame, &mut self.scratch)
+                    session.tls.send(frame, &mut self.scratch)
                 })
             };
             if result.is_err() {
@@ -180,10 +151,8 @@ impl Floor {
     fn remove(&mut self, index: usize) {
         if let Some(session) = self.sessions[index].take() {
             self.vacant.push(index);
-            if let Some(channel) = session.channel() {
-                self.channels[channel]
-                    .members
-                    .retain(|member| *member != index);
+            if let State::Joined(channel) = session.state {
+                self.channels[channel].members.retain(|it| *it != index);
             }
         }
     }

@@ -5,6 +5,7 @@ mod floor;
 mod load;
 mod meter;
 mod options;
+mod poller;
 mod results;
 mod run;
 mod scenarios;
@@ -15,11 +16,10 @@ mod system;
 mod tls;
 mod websocket;
 
+use std::fs;
+use std::io::{self, Write};
+use std::net::TcpListener;
 use std::process::ExitCode;
-use std::{
-    fs,
-    io::{self, Write},
-};
 
 use clap::Parser;
 
@@ -53,8 +53,8 @@ fn serve_floor(arguments: &[String]) -> io::Result<()> {
         chain: chain.into(),
         key: key.into(),
     };
-    let address = address.parse().map_err(io::Error::other)?;
-    floor::Floor::bind(address, certificate.server_config()?)?.run()
+    let config = certificate.server_config()?;
+    floor::serve(&TcpListener::bind(address)?, &config)
 }
 
 fn compare(options: &Options) -> io::Result<()> {
@@ -81,9 +81,7 @@ fn compare(options: &Options) -> io::Result<()> {
         load_core,
         config: certificate::client_config()?,
         servers,
-        rounds: options.rounds,
-        repeat: options.repeat,
-        time: options.time(),
+        options,
     };
     let seconds = runner.duration(&cases).as_secs();
     eprintln!("This takes about {} min {} s.", seconds / 60, seconds % 60);

@@ -101,11 +101,6 @@ impl Usage {
         self.others += more.others;
     }
 
-    /// CPU time of the server for each of `count` pieces of work, in microseconds.
-    pub(crate) fn cpu_microseconds(&self, count: u64) -> Option<f64> {
-        Some(self.server_cpu? * 1e6 / count as f64)
-    }
-
     /// The share of both cores that others took, 0 to 1.
     pub(crate) fn taken(&self) -> f64 {
         (self.stolen + self.others) / self.seconds / 2.0

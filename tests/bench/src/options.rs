@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 
-use crate::scenarios::Case;
-use crate::servers::{FLOOR, Found, Server};
+use crate::scenarios::{Case, Joins, Traffic};
+use crate::servers::{FLOOR, Server, search};
 
 /// Measures the CPU time that publish/subscribe servers need for the same work.
 ///
@@ -43,30 +43,18 @@ pub(crate) struct Options {
     public: Option<PathBuf>,
 
     /// Rounds. In each, every server has its turn.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_if("quick", "true", "3"),
-        default_value_t = 7
-    )]
+    #[arg(long, value_name = "N", default_value_t = 7)]
+    #[arg(default_value_if("quick", "true", "3"))]
     pub(crate) rounds: usize,
 
     /// Repetitions of a measurement in which other processes or the hypervisor took more than 2 % of the CPU time.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_if("quick", "true", "0"),
-        default_value_t = 2
-    )]
+    #[arg(long, value_name = "N", default_value_t = 2)]
+    #[arg(default_value_if("quick", "true", "0"))]
     pub(crate) repeat: usize,
 
     /// Seconds that a measurement takes, beside its preparation.
-    #[arg(
-        long,
-        value_name = "S",
-        default_value_if("quick", "true", "0.25"),
-        default_value_t = 1.5
-    )]
+    #[arg(long, value_name = "S", default_value_t = 1.5)]
+    #[arg(default_value_if("quick", "true", "0.25"))]
     pub(crate) seconds: f64,
 
     /// Folder for the results.
@@ -106,30 +94,18 @@ pub(crate) struct Sizes {
     receivers: usize,
 
     /// join: number of joins.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_if("quick", "true", "100"),
-        default_value_t = 400
-    )]
+    #[arg(long, value_name = "N", default_value_t = 400)]
+    #[arg(default_value_if("quick", "true", "100"))]
     joins: usize,
 
     /// connect: connections.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_if("quick", "true", "500"),
-        default_value_t = 2000
-    )]
+    #[arg(long, value_name = "N", default_value_t = 2000)]
+    #[arg(default_value_if("quick", "true", "500"))]
     connections: usize,
 
     /// idle: sessions.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_if("quick", "true", "2000"),
-        default_value_t = 10_000
-    )]
+    #[arg(long, value_name = "N", default_value_t = 10_000)]
+    #[arg(default_value_if("quick", "true", "2000"))]
     sessions: usize,
 }
 
@@ -158,34 +134,23 @@ impl Options {
     pub(crate) fn servers(&self) -> io::Result<Vec<Server>> {
         let public = self.public.clone();
         let public = public.or_else(|| std::env::var_os("MLES_PUBLIC").map(PathBuf::from));
-        let Found {
-            mut servers,
-            mut missing,
-        } = Found::search(public)?;
+        let (mut servers, mut missing) = search(public)?;
         servers.extend(self.build.iter().chain(&self.running).cloned());
         if self.quick && self.servers.is_empty() {
             servers.retain(Server::is_mles);
             missing.retain(|(name, _)| name.contains("mles"));
         }
-        let wanted = |name: &String| self.servers.is_empty() || self.servers.contains(name);
-        for (name, help) in &missing {
-            if wanted(name) {
-                eprintln!("not found: {name} ({help})");
-            }
+        let wanted =
+            |name: &str| self.servers.is_empty() || self.servers.iter().any(|it| it == name);
+        for (name, help) in missing.iter().filter(|(name, _)| wanted(name)) {
+            eprintln!("not found: {name} ({help})");
         }
+        let names: Vec<_> = servers.iter().map(|server| &server.name[..]).collect();
         for name in &self.servers {
-            let known = |known: &String| known == name;
-            if !servers
-                .iter()
-                .map(|server| &server.name)
-                .chain(missing.iter().map(|(name, _)| name))
-                .any(known)
-            {
-                let names: Vec<_> = servers.iter().map(|server| &server.name[..]).collect();
-                return Err(io::Error::other(format!(
-                    "no server has the name {name}: there are {}",
-                    names.join(", ")
-                )));
+            if !names.contains(&&name[..]) && !missing.iter().any(|(known, _)| known == name) {
+                let names = names.join(", ");
+                let error = format!("no server has the name {name}: there are {names}");
+                return Err(io::Error::other(error));
             }
         }
         servers.retain(|server| server.name == FLOOR || wanted(&server.name));
@@ -198,42 +163,36 @@ impl Options {
             [] => Scenario::value_variants(),
             chosen => chosen,
         };
-        scenarios
-            .iter()
-            .flat_map(|scenario| self.sizes.cases(*scenario))
-            .collect()
+        let cases = scenarios.iter().flat_map(|it| self.sizes.cases(*it));
+        cases.collect()
     }
 }
 
 impl Sizes {
     fn cases(&self, scenario: Scenario) -> Vec<Case> {
+        let traffic = |members, bytes, in_flight| Traffic {
+            members,
+            bytes,
+            in_flight,
+        };
         vec![match scenario {
             Scenario::Fanout => {
-                let sizes = self
-                    .in_flight
-                    .iter()
-                    .flat_map(|in_flight| self.bytes.iter().map(|bytes| (*in_flight, *bytes)));
-                let cases = sizes.map(|(in_flight, bytes)| Case::Fanout {
-                    members: self.members,
-                    bytes,
-                    in_flight,
-                });
-                return cases.collect();
+                let case = |bytes, in_flight| Case::Fanout(traffic(self.members, bytes, in_flight));
+                let cases = |&in_flight| self.bytes.iter().map(move |it| case(*it, in_flight));
+                return self.in_flight.iter().flat_map(cases).collect();
             }
             Scenario::Channels => Case::Channels {
                 channels: self.channels,
-                members: 4,
-                bytes: 64,
-                in_flight: 1,
+                traffic: traffic(4, 64, 1),
             },
             Scenario::Hello => Case::Hello {
                 receivers: self.receivers,
             },
-            Scenario::Join => Case::Join {
+            Scenario::Join => Case::Join(Joins {
                 joins: self.joins,
                 messages: 200,
                 bytes: 1024,
-            },
+            }),
             Scenario::Connect => Case::Connect {
                 connections: self.connections,
             },

@@ -56,10 +56,8 @@ impl Results {
     /// Writes all files. Returns the Markdown.
     pub(crate) fn write(&self, folder: &Path) -> io::Result<String> {
         let markdown = table::markdown(self);
-        fs::write(
-            folder.join("results.json"),
-            serde_json::to_vec_pretty(self)?,
-        )?;
+        let json = serde_json::to_vec_pretty(self)?;
+        fs::write(folder.join("results.json"), json)?;
         fs::write(folder.join("results.md"), &markdown)?;
         fs::write(folder.join("results.svg"), chart::svg(self))?;
         Ok(markdown)
@@ -74,31 +72,20 @@ impl CaseResult {
             values.collect()
         };
         let floor = servers.iter().find(|(name, _)| name == FLOOR);
-        let floor = floor
-            .map(|(_, samples)| values(samples))
-            .unwrap_or_default();
+        let floor = floor.map_or(vec![], |(_, samples)| values(samples));
         let servers = servers.into_iter().map(|(name, samples)| {
-            let all = |value: fn(&Sample) -> Option<f64>| {
-                Summary::of(samples.iter().flatten().filter_map(value))
-            };
+            let good = || samples.iter().flatten();
+            let all = |value: fn(&Sample) -> Option<f64>| Summary::of(good().filter_map(value));
             ServerResult {
                 name,
                 ratio: Summary::of_ratios(&values(&samples), &floor),
-                value: all(|sample| sample.value),
-                per_second: all(|sample| sample.per_second),
-                resident_at_rest: all(|sample| Some(sample.resident_at_rest? as f64)),
-                generator_share: all(|sample| {
-                    Some(sample.usage.generator_cpu / sample.usage.seconds)
-                }),
-                server_share: all(|sample| Some(sample.usage.server_cpu? / sample.usage.seconds)),
-                disturbed: samples
-                    .iter()
-                    .flatten()
-                    .filter(|s| s.usage.disturbed())
-                    .count(),
-                error: samples
-                    .iter()
-                    .find_map(|sample| sample.as_ref().err().cloned()),
+                value: all(|it| it.value),
+                per_second: all(|it| it.per_second),
+                resident_at_rest: all(|it| Some(it.resident_at_rest? as f64)),
+                generator_share: all(|it| Some(it.usage.generator_cpu / it.usage.seconds)),
+                server_share: all(|it| Some(it.usage.server_cpu? / it.usage.seconds)),
+                disturbed: good().filter(|it| it.usage.disturbed()).count(),
+                error: samples.iter().find_map(|it| it.clone().err()),
                 samples: samples.into_iter().map(Result::ok).collect(),
             }
         });

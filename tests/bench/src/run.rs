@@ -8,32 +8,30 @@ use rustls::ClientConfig;
 
 use crate::load::Clients;
 use crate::meter::Meter;
+use crate::options::Options;
 use crate::results::CaseResult;
 use crate::scenarios::{Case, Sample};
 use crate::servers::{Place, Server};
 use crate::stop;
 
-pub(crate) struct Runner {
+pub(crate) struct Runner<'a> {
     pub(crate) place: Place,
     /// The core of the load generator.
     pub(crate) load_core: usize,
     pub(crate) config: Arc<ClientConfig>,
     /// The floor first.
     pub(crate) servers: Vec<Server>,
-    pub(crate) rounds: usize,
-    /// How often a disturbed measurement is repeated.
-    pub(crate) repeat: usize,
-    pub(crate) time: Duration,
+    pub(crate) options: &'a Options,
 }
 
-impl Runner {
+impl Runner<'_> {
     /// About how long these cases take, without repetitions.
     pub(crate) fn duration(&self, cases: &[Case]) -> Duration {
         let all = cases.iter().flat_map(|case| {
             let servers = self.servers_for(*case);
-            servers.map(|server| server.startup() + case.duration(self.time))
+            servers.map(|server| server.startup() + case.duration(self.options.time()))
         });
-        all.sum::<Duration>() * self.rounds as u32
+        all.sum::<Duration>() * self.options.rounds as u32
     }
 
     fn servers_for(&self, case: Case) -> impl Iterator<Item = &Server> {
@@ -45,7 +43,7 @@ impl Runner {
     pub(crate) fn run(&self, case: Case) -> io::Result<CaseResult> {
         let servers: Vec<_> = self.servers_for(case).collect();
         let mut samples = vec![vec![]; servers.len()];
-        for _ in 0..self.rounds {
+        for _ in 0..self.options.rounds {
             for (server, samples) in servers.iter().zip(&mut samples) {
                 let sample = self.undisturbed(case, server);
                 stop::check()?;
@@ -59,7 +57,7 @@ impl Runner {
     /// Repeats a measurement while others take too much.
     fn undisturbed(&self, case: Case, server: &Server) -> io::Result<Sample> {
         let mut sample = self.measure(case, server)?;
-        for _ in 0..self.repeat {
+        for _ in 0..self.options.repeat {
             if !sample.usage.disturbed() {
                 break;
             }
@@ -78,7 +76,7 @@ impl Runner {
             server: started.process_id,
             cores: [self.place.core, self.load_core],
         };
-        let mut clients = Clients::new(started.target, self.config.clone())?;
-        case.measure(&mut clients, meter, self.time)
+        let mut clients = Clients::new(started.addresses, server.protocol(), self.config.clone())?;
+        case.measure(&mut clients, meter, self.options.time())
     }
 }

@@ -12,32 +12,25 @@ use serde::Serialize;
 
 use crate::load::Clients;
 use crate::meter::{Meter, Usage};
+pub(crate) use fanout::Traffic;
+pub(crate) use join::Joins;
 
 /// A scenario with its sizes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[serde(tag = "scenario", rename_all = "lowercase")]
 pub(crate) enum Case {
     /// Messages of one member to all others of its channel.
-    Fanout {
-        members: usize,
-        bytes: usize,
-        in_flight: usize,
-    },
+    Fanout(Traffic),
     /// The same on many channels at once.
     Channels {
         channels: usize,
-        members: usize,
-        bytes: usize,
-        in_flight: usize,
+        #[serde(flatten)]
+        traffic: Traffic,
     },
     /// A short message from time to time.
     Hello { receivers: usize },
     /// Joins of a channel with a history.
-    Join {
-        joins: usize,
-        messages: usize,
-        bytes: usize,
-    },
+    Join(Joins),
     /// Handshakes and joins of empty channels.
     Connect { connections: usize },
     /// Sessions on which nothing happens.
@@ -58,16 +51,26 @@ pub(crate) struct Sample {
     pub(crate) usage: Usage,
 }
 
+impl Sample {
+    /// The value is the server's CPU time for each of `count` pieces of work, in microseconds.
+    fn of_work(usage: Usage, count: u64) -> Self {
+        Self {
+            value: usage.server_cpu.map(|seconds| seconds * 1e6 / count as f64),
+            per_second: Some(count as f64 / usage.seconds),
+            resident_at_rest: None,
+            usage,
+        }
+    }
+}
+
 impl Case {
     /// Connections at a time.
     pub(crate) fn connections(self) -> usize {
         match self {
-            Self::Fanout { members, .. } => members,
-            Self::Channels {
-                channels, members, ..
-            } => channels * members,
+            Self::Fanout(traffic) => traffic.members,
+            Self::Channels { channels, traffic } => channels * traffic.members,
             Self::Hello { receivers } => receivers + 1,
-            Self::Join { .. } => 6,
+            Self::Join(_) => 6,
             Self::Connect { connections } => connections + 32,
             Self::Idle { sessions } => sessions + 32,
         }
@@ -79,9 +82,9 @@ impl Case {
         let milliseconds = |count: usize| Duration::from_millis(count as u64);
         let preparation = milliseconds(self.connections());
         match self {
-            Self::Fanout { .. } | Self::Channels { .. } => preparation + time * 5 / 4,
+            Self::Fanout(_) | Self::Channels { .. } => preparation + time * 5 / 4,
             Self::Hello { .. } => preparation + time,
-            Self::Join { joins, .. } => milliseconds(joins * 4),
+            Self::Join(sizes) => milliseconds(sizes.joins * 4),
             Self::Connect { .. } | Self::Idle { .. } => preparation,
         }
     }
@@ -89,9 +92,9 @@ impl Case {
     /// The unit of the main figure.
     pub(crate) fn unit(self) -> &'static str {
         match self {
-            Self::Fanout { .. } | Self::Channels { .. } => "CPU µs per delivery",
+            Self::Fanout(_) | Self::Channels { .. } => "CPU µs per delivery",
             Self::Hello { .. } => "µs until the last one has it",
-            Self::Join { .. } => "CPU µs per join, beyond the handshake",
+            Self::Join(_) => "CPU µs per join, beyond the handshake",
             Self::Connect { .. } => "CPU µs per connection",
             Self::Idle { .. } => "bytes per session",
         }
@@ -99,7 +102,7 @@ impl Case {
 
     /// True if only servers with a history can do it.
     pub(crate) fn needs_history(self) -> bool {
-        matches!(self, Self::Join { .. })
+        matches!(self, Self::Join(_))
     }
 
     /// Measures a server, for about this time if the case has no number of its own.
@@ -110,23 +113,10 @@ impl Case {
         time: Duration,
     ) -> io::Result<Sample> {
         match self {
-            Self::Fanout {
-                members,
-                bytes,
-                in_flight,
-            } => fanout::measure(clients, meter, time, [1, members], bytes, in_flight),
-            Self::Channels {
-                channels,
-                members,
-                bytes,
-                in_flight,
-            } => fanout::measure(clients, meter, time, [channels, members], bytes, in_flight),
+            Self::Fanout(traffic) => traffic.measure(clients, meter, time, 1),
+            Self::Channels { channels, traffic } => traffic.measure(clients, meter, time, channels),
             Self::Hello { receivers } => hello::measure(clients, meter, time, receivers),
-            Self::Join {
-                joins,
-                messages,
-                bytes,
-            } => join::measure(clients, meter, joins, messages, bytes),
+            Self::Join(sizes) => sizes.measure(clients, meter),
             Self::Connect { connections } => connect::connect(clients, meter, connections),
             Self::Idle { sessions } => connect::idle(clients, meter, sessions),
         }
@@ -135,30 +125,11 @@ impl Case {
 
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let in_flight = |count| match count {
-            1 => "one at a time".to_owned(),
-            _ => format!("{count} in flight"),
-        };
         match *self {
-            Self::Fanout {
-                members,
-                bytes,
-                in_flight: count,
-            } => write!(f, "{members} members, {bytes} B, {}", in_flight(count)),
-            Self::Channels {
-                channels,
-                members,
-                bytes,
-                in_flight: count,
-            } => write!(
-                f,
-                "{channels} channels × {members} members, {bytes} B, {}",
-                in_flight(count)
-            ),
+            Self::Fanout(traffic) => write!(f, "{traffic}"),
+            Self::Channels { channels, traffic } => write!(f, "{channels} channels × {traffic}"),
             Self::Hello { receivers } => write!(f, "\"Hello World!\" to {receivers}"),
-            Self::Join {
-                messages, bytes, ..
-            } => write!(f, "join with a history of {messages} × {bytes} B"),
+            Self::Join(it) => write!(f, "join with a history of {} × {} B", it.messages, it.bytes),
             Self::Connect { .. } => write!(f, "TLS handshake and join"),
             Self::Idle { sessions } => write!(f, "{sessions} idle sessions"),
         }

@@ -46,13 +46,8 @@ pub(crate) struct Server {
 /// The rest of the limit: for connections during their handshake, logs and the like.
 const OTHER_FILES: u64 = 400;
 
-/// What was found on this machine.
-pub(crate) struct Found {
-    /// The floor first.
-    pub(crate) servers: Vec<Server>,
-    /// The names of those that are missing, and how to get them.
-    pub(crate) missing: Vec<(String, String)>,
-}
+/// The name of a server that was not found, and how to get it.
+type Missing = (&'static str, String);
 
 impl Server {
     fn new(name: &str, program: PathBuf, kind: Kind) -> Self {
@@ -65,28 +60,17 @@ impl Server {
 
     /// Parses `NAME=ADDRESS:PORT` or `NAME=ADDRESS:PORT,PID`, with a `+` between several addresses.
     pub(crate) fn parse_running(text: &str) -> Result<Self, String> {
-        let (name, place) = text
-            .split_once('=')
-            .ok_or("expected NAME=ADDR:PORT[,PID]")?;
-        let (addresses, id) = match place.split_once(',') {
-            Some((addresses, id)) => {
-                let id = id
-                    .parse()
-                    .map_err(|_| format!("{id} is not a process id"))?;
-                (addresses, Some(id))
-            }
-            None => (place, None),
-        };
-        let addresses = addresses.split('+').map(|address| {
+        let expected = "expected NAME=ADDR:PORT[,PID]";
+        let (name, place) = text.split_once('=').ok_or(expected)?;
+        let (addresses, id) = place.split_once(',').unzip();
+        let id = id.map(|id| id.parse().map_err(|_| format!("{id} is not a process id")));
+        let id = id.transpose()?;
+        let addresses = addresses.unwrap_or(place).split('+').map(|address| {
             let parsed = address.parse();
             parsed.map_err(|_| format!("{address} is not an IP address with a port"))
         });
-        let addresses = addresses.collect::<Result<_, _>>()?;
-        Ok(Self::new(
-            name,
-            PathBuf::new(),
-            Kind::Running(addresses, id),
-        ))
+        let kind = Kind::Running(addresses.collect::<Result<_, _>>()?, id);
+        Ok(Self::new(name, PathBuf::new(), kind))
     }
 
     /// Parses `NAME=FILE`, another build of `mles`.
@@ -126,7 +110,7 @@ impl Server {
         connections + own + OTHER_FILES
     }
 
-    fn protocol(&self) -> Protocol {
+    pub(crate) fn protocol(&self) -> Protocol {
         match self.kind {
             Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Running(..) => Protocol::Mles,
             Kind::Nats => Protocol::Nats,
@@ -135,42 +119,31 @@ impl Server {
     }
 }
 
-impl Found {
-    /// Looks for all servers. `public` is the program of the public Mles server.
-    pub(crate) fn search(public: Option<PathBuf>) -> io::Result<Self> {
-        let this = std::env::current_exe()?;
-        let mut found = Self {
-            servers: vec![Server::new(FLOOR, this.clone(), Kind::Floor)],
-            missing: vec![],
-        };
-        for (name, package) in [("mles", "runtime-smol"), ("mles-std", "runtime-std")] {
-            let program = Some(this.with_file_name(name)).filter(|program| program.exists());
-            let help = format!("cargo build --release -p {package}");
-            found.add(name, program, Kind::Mles, &help);
-        }
-        found.add(
-            "public-mles",
-            public.and_then(|program| program.canonicalize().ok()),
-            Kind::PublicMles,
-            "cargo install mles --version 2.9.4 --root DIR, then --public DIR/bin/mles",
-        );
-        for (program, kind) in [
-            ("nats-server", Kind::Nats),
-            ("mosquitto", Kind::Mosquitto),
-            ("rabbitmq-server", Kind::RabbitMq),
-        ] {
-            let help = format!("apt install {program}");
-            found.add(program, in_search_path(program), kind, &help);
-        }
-        Ok(found)
+/// The servers on this machine, the floor first, and those that are missing. `public` is the program of the public Mles server.
+pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Missing>)> {
+    let this = std::env::current_exe()?;
+    let (mut servers, mut missing) = (vec![Server::new(FLOOR, this.clone(), Kind::Floor)], vec![]);
+    let mut add = |name, program, kind, help| match program {
+        Some(program) => servers.push(Server::new(name, program, kind)),
+        None => missing.push((name, help)),
+    };
+    for (name, package) in [("mles", "runtime-smol"), ("mles-std", "runtime-std")] {
+        let program = Some(this.with_file_name(name)).filter(|program| program.exists());
+        let help = format!("cargo build --release -p {package}");
+        add(name, program, Kind::Mles, help);
     }
-
-    fn add(&mut self, name: &str, program: Option<PathBuf>, kind: Kind, help: &str) {
-        match program {
-            Some(program) => self.servers.push(Server::new(name, program, kind)),
-            None => self.missing.push((name.to_owned(), help.to_owned())),
-        }
+    let public = public.and_then(|program| program.canonicalize().ok());
+    let help = "cargo install mles --version 2.9.4 --root DIR, then --public DIR/bin/mles";
+    add("public-mles", public, Kind::PublicMles, help.to_owned());
+    for (name, kind) in [
+        ("nats-server", Kind::Nats),
+        ("mosquitto", Kind::Mosquitto),
+        ("rabbitmq-server", Kind::RabbitMq),
+    ] {
+        let help = format!("apt install {name}");
+        add(name, in_search_path(name), kind, help);
     }
+    Ok((servers, missing))
 }
 
 fn in_search_path(program: &str) -> Option<PathBuf> {

@@ -1,6 +1,6 @@
 //! Ctrl-C and SIGTERM end a measurement like an error, so that everything that was started ends, too.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
@@ -16,13 +16,10 @@ pub(crate) fn on_signals() -> io::Result<()> {
     Ok(())
 }
 
-/// An error of the kind `Interrupted`, once a signal has come.
+/// An error, once a signal has come.
 pub(crate) fn check() -> io::Result<()> {
     if REQUESTED.load(Ordering::Relaxed) {
-        return Err(io::Error::new(
-            ErrorKind::Interrupted,
-            "stopped by a signal",
-        ));
+        return Err(io::Error::other("stopped by a signal"));
     }
     Ok(())
 }

@@ -55,11 +55,7 @@ fn family(pid: u32) -> Vec<u32> {
         let tasks = fs::read_dir(format!("/proc/{parent}/task"));
         for task in tasks.into_iter().flatten().flatten() {
             let children = read_to_string(task.path().join("children")).unwrap_or_default();
-            family.extend(
-                children
-                    .split_whitespace()
-                    .filter_map(|pid| pid.parse::<u32>().ok()),
-            );
+            family.extend(children.split_whitespace().flat_map(str::parse::<u32>));
         }
         next += 1;
     }
@@ -83,9 +79,7 @@ impl CpuTime {
             for task in fs::read_dir(format!("/proc/{pid}/task"))? {
                 // A thread that ends meanwhile has no file any more.
                 let statistics = read_to_string(task?.path().join("schedstat")).unwrap_or_default();
-                let nanoseconds = statistics.split_whitespace().next();
-                let nanoseconds = nanoseconds.and_then(|text| text.parse().ok());
-                time.threads += Duration::from_nanos(nanoseconds.unwrap_or(0));
+                time.threads += Duration::from_nanos(first_number(&statistics));
             }
             let statistics = read_to_string(format!("/proc/{pid}/stat"))?;
             // The name of the program, in brackets, may have spaces. Times in user space and the kernel come 12th after it.
@@ -107,6 +101,12 @@ impl CpuTime {
     }
 }
 
+/// The number that a text begins with, or 0.
+fn first_number(text: &str) -> u64 {
+    let word = text.split_whitespace().next();
+    word.and_then(|word| word.parse().ok()).unwrap_or(0)
+}
+
 /// The unit of times in `/proc`: 100 a second on all usual systems.
 const TICK: Duration = Duration::from_millis(10);
 
@@ -115,13 +115,8 @@ pub(crate) fn resident(pid: u32) -> io::Result<u64> {
     let mut total = 0;
     for pid in family(pid) {
         let rollup = read_to_string(format!("/proc/{pid}/smaps_rollup"))?;
-        let kilobytes = rollup
-            .lines()
-            .find_map(|line| line.strip_prefix("Rss:")?.split_whitespace().next());
-        total += kilobytes
-            .and_then(|text| text.parse::<u64>().ok())
-            .unwrap_or(0)
-            * 1024;
+        let line = rollup.lines().find_map(|line| line.strip_prefix("Rss:"));
+        total += line.map_or(0, first_number) * 1024;
     }
     Ok(total)
 }
@@ -169,14 +164,8 @@ impl Machine {
         let model = processors
             .lines()
             .find_map(|line| line.strip_prefix("model name")?.split_once(": "));
-        Self {
-            processor: model
-                .map_or("unknown processor", |(_, name)| name)
-                .to_owned(),
-            kernel: rustix::system::uname()
-                .release()
-                .to_string_lossy()
-                .into_owned(),
-        }
+        let processor = model.map_or("unknown processor", |(_, name)| name).into();
+        let kernel = rustix::system::uname().release().to_string_lossy().into();
+        Self { processor, kernel }
     }
 }

@@ -50,13 +50,14 @@ impl Default for Scratch {
 
 /// A socket with TLS.
 pub(crate) struct TlsSocket<E> {
-    socket: TcpStream,
+    pub(crate) socket: TcpStream,
     tls: Box<E>,
     /// An incomplete record that was received.
     partial: Vec<u8>,
     /// Encrypted bytes that the socket has not taken yet.
     unsent: Vec<u8>,
-    established: bool,
+    /// True when the handshake has ended.
+    pub(crate) established: bool,
 }
 
 impl<E: Endpoint> TlsSocket<E> {
@@ -70,15 +71,6 @@ impl<E: Endpoint> TlsSocket<E> {
             unsent: vec![],
             established: false,
         })
-    }
-
-    pub(crate) fn socket(&self) -> &TcpStream {
-        &self.socket
-    }
-
-    /// True when the handshake has ended.
-    pub(crate) fn established(&self) -> bool {
-        self.established
     }
 
     /// Sends the first message of a client's handshake.
@@ -122,11 +114,9 @@ impl<E: Endpoint> TlsSocket<E> {
     ) -> io::Result<usize> {
         let mut used = 0;
         loop {
-            let UnbufferedStatus {
-                mut discard, state, ..
-            } = self.tls.process(&mut input[used..]);
-            let mut done = false;
-            match state.map_err(io::Error::other)? {
+            let status = self.tls.process(&mut input[used..]);
+            let (mut discard, mut done) = (status.discard, false);
+            match status.state.map_err(io::Error::other)? {
                 ConnectionState::ReadTraffic(mut traffic) => {
                     while let Some(record) = traffic.next_record() {
                         let record = record.map_err(io::Error::other)?;

@@ -46,30 +46,21 @@ pub(crate) fn parse(bytes: &[u8]) -> Option<Header> {
 pub(crate) fn push_header(out: &mut Vec<u8>, opcode: u8, length: usize, mask: Option<[u8; 4]>) {
     let masked = if mask.is_some() { 0x80 } else { 0 };
     out.push(0x80 | opcode);
-    if let Ok(long) = u16::try_from(length) {
-        match u8::try_from(length) {
-            Ok(short @ ..126) => out.push(masked | short),
-            _ => {
-                out.push(masked | 126);
-                out.extend(long.to_be_bytes());
-            }
-        }
-    } else {
-        out.push(masked | 127);
-        out.extend((length as u64).to_be_bytes());
-    }
+    let (code, width) = match length {
+        ..126 => (length as u8, 0),
+        126..=0xffff => (126, 2),
+        _ => (127, 8),
+    };
+    out.push(masked | code);
+    out.extend_from_slice(&(length as u64).to_be_bytes()[8 - width..]);
     out.extend(mask.iter().flatten());
 }
 
 /// Appends a frame as a client sends it.
 pub(crate) fn push_client_frame(out: &mut Vec<u8>, opcode: u8, parts: &[&[u8]]) {
     const KEY: [u8; 4] = [0x9d, 0x2b, 0x64, 0xf1];
-    push_header(
-        out,
-        opcode,
-        parts.iter().map(|part| part.len()).sum(),
-        Some(KEY),
-    );
+    let length = parts.iter().map(|part| part.len()).sum();
+    push_header(out, opcode, length, Some(KEY));
     let start = out.len();
     for part in parts {
         out.extend_from_slice(part);

@@ -1,7 +1,6 @@
 //! One session of the floor: upgrade, header, messages.
 
 use std::io::{self, ErrorKind};
-use std::net::TcpStream;
 
 use data_encoding::BASE64;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
@@ -11,7 +10,7 @@ use rustls::server::UnbufferedServerConnection;
 use crate::tls::{Scratch, TlsSocket};
 use crate::websocket;
 
-enum State {
+pub(super) enum State {
     Upgrade,
     Header,
     Joined(usize),
@@ -26,8 +25,8 @@ pub(super) enum Input<'a> {
 }
 
 pub(super) struct Session {
-    tls: TlsSocket<UnbufferedServerConnection>,
-    state: State,
+    pub(super) tls: TlsSocket<UnbufferedServerConnection>,
+    pub(super) state: State,
     /// Plaintext that is not processed yet.
     received: Vec<u8>,
 }
@@ -39,21 +38,6 @@ impl Session {
             state: State::Upgrade,
             received: vec![],
         }
-    }
-
-    pub(super) fn socket(&self) -> &TcpStream {
-        self.tls.socket()
-    }
-
-    pub(super) fn channel(&self) -> Option<usize> {
-        match self.state {
-            State::Joined(channel) => Some(channel),
-            State::Upgrade | State::Header => None,
-        }
-    }
-
-    pub(super) fn send(&mut self, frames: &[u8], scratch: &mut Scratch) -> io::Result<()> {
-        self.tls.send(frames, scratch)
     }
 
     /// Reads and writes as far as the socket is ready.
@@ -133,20 +117,13 @@ pub(super) fn push_message(out: &mut Vec<u8>, opcode: u8, mask: [u8; 4], payload
 
 /// The answer to a WebSocket upgrade.
 fn upgrade(request: &[u8]) -> Option<Vec<u8>> {
-    let key = std::str::from_utf8(request)
-        .ok()?
-        .lines()
-        .find_map(|line| line.strip_prefix("Sec-WebSocket-Key: "))?;
-    let accept = digest(
-        &SHA1_FOR_LEGACY_USE_ONLY,
-        format!("{key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11").as_bytes(),
+    let mut lines = str::from_utf8(request).ok()?.lines();
+    let key = lines.find_map(|line| line.strip_prefix("Sec-WebSocket-Key: "))?;
+    let key = format!("{key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11");
+    let accept = BASE64.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, key.as_bytes()).as_ref());
+    let answer = format!(
+        "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\
+         Sec-WebSocket-Accept: {accept}\r\nSec-WebSocket-Protocol: mles-websocket\r\n\r\n"
     );
-    Some(
-        format!(
-            "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\
-             Sec-WebSocket-Accept: {}\r\nSec-WebSocket-Protocol: mles-websocket\r\n\r\n",
-            BASE64.encode(accept.as_ref())
-        )
-        .into_bytes(),
-    )
+    Some(answer.into_bytes())
 }

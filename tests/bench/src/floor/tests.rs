@@ -1,22 +1,11 @@
 //! The load generator and the floor, over loopback.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::TcpListener;
 use std::thread;
 use std::time::Duration;
 
-use super::Floor;
 use crate::certificate::{Certificate, client_config};
-use crate::load::{Clients, Deliveries, Ignore, Member, Protocol, Receiver, Target};
-
-/// Counts the messages of each client.
-struct Counts(Vec<usize>);
-
-impl Receiver for Counts {
-    fn message(&mut self, client: usize, payload: &[u8]) {
-        assert_eq!(payload, b"Hello World!");
-        self.0[client] += 1;
-    }
-}
+use crate::load::{Clients, Deliveries, Member, Protocol};
 
 fn clients(test: &str) -> Clients {
     let folder = format!("mles-bench-{}-{test}", std::process::id());
@@ -25,13 +14,10 @@ fn clients(test: &str) -> Clients {
     let certificate = Certificate::create(&folder).unwrap();
     let config = certificate.server_config().unwrap();
     std::fs::remove_dir_all(&folder).unwrap();
-    let floor = Floor::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), config).unwrap();
-    let target = Target {
-        addresses: vec![floor.address().unwrap()],
-        protocol: Protocol::Mles,
-    };
-    thread::spawn(|| floor.run());
-    Clients::new(target, client_config().unwrap()).unwrap()
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let addresses = vec![listener.local_addr().unwrap()];
+    thread::spawn(move || super::serve(&listener, &config));
+    Clients::new(addresses, Protocol::Mles, client_config().unwrap()).unwrap()
 }
 
 #[test]
@@ -39,7 +25,7 @@ fn every_delivery_arrives_once_and_in_order() {
     let mut clients = clients("order");
     let channels = ["a", "b", "c"].map(|name| Member::with_publisher(name.to_owned(), 5));
     let members: Vec<_> = channels.into_iter().flatten().collect();
-    let joined = clients.join(&members, &mut Ignore).unwrap();
+    let joined = clients.join(&members).unwrap();
     // 20,000 bytes don't fit into one record.
     let mut deliveries = Deliveries::new(joined, 5, 20_000);
     deliveries.publish_exactly(&mut clients, 50, 8).unwrap();
@@ -57,14 +43,16 @@ fn every_delivery_arrives_once_and_in_order() {
 fn the_sender_gets_nothing_and_other_channels_neither() {
     let mut clients = clients("sender");
     let members = ["a", "a", "a", "b"].map(Member::new);
-    clients.join(&members, &mut Ignore).unwrap();
+    clients.join(&members).unwrap();
     clients.publish(1, b"Hello World!");
     clients.send(1).unwrap();
-    let mut counts = Counts(vec![0; 4]);
-    while counts.0.iter().sum::<usize>() < 2 {
-        clients
-            .serve(Duration::from_millis(100), &mut counts)
-            .unwrap();
+    let mut counts = [0; 4];
+    while counts.iter().sum::<usize>() < 2 {
+        let served = clients.serve(Duration::from_millis(100), &mut |client, payload| {
+            assert_eq!(payload, b"Hello World!");
+            counts[client] += 1;
+        });
+        served.unwrap();
     }
-    assert_eq!(counts.0, [1, 0, 1, 0]);
+    assert_eq!(counts, [1, 0, 1, 0]);
 }

@@ -6,18 +6,17 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use rustix::buffer::spare_capacity;
-use rustix::event::epoll::{self, Event, EventData, EventFlags};
-use rustix::fd::OwnedFd;
+use rustix::event::epoll::Event;
 use rustls::ClientConfig;
 use rustls::client::UnbufferedClientConnection;
 use rustls::pki_types::ServerName;
 
 use super::connection::{Connection, State};
-use super::{Ignore, Member, Protocol, Receiver};
+use super::{Member, Protocol};
 use crate::certificate::NAME;
+use crate::poller::{EDGES, Poller};
 use crate::stop;
-use crate::tls::Scratch;
+use crate::tls::{Scratch, TlsSocket};
 
 /// Handshakes at a time.
 const HANDSHAKES: usize = 32;
@@ -26,18 +25,12 @@ const BATCH: usize = 2000;
 /// A server that does nothing for so long has failed.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The server to connect to.
-#[derive(Clone, Debug)]
-pub(crate) struct Target {
-    /// Several servers with common channels get the clients in turn.
-    pub(crate) addresses: Vec<SocketAddr>,
-    pub(crate) protocol: Protocol,
-}
-
 pub(crate) struct Clients {
-    target: Target,
+    /// Several servers with common channels get the clients in turn.
+    addresses: Vec<SocketAddr>,
+    protocol: Protocol,
     config: Arc<ClientConfig>,
-    epoll: OwnedFd,
+    poller: Poller,
     events: Vec<Event>,
     connections: Vec<Option<Connection>>,
     /// Begins the names of all channels, so that a server that runs on has no history of them.
@@ -46,29 +39,34 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    pub(crate) fn new(target: Target, config: Arc<ClientConfig>) -> io::Result<Self> {
+    pub(crate) fn new(
+        addresses: Vec<SocketAddr>,
+        protocol: Protocol,
+        config: Arc<ClientConfig>,
+    ) -> io::Result<Self> {
+        let now = SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?;
         Ok(Self {
-            target,
+            addresses,
+            protocol,
             config,
-            epoll: epoll::create(epoll::CreateFlags::CLOEXEC)?,
+            poller: Poller::new()?,
             events: Vec::with_capacity(1024),
             connections: vec![],
-            prefix: format!(
-                "bench-{:x}",
-                SystemTime::UNIX_EPOCH
-                    .elapsed()
-                    .map_err(io::Error::other)?
-                    .as_micros()
-            ),
+            prefix: format!("bench-{:x}", now.as_micros()),
             scratch: Scratch::default(),
         })
     }
 
     /// Adds clients. Returns when all have joined.
-    pub(crate) fn join(
+    pub(crate) fn join(&mut self, members: &[Member]) -> io::Result<Range<usize>> {
+        self.join_and_receive(members, &mut |_, _| ())
+    }
+
+    /// The same. `receiver` gets what arrives meanwhile.
+    pub(crate) fn join_and_receive(
         &mut self,
         members: &[Member],
-        receiver: &mut impl Receiver,
+        receiver: &mut impl FnMut(usize, &[u8]),
     ) -> io::Result<Range<usize>> {
         let first = self.connections.len();
         for batch in members.chunks(BATCH) {
@@ -96,18 +94,11 @@ impl Clients {
         let name = ServerName::try_from(NAME).map_err(io::Error::other)?;
         let tls = UnbufferedClientConnection::new(self.config.clone(), name);
         let client = self.connections.len();
-        let connection = Connection::new(
-            client,
-            TcpStream::connect(self.target.addresses[client % self.target.addresses.len()])?,
-            tls.map_err(io::Error::other)?,
-            self.target.protocol,
-        )?;
-        epoll::add(
-            &self.epoll,
-            connection.socket(),
-            EventData::new_u64(client as u64),
-            EventFlags::IN | EventFlags::OUT | EventFlags::ET,
-        )?;
+        let socket = TcpStream::connect(self.addresses[client % self.addresses.len()])?;
+        let mut tls = TlsSocket::new(socket, tls.map_err(io::Error::other)?)?;
+        tls.start()?;
+        self.poller.add(&tls.socket, client as u64, EDGES)?;
+        let connection = Connection::new(client, tls, self.protocol);
         self.connections.push(Some(connection));
         Ok(())
     }
@@ -117,22 +108,18 @@ impl Clients {
         &mut self,
         first: usize,
         state: State,
-        receiver: &mut impl Receiver,
+        receiver: &mut impl FnMut(usize, &[u8]),
     ) -> io::Result<()> {
         let mut waiting = first;
         let mut deadline = Instant::now() + PATIENCE;
         loop {
-            let before = waiting;
-            while let Some(connection) = self.connections.get(waiting) {
-                if connection.as_ref().is_some_and(|c| c.state() < state) {
-                    break;
-                }
-                waiting += 1;
-            }
-            if waiting == self.connections.len() {
+            let is_behind =
+                |it: &Option<Connection>| it.as_ref().is_some_and(|it| it.state() < state);
+            let Some(done) = self.connections[waiting..].iter().position(is_behind) else {
                 return Ok(());
-            }
-            if waiting > before {
+            };
+            waiting += done;
+            if done > 0 {
                 deadline = Instant::now() + PATIENCE;
             } else if Instant::now() > deadline {
                 return Err(io::Error::other(format!(
@@ -167,28 +154,19 @@ impl Clients {
     pub(crate) fn rest(&mut self, time: Duration) -> io::Result<()> {
         let end = Instant::now() + time;
         while let Some(time) = end.checked_duration_since(Instant::now()) {
-            self.serve(time, &mut Ignore)?;
+            self.serve(time, &mut |_, _| ())?;
         }
         Ok(())
     }
 
-    /// Waits for events, and serves all clients that have one.
+    /// Waits for events, and serves all clients that have one. `receiver` gets each message, with the number of its client.
     pub(crate) fn serve(
         &mut self,
         timeout: Duration,
-        receiver: &mut impl Receiver,
+        receiver: &mut impl FnMut(usize, &[u8]),
     ) -> io::Result<()> {
         stop::check()?;
-        let timeout = timeout.try_into().map_err(io::Error::other)?;
-        self.events.clear();
-        match epoll::wait(
-            &self.epoll,
-            spare_capacity(&mut self.events),
-            Some(&timeout),
-        ) {
-            Err(rustix::io::Errno::INTR) => return Ok(()),
-            result => result?,
-        };
+        self.poller.wait(&mut self.events, Some(timeout))?;
         for event in &self.events {
             let client = event.data.u64() as usize;
             if let Some(connection) = &mut self.connections[client] {

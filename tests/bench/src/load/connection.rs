@@ -1,13 +1,12 @@
 //! One client: TLS, WebSocket, and the channel that it joins.
 
 use std::io;
-use std::net::TcpStream;
 
 use rustix::event::epoll::EventFlags;
 use rustls::client::UnbufferedClientConnection;
 
 use super::protocol::Input;
-use super::{Member, Protocol, Receiver};
+use super::{Member, Protocol};
 use crate::certificate::NAME;
 use crate::tls::{Scratch, TlsSocket};
 use crate::websocket;
@@ -47,12 +46,9 @@ struct Session {
 impl Connection {
     pub(super) fn new(
         client: usize,
-        socket: TcpStream,
-        tls: UnbufferedClientConnection,
+        tls: TlsSocket<UnbufferedClientConnection>,
         protocol: Protocol,
-    ) -> io::Result<Self> {
-        let mut tls = TlsSocket::new(socket, tls)?;
-        tls.start()?;
+    ) -> Self {
         let session = Session {
             client,
             protocol,
@@ -63,11 +59,7 @@ impl Connection {
             outgoing: vec![],
             error: None,
         };
-        Ok(Self { tls, session })
-    }
-
-    pub(super) fn socket(&self) -> &TcpStream {
-        self.tls.socket()
+        Self { tls, session }
     }
 
     pub(super) fn state(&self) -> State {
@@ -77,9 +69,8 @@ impl Connection {
     /// Joins a channel.
     pub(super) fn join(&mut self, member: Member, scratch: &mut Scratch) -> io::Result<()> {
         let session = &mut self.session;
-        session
-            .protocol
-            .push_join(&mut session.outgoing, session.client, &member);
+        let (protocol, out) = (session.protocol, &mut session.outgoing);
+        protocol.push_join(out, session.client, &member);
         session.channel = member.channel;
         self.send(scratch)
     }
@@ -87,9 +78,8 @@ impl Connection {
     /// Queues a message.
     pub(super) fn publish(&mut self, payload: &[u8]) {
         let session = &mut self.session;
-        session
-            .protocol
-            .push_message(&mut session.outgoing, &session.channel, payload);
+        let (protocol, out) = (session.protocol, &mut session.outgoing);
+        protocol.push_message(out, &session.channel, payload);
     }
 
     /// Sends what is queued, with one write.
@@ -107,7 +97,7 @@ impl Connection {
         &mut self,
         flags: EventFlags,
         scratch: &mut Scratch,
-        receiver: &mut impl Receiver,
+        receiver: &mut impl FnMut(usize, &[u8]),
     ) -> io::Result<()> {
         if flags.contains(EventFlags::OUT) {
             self.tls.flush()?;
@@ -123,7 +113,7 @@ impl Connection {
             return Err(io::Error::other(error));
         }
         result?;
-        if session.state == State::Handshake && self.tls.established() {
+        if session.state == State::Handshake && self.tls.established {
             session.upgrade();
         }
         self.send(scratch)
@@ -142,7 +132,7 @@ impl Session {
         self.outgoing.extend_from_slice(request.as_bytes());
     }
 
-    fn receive(&mut self, plaintext: &[u8], receiver: &mut impl Receiver) {
+    fn receive(&mut self, plaintext: &[u8], receiver: &mut impl FnMut(usize, &[u8])) {
         if self.frame.is_empty() {
             let used = self.process(plaintext, receiver);
             self.frame.extend_from_slice(&plaintext[used..]);
@@ -156,7 +146,7 @@ impl Session {
     }
 
     /// Processes the complete WebSocket frames. Returns their length.
-    fn process(&mut self, bytes: &[u8], receiver: &mut impl Receiver) -> usize {
+    fn process(&mut self, bytes: &[u8], receiver: &mut impl FnMut(usize, &[u8])) -> usize {
         let mut used = 0;
         if self.state == State::Upgrade {
             let Some(end) = bytes.windows(4).position(|end| end == b"\r\n\r\n") else {
@@ -194,7 +184,7 @@ impl Session {
     }
 
     /// Processes the payload of a frame.
-    fn unpack(&mut self, payload: &[u8], receiver: &mut impl Receiver) {
+    fn unpack(&mut self, payload: &[u8], receiver: &mut impl FnMut(usize, &[u8])) {
         let mut kept = std::mem::take(&mut self.packet);
         let mut stream = payload;
         if !kept.is_empty() {
@@ -205,9 +195,11 @@ impl Session {
             && let Some((length, input)) = self.protocol.parse(stream)
         {
             match input {
-                Input::Message(payload) => receiver.message(self.client, payload),
+                Input::Message(payload) => receiver(self.client, payload),
                 Input::Joined => self.state = State::Joined,
-                Input::Ping => self.protocol.push_pong(&mut self.outgoing),
+                Input::Ping(answer) => {
+                    websocket::push_client_frame(&mut self.outgoing, websocket::BINARY, &[answer])
+                }
                 Input::Error(error) => self.error = Some(format!("the server says: {error}")),
                 Input::Other => {}
             }

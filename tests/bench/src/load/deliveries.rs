@@ -5,11 +5,10 @@ use std::io;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use super::clients::PATIENCE;
-use super::{Clients, Receiver};
+use super::{Clients, PATIENCE};
 
 /// Length of the numbers that begin each message: of the channel and of the message.
-pub(crate) const HEAD: usize = 16;
+const HEAD: usize = 16;
 
 /// A channel whose first client publishes and whose others receive.
 struct Channel {
@@ -128,11 +127,12 @@ impl Deliveries {
         let before = self.count;
         let deadline = Instant::now() + PATIENCE;
         while self.count == before {
-            clients.serve(Duration::from_millis(100), self)?;
+            clients.serve(Duration::from_millis(100), &mut |client, payload| {
+                self.receive(client, payload)
+            })?;
             if Instant::now() > deadline {
-                return Err(io::Error::other(
-                    "messages were lost: nothing arrives any more",
-                ));
+                let lost = "messages were lost: nothing arrives any more";
+                return Err(io::Error::other(lost));
             }
         }
         match self.error.take() {
@@ -140,15 +140,10 @@ impl Deliveries {
             None => Ok(()),
         }
     }
-}
 
-impl Receiver for Deliveries {
     #[inline]
-    fn message(&mut self, client: usize, payload: &[u8]) {
-        let head = payload
-            .split_first_chunk()
-            .and_then(|(number, rest)| Some((number, rest.first_chunk()?)));
-        let Some((number, message)) = head else {
+    fn receive(&mut self, client: usize, payload: &[u8]) {
+        let ([number, message, ..], _) = payload.as_chunks() else {
             self.error
                 .get_or_insert_with(|| format!("client {client} got a foreign message"));
             return;

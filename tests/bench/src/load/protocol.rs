@@ -3,7 +3,7 @@
 mod mqtt;
 mod nats;
 
-use crate::websocket::{self, BINARY, PING, TEXT};
+use crate::websocket::{BINARY, PING, TEXT, push_client_frame};
 
 /// A publish/subscribe protocol over WebSockets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +27,8 @@ pub(super) enum Input<'a> {
     Message(&'a [u8]),
     /// The answer to the last frame of a join.
     Joined,
-    Ping,
+    /// With the answer to it.
+    Ping(&'static [u8]),
     Error(String),
     Other,
 }
@@ -65,37 +66,26 @@ impl Protocol {
             Self::Mles => {
                 let channel = &member.channel;
                 let header = format!(r#"{{"uid":"client-{client}","channel":"{channel}"}}"#);
-                websocket::push_client_frame(out, TEXT, &[header.as_bytes()]);
-                websocket::push_client_frame(out, PING, &[]);
+                push_client_frame(out, TEXT, &[header.as_bytes()]);
+                push_client_frame(out, PING, &[]);
             }
-            Self::Nats => {
-                websocket::push_client_frame(out, BINARY, &[nats::join(member).as_bytes()]);
-            }
-            Self::Mqtt => {
-                websocket::push_client_frame(out, BINARY, &[&mqtt::join(client, member)]);
-            }
+            Self::Nats => push_client_frame(out, BINARY, &[nats::join(member).as_bytes()]),
+            Self::Mqtt => push_client_frame(out, BINARY, &[&mqtt::join(client, member)]),
         }
     }
 
     /// Appends a message.
     pub(super) fn push_message(self, out: &mut Vec<u8>, channel: &str, payload: &[u8]) {
         match self {
-            Self::Mles => websocket::push_client_frame(out, BINARY, &[payload]),
+            Self::Mles => push_client_frame(out, BINARY, &[payload]),
             Self::Nats => {
                 let command = format!("PUB {channel} {}\r\n", payload.len());
-                websocket::push_client_frame(out, BINARY, &[command.as_bytes(), payload, b"\r\n"]);
+                push_client_frame(out, BINARY, &[command.as_bytes(), payload, b"\r\n"]);
             }
             Self::Mqtt => {
                 let head = mqtt::publish(channel, payload.len());
-                websocket::push_client_frame(out, BINARY, &[&head, payload]);
+                push_client_frame(out, BINARY, &[&head, payload]);
             }
-        }
-    }
-
-    /// Appends the answer to a ping.
-    pub(super) fn push_pong(self, out: &mut Vec<u8>) {
-        if self == Self::Nats {
-            websocket::push_client_frame(out, BINARY, &[b"PONG\r\n"]);
         }
     }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use super::Sample;
-use crate::load::{Clients, Ignore, Member};
+use crate::load::{Clients, Member};
 use crate::meter::Meter;
 
 /// Clients on channels of their own, which have the numbers from `first` on.
@@ -17,37 +17,27 @@ fn alone(first: usize, count: usize) -> Vec<Member> {
 
 /// The value is the server's CPU time for each.
 pub(super) fn connect(clients: &mut Clients, meter: Meter, count: usize) -> io::Result<Sample> {
-    clients.join(&alone(0, 32), &mut Ignore)?;
+    clients.join(&alone(0, 32))?;
     let running = meter.start()?;
-    clients.join(&alone(32, count), &mut Ignore)?;
-    let usage = running.stop()?;
-    Ok(Sample {
-        value: usage.cpu_microseconds(count as u64),
-        per_second: Some(count as f64 / usage.seconds),
-        usage,
-        ..Sample::default()
-    })
+    clients.join(&alone(32, count))?;
+    Ok(Sample::of_work(running.stop()?, count as u64))
 }
 
 /// The value is the server's resident memory for each, in bytes.
 pub(super) fn idle(clients: &mut Clients, meter: Meter, count: usize) -> io::Result<Sample> {
     let at_rest = meter.resident()?;
     // The first clients make the server allocate what it needs once.
-    clients.join(&alone(0, 32), &mut Ignore)?;
+    clients.join(&alone(0, 32))?;
     let before = meter.resident()?;
     let running = meter.start()?;
-    clients.join(&alone(32, count), &mut Ignore)?;
+    clients.join(&alone(32, count))?;
     let usage = running.stop()?;
     // What the server does after the joins is over.
     clients.rest(Duration::from_millis(500))?;
-    let growth = meter
-        .resident()?
-        .zip(before)
-        .map(|(after, before)| after.saturating_sub(before));
+    let both = meter.resident()?.zip(before);
     Ok(Sample {
-        value: growth.map(|bytes| bytes as f64 / count as f64),
-        per_second: Some(count as f64 / usage.seconds),
+        value: both.map(|(after, before)| after.saturating_sub(before) as f64 / count as f64),
         resident_at_rest: at_rest,
-        usage,
+        ..Sample::of_work(usage, count as u64)
     })
 }

@@ -1,36 +1,52 @@
 //! Messages to all members of a channel, on one channel or on many.
 
-use std::io;
 use std::time::Duration;
+use std::{fmt, io};
+
+use serde::Serialize;
 
 use super::Sample;
-use crate::load::{Clients, Deliveries, Ignore, Member};
+use crate::load::{Clients, Deliveries, Member};
 use crate::meter::Meter;
 
-pub(super) fn measure(
-    clients: &mut Clients,
-    meter: Meter,
-    time: Duration,
-    [channels, members]: [usize; 2],
-    bytes: usize,
-    in_flight: usize,
-) -> io::Result<Sample> {
-    let everybody: Vec<_> = (0..channels)
-        .flat_map(|channel| Member::with_publisher(format!("channel-{channel}"), members))
-        .collect();
-    let joined = clients.join(&everybody, &mut Ignore)?;
-    let mut deliveries = Deliveries::new(joined, members, bytes);
-    deliveries.run(clients, in_flight, time / 4)?;
-    let before = deliveries.count;
-    let running = meter.start()?;
-    deliveries.run(clients, in_flight, time)?;
-    let usage = running.stop()?;
-    let count = deliveries.count - before;
-    deliveries.finish(clients)?;
-    Ok(Sample {
-        value: usage.cpu_microseconds(count),
-        per_second: Some(count as f64 / usage.seconds),
-        usage,
-        ..Sample::default()
-    })
+/// What happens on a channel.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub(crate) struct Traffic {
+    pub(crate) members: usize,
+    pub(crate) bytes: usize,
+    pub(crate) in_flight: usize,
+}
+
+impl fmt::Display for Traffic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} members, {} B, ", self.members, self.bytes)?;
+        match self.in_flight {
+            1 => write!(f, "one at a time"),
+            count => write!(f, "{count} in flight"),
+        }
+    }
+}
+
+impl Traffic {
+    pub(super) fn measure(
+        self,
+        clients: &mut Clients,
+        meter: Meter,
+        time: Duration,
+        channels: usize,
+    ) -> io::Result<Sample> {
+        let everybody: Vec<_> = (0..channels)
+            .flat_map(|channel| Member::with_publisher(format!("channel-{channel}"), self.members))
+            .collect();
+        let joined = clients.join(&everybody)?;
+        let mut deliveries = Deliveries::new(joined, self.members, self.bytes);
+        deliveries.run(clients, self.in_flight, time / 4)?;
+        let before = deliveries.count;
+        let running = meter.start()?;
+        deliveries.run(clients, self.in_flight, time)?;
+        let usage = running.stop()?;
+        let count = deliveries.count - before;
+        deliveries.finish(clients)?;
+        Ok(Sample::of_work(usage, count))
+    }
 }

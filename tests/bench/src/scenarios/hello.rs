@@ -4,22 +4,12 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use super::Sample;
-use crate::load::{Clients, Ignore, Member, PATIENCE, Receiver};
+use crate::load::{Clients, Member, PATIENCE};
 use crate::meter::Meter;
 
 const TEXT: &[u8] = b"Hello World!";
 /// Time between two messages.
 const PAUSE: Duration = Duration::from_millis(5);
-
-/// Counts who has received the text.
-#[derive(Default)]
-struct Count(usize);
-
-impl Receiver for Count {
-    fn message(&mut self, _: usize, payload: &[u8]) {
-        self.0 += usize::from(payload == TEXT);
-    }
-}
 
 /// The value is the mean time until the last receiver has a message, in microseconds.
 pub(super) fn measure(
@@ -29,27 +19,24 @@ pub(super) fn measure(
     receivers: usize,
 ) -> io::Result<Sample> {
     let members: Vec<_> = Member::with_publisher("hello".to_owned(), receivers + 1).collect();
-    let publisher = clients.join(&members, &mut Ignore)?.start;
+    let publisher = clients.join(&members)?.start;
     let running = meter.start()?;
     let end = Instant::now() + time;
     let (mut total, mut messages) = (Duration::ZERO, 0);
     while Instant::now() < end {
-        let mut count = Count::default();
+        let mut count = 0;
         let sent = Instant::now();
         clients.publish(publisher, TEXT);
         clients.send(publisher)?;
-        while count.0 < receivers {
-            clients.serve(PATIENCE, &mut count)?;
+        while count < receivers {
+            clients.serve(PATIENCE, &mut |_, it| count += usize::from(it == TEXT))?;
             if sent.elapsed() > PATIENCE {
-                return Err(io::Error::other(format!("only {} got a message", count.0)));
+                return Err(io::Error::other(format!("only {count} got a message")));
             }
         }
         total += sent.elapsed();
         messages += 1;
-        let next = Instant::now() + PAUSE;
-        while let Some(pause) = next.checked_duration_since(Instant::now()) {
-            clients.serve(pause, &mut count)?;
-        }
+        clients.rest(PAUSE)?;
     }
     Ok(Sample {
         value: Some(total.as_secs_f64() * 1e6 / f64::from(messages)),

@@ -3,8 +3,10 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use serde::Serialize;
+
 use super::Sample;
-use crate::load::{Clients, Deliveries, Ignore, Member, PATIENCE, Receiver};
+use crate::load::{Clients, Deliveries, Member, PATIENCE};
 use crate::meter::{Meter, Usage};
 
 /// Clients that join at a time.
@@ -14,70 +16,61 @@ const REFILL: usize = 20;
 /// Messages in flight while the history is filled.
 const IN_FLIGHT: usize = 16;
 
-/// Counts the clients that have received the last message of the history.
-struct Replays {
-    last: Vec<u8>,
-    complete: usize,
+/// The number of joins, and the history: so many messages of so many bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub(crate) struct Joins {
+    pub(crate) joins: usize,
+    pub(crate) messages: usize,
+    pub(crate) bytes: usize,
 }
 
-impl Receiver for Replays {
-    fn message(&mut self, _: usize, payload: &[u8]) {
-        self.complete += usize::from(payload == self.last);
-    }
-}
-
-/// The value is the server's CPU time for each join, less that of joining an empty channel.
-pub(super) fn measure(
-    clients: &mut Clients,
-    meter: Meter,
-    joins: usize,
-    messages: usize,
-    bytes: usize,
-) -> io::Result<Sample> {
-    let members = [(); 2].map(|()| Member::new("history"));
-    let members = clients.join(&members, &mut Ignore)?;
-    let mut deliveries = Deliveries::new(members, 2, bytes);
-    let (mut empty, mut full) = (Usage::NOTHING, Usage::NOTHING);
-    let rounds = joins.div_ceil(REFILL);
-    for round in 0..rounds {
-        deliveries.publish_exactly(clients, messages, IN_FLIGHT)?;
-        let running = meter.start()?;
-        for group in 0..REFILL / TOGETHER {
-            let names = (0..TOGETHER).map(|client| format!("empty-{round}-{group}-{client}"));
-            let members: Vec<_> = names.map(Member::new).collect();
-            let joined = clients.join(&members, &mut Ignore)?;
-            clients.close(joined);
-        }
-        empty.add(&running.stop()?);
-        let running = meter.start()?;
-        for _ in 0..REFILL / TOGETHER {
-            let mut replays = Replays {
-                last: deliveries.last().to_owned(),
-                complete: 0,
-            };
-            let joined = clients.join(
-                &[(); TOGETHER].map(|()| Member::new("history")),
-                &mut replays,
-            )?;
-            let deadline = Instant::now() + PATIENCE;
-            while replays.complete < TOGETHER {
-                clients.serve(Duration::from_millis(100), &mut replays)?;
-                if Instant::now() > deadline {
-                    return Err(io::Error::other("a joining client doesn't get the history"));
-                }
+impl Joins {
+    /// The value is the server's CPU time for each join, less that of joining an empty channel.
+    pub(super) fn measure(self, clients: &mut Clients, meter: Meter) -> io::Result<Sample> {
+        let members = [(); 2].map(|()| Member::new("history"));
+        let members = clients.join(&members)?;
+        let mut deliveries = Deliveries::new(members, 2, self.bytes);
+        let (mut empty, mut full) = (Usage::NOTHING, Usage::NOTHING);
+        let rounds = self.joins.div_ceil(REFILL);
+        for round in 0..rounds {
+            deliveries.publish_exactly(clients, self.messages, IN_FLIGHT)?;
+            let running = meter.start()?;
+            for group in 0..REFILL / TOGETHER {
+                let names = (0..TOGETHER).map(|client| format!("empty-{round}-{group}-{client}"));
+                let members: Vec<_> = names.map(Member::new).collect();
+                let joined = clients.join(&members)?;
+                clients.close(joined);
             }
-            clients.close(joined);
+            empty.add(&running.stop()?);
+            let running = meter.start()?;
+            for _ in 0..REFILL / TOGETHER {
+                join_and_read(clients, deliveries.last())?;
+            }
+            full.add(&running.stop()?);
         }
-        full.add(&running.stop()?);
+        let [empty, full] = [empty, full].map(|it| Sample::of_work(it, (rounds * REFILL) as u64));
+        let value = full
+            .value
+            .zip(empty.value)
+            .map(|(full, empty)| full - empty);
+        Ok(Sample { value, ..full })
     }
-    let joins = (rounds * REFILL) as u64;
-    let cost = full
-        .cpu_microseconds(joins)
-        .zip(empty.cpu_microseconds(joins));
-    Ok(Sample {
-        value: cost.map(|(full, empty)| full - empty),
-        per_second: Some(joins as f64 / full.seconds),
-        usage: full,
-        ..Sample::default()
-    })
+}
+
+/// Clients join the channel with the history, and leave when they have its last message.
+fn join_and_read(clients: &mut Clients, last: &[u8]) -> io::Result<()> {
+    let members = [(); TOGETHER].map(|()| Member::new("history"));
+    let mut complete = 0;
+    let joined =
+        clients.join_and_receive(&members, &mut |_, it| complete += usize::from(it == last))?;
+    let deadline = Instant::now() + PATIENCE;
+    while complete < TOGETHER {
+        let time = Duration::from_millis(100);
+        clients.serve(time, &mut |_, it| complete += usize::from(it == last))?;
+        if Instant::now() > deadline {
+            return Err(io::Error::other("a joining client doesn't get the history"));
+        }
+    }
+    clients.close(joined);
+    Ok(())
 }

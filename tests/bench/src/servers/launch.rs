@@ -8,7 +8,6 @@ use std::{fs, io};
 use super::process::Process;
 use super::{Kind, Server, public_mles, rabbitmq};
 use crate::certificate::Certificate;
-use crate::load::Target;
 
 /// What all servers share.
 pub(crate) struct Place {
@@ -21,7 +20,7 @@ pub(crate) struct Place {
 
 /// A server that accepts connections. It ends with this value, if it was started for it.
 pub(crate) struct Started {
-    pub(crate) target: Target,
+    pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) process_id: Option<u32>,
     _processes: Vec<Process>,
 }
@@ -29,14 +28,9 @@ pub(crate) struct Started {
 impl Server {
     /// Starts the server on a free port.
     pub(crate) fn start(&self, place: &Place) -> io::Result<Started> {
-        let protocol = self.protocol();
         if let Kind::Running(addresses, process_id) = &self.kind {
-            let addresses = addresses.clone();
             return Ok(Started {
-                target: Target {
-                    addresses,
-                    protocol,
-                },
+                addresses: addresses.clone(),
                 process_id: *process_id,
                 _processes: vec![],
             });
@@ -55,20 +49,15 @@ impl Server {
         let Certificate { chain, key } = &place.certificate;
         match self.kind {
             Kind::Floor => {
-                command
-                    .arg("--floor")
-                    .arg(address.to_string())
-                    .args([chain, key]);
+                command.args(["--floor", &address.to_string()]);
+                command.args([chain, key]);
             }
             Kind::Mles => {
                 command.args(["--threads", "1", "--listen", &address.to_string()]);
                 // Clients connect one after the other. The rest of the open files is for sessions.
                 command.args(["--filelimit", "256", "--max-sessions", "1000000"]);
-                command
-                    .arg("--tls-cert")
-                    .arg(chain)
-                    .arg("--tls-key")
-                    .arg(key);
+                command.arg("--tls-cert").arg(chain);
+                command.arg("--tls-key").arg(key);
             }
             Kind::PublicMles => {
                 public_mles::prepare(&mut command, address, &place.certificate, &folder)?;
@@ -103,10 +92,7 @@ impl Server {
         let process_id = Some(process.id());
         processes.push(process);
         Ok(Started {
-            target: Target {
-                addresses: vec![address],
-                protocol,
-            },
+            addresses: vec![address],
             process_id,
             _processes: processes,
         })

@@ -46,12 +46,8 @@ impl Process {
             stop::check()?;
             if process.0.try_wait()?.is_some() || Instant::now() > deadline {
                 let log = fs::read_to_string(log)?;
-                let last: Vec<_> = log.lines().rev().take(5).collect();
-                let last: String = last
-                    .iter()
-                    .rev()
-                    .map(|line| format!("\n  {line}"))
-                    .collect();
+                let last = log.lines().skip(log.lines().count().saturating_sub(5));
+                let last: String = last.map(|line| format!("\n  {line}")).collect();
                 return Err(io::Error::other(format!("{name} doesn't start:{last}")));
             }
             std::thread::sleep(Duration::from_millis(5));
@@ -67,11 +63,8 @@ impl Process {
 impl Drop for Process {
     /// Ends the server and all processes that it has started.
     fn drop(&mut self) {
-        let group = i32::try_from(self.0.id()).ok().and_then(Pid::from_raw);
-        if let Some(group) = group {
-            // The group has nobody else. If nobody is left, there is nothing to do.
-            let _ = kill_process_group(group, Signal::KILL);
-        }
+        // The group has nobody else. If nobody is left, there is nothing to do.
+        let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
         let _ = self.0.wait();
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn parse(stream: &[u8]) -> Option<(usize, Input<'_>)> {
             return Some((end + payload.len(), Input::Message(&payload[..length])));
         }
         b"PONG" => Input::Joined,
-        b"PING" => Input::Ping,
+        b"PING" => Input::Ping(b"PONG\r\n"),
         [b'-', ..] => Input::Error(String::from_utf8_lossy(line).into_owned()),
         _ => Input::Other,
     };

@@ -53,22 +53,8 @@ impl Default for Limits {
 
 impl Limits {
     /// What can be set.
-    pub const NAMES: [&'static str; 14] = [
-        "limit",
-        "history-channel-bytes",
-        "history-bytes",
-        "max-message",
-        "outbox",
-        "replay-timeout",
-        "handshake-timeout",
-        "header-timeout",
-        "ping-interval",
-        "probe-timeout",
-        "max-sessions",
-        "filelimit",
-        "per-ip-limit",
-        "rate-limit",
-    ];
+    const NAMES: &str = "limit, history-channel-bytes, history-bytes, max-message, outbox, replay-timeout, \
+        handshake-timeout, header-timeout, ping-interval, probe-timeout, max-sessions, filelimit, per-ip-limit, rate-limit";
 
     /// Whether so few sessions are taken that cases come into each other's way: one that is being closed counts (X1.10).
     #[must_use]
@@ -80,11 +66,8 @@ impl Limits {
     /// How many connections cases may have at a time, if they may have so many anyway.
     #[must_use]
     pub fn connections(&self, most: usize) -> usize {
-        let sessions = self
-            .max_sessions
-            .unwrap_or(u64::MAX)
-            .min(self.filelimit.unwrap_or(u64::MAX))
-            / 2;
+        let limits = [self.max_sessions, self.filelimit].into_iter().flatten();
+        let sessions = limits.min().unwrap_or(u64::MAX) / 2;
         usize::try_from(sessions).map_or(most, |sessions| most.min(sessions).max(1))
     }
 
@@ -126,10 +109,7 @@ impl Limits {
             "filelimit" => self.filelimit = Some(count()?),
             "per-ip-limit" => self.per_ip_limit = Some(count()?).filter(|limit| *limit > 0),
             "rate-limit" => self.rate_limit = Some(count()?).filter(|limit| *limit > 0),
-            _ => {
-                let names = Self::NAMES.join(", ");
-                return Err(format!("{name}: no such limit; there are {names}"));
-            }
+            _ => return Err(format!("{name}: no such limit; there are {}", Self::NAMES)),
         }
         Ok(())
     }
@@ -158,17 +138,17 @@ fn time(text: &str) -> Option<Duration> {
 mod tests {
     use super::*;
 
+    fn with(texts: &str) -> Limits {
+        let mut limits = Limits::default();
+        for text in texts.split(' ') {
+            limits.set(text).unwrap();
+        }
+        limits
+    }
+
     #[test]
     fn limits_are_set_as_the_servers_options_are() {
-        let mut limits = Limits::default();
-        for text in [
-            "limit=0",
-            "outbox=64KiB",
-            "ping-interval=500ms",
-            "probe-timeout=2",
-        ] {
-            limits.set(text).unwrap_or_else(|error| panic!("{error}"));
-        }
+        let limits = with("limit=0 outbox=64KiB ping-interval=500ms probe-timeout=2");
         assert_eq!(limits.limit, 0);
         assert_eq!(limits.outbox, 65_536);
         assert_eq!(limits.ping_interval, Duration::from_millis(500));
@@ -177,36 +157,26 @@ mod tests {
 
     #[test]
     fn a_channel_has_a_quarter_of_a_small_total() {
-        let set = |texts: &[&str]| {
-            let mut limits = Limits::default();
-            for text in texts {
-                limits.set(text).unwrap_or_else(|error| panic!("{error}"));
-            }
-            limits.history_channel_bytes
-        };
-        assert_eq!(set(&["history-bytes=4MiB"]), 1 << 20);
-        assert_eq!(set(&["history-bytes=1GiB"]), 8 << 20);
-        let own = "history-channel-bytes=3MiB";
-        assert_eq!(set(&["history-bytes=4MiB", own]), 3 << 20);
-        assert_eq!(set(&[own, "history-bytes=4MiB"]), 3 << 20);
+        for (texts, mebibytes) in [
+            ("history-bytes=4MiB", 1),
+            ("history-bytes=1GiB", 8),
+            ("history-bytes=4MiB history-channel-bytes=3MiB", 3),
+            ("history-channel-bytes=3MiB history-bytes=4MiB", 3),
+        ] {
+            assert_eq!(with(texts).history_channel_bytes, mebibytes << 20);
+        }
     }
 
     #[test]
     fn what_is_no_limit_is_refused() {
-        for text in [
-            "limit",
-            "limits=3",
-            "limit=x",
-            "outbox=1TB",
-            "ping-interval=soon",
-        ] {
+        for text in "limit limits=3 limit=x outbox=1TB ping-interval=soon".split(' ') {
             assert!(Limits::default().set(text).is_err(), "{text}");
         }
     }
 
     #[test]
     fn every_name_can_be_set() {
-        for name in Limits::NAMES {
+        for name in Limits::NAMES.split(", ") {
             assert_eq!(Limits::default().set(&format!("{name}=7")), Ok(()));
         }
     }

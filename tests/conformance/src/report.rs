@@ -3,7 +3,7 @@
 mod causes;
 pub mod html;
 pub mod json;
-pub mod library;
+mod library;
 mod outcome;
 pub mod terminal;
 
@@ -13,9 +13,9 @@ use crate::case::{Case, Stop, Verdict};
 use crate::cases::basics::{BASICS, Basic};
 use crate::cases::order::Goal;
 use crate::clause::{self, Clause, Level};
-use crate::{Judged, Known, Subject, cases};
+use crate::{Known, Subject, cases};
 
-pub use causes::Cause;
+use causes::Cause;
 
 /// All verdicts of a run.
 #[derive(Clone, Debug, Default)]
@@ -55,20 +55,8 @@ impl Status {
     /// All of them, in the order of tables.
     pub const ALL: [Self; 4] = [Self::Pass, Self::Fail, Self::Inconclusive, Self::Skip];
 
-    /// The status of a result.
-    #[must_use]
-    pub fn of(result: &Judged) -> Self {
-        match result {
-            Ok(()) => Self::Pass,
-            Err(Stop::Fail { .. }) => Self::Fail,
-            Err(Stop::Skip(_)) => Self::Skip,
-            Err(Stop::Inconclusive(_)) => Self::Inconclusive,
-        }
-    }
-
-    /// The word for it.
-    #[must_use]
-    pub fn word(self) -> &'static str {
+    /// The word for it in JSON, and in counts.
+    fn word(self) -> &'static str {
         match self {
             Self::Skip => "skip",
             Self::Pass => "pass",
@@ -79,40 +67,30 @@ impl Status {
 }
 
 /// What was found of one clause.
-#[derive(Clone, Debug)]
-pub struct Found<'a> {
-    /// The clause.
-    pub clause: &'static Clause,
-    /// The worst of its verdicts; none if it has no case.
-    pub status: Option<Status>,
-    /// Its verdicts.
-    pub verdicts: Vec<&'a Verdict>,
+#[derive(Clone, Copy)]
+struct Found<'a> {
+    clause: &'static Clause,
+    /// The worst of its verdicts.
+    status: Status,
+    verdicts: &'a [Verdict],
 }
 
 /// What was found of one section.
-#[derive(Clone, Debug)]
-pub struct Section<'a> {
+struct Section<'a> {
     /// The document that it stands in, in `spec/`.
-    pub document: &'static str,
-    /// Its heading.
-    pub title: &'static str,
-    /// Its clauses.
-    pub clauses: Vec<Found<'a>>,
+    document: &'static str,
+    title: &'static str,
+    clauses: Vec<Found<'a>>,
 }
 
 impl Section<'_> {
-    /// Whether any of its cases was tried.
-    #[must_use]
-    pub fn is_tried(&self) -> bool {
-        let mut found = self.clauses.iter();
-        found.any(|found| found.status != Some(Status::Skip))
+    fn is_tried(&self) -> bool {
+        self.clauses.iter().any(|it| it.status != Status::Skip)
     }
 
     /// How many of its cases have come to this.
-    #[must_use]
-    pub fn count(&self, status: Status) -> usize {
-        let verdicts = self.clauses.iter().flat_map(|found| &found.verdicts);
-        count(verdicts.copied(), status)
+    fn count(&self, status: Status) -> usize {
+        count(self.clauses.iter().flat_map(|it| it.verdicts), status)
     }
 }
 
@@ -120,7 +98,12 @@ impl Verdict {
     /// What it says in a word.
     #[must_use]
     pub fn status(&self) -> Status {
-        Status::of(&self.result)
+        match self.result {
+            Ok(()) => Status::Pass,
+            Err(Stop::Fail { .. }) => Status::Fail,
+            Err(Stop::Skip(_)) => Status::Skip,
+            Err(Stop::Inconclusive(_)) => Status::Inconclusive,
+        }
     }
 }
 
@@ -162,37 +145,36 @@ impl Report {
         left_out.retain(|case| subject.is_judged_by(case) && !reached.contains(&case.name));
         Self {
             left_out: left_out.iter().map(Goal::of).min(),
-            known: Known::default(),
             subject: subject.name().to_owned(),
-            command: format!("mles-conformance {}", subject.options()),
             verdicts,
             took,
+            ..Self::default()
         }
     }
 
     /// The command line that repeats one case.
-    #[must_use]
-    pub fn command_for(&self, case: &Case) -> String {
+    fn command_for(&self, case: &Case) -> String {
         format!("{} --only {}", self.command, case.name)
     }
 
     /// The clauses that were judged, with what was found.
-    #[must_use]
-    pub fn clauses(&self) -> Vec<Found<'_>> {
+    fn clauses(&self) -> Vec<Found<'_>> {
         let clauses = self
             .verdicts
             .chunk_by(|one, next| one.case.clause_id() == next.case.clause_id());
         let found = clauses.map(|verdicts| Found {
             clause: verdicts[0].case.clause(),
-            status: verdicts.iter().map(Verdict::status).max(),
-            verdicts: verdicts.iter().collect(),
+            status: verdicts
+                .iter()
+                .map(Verdict::status)
+                .fold(Status::Skip, Ord::max),
+            verdicts,
         });
         found.collect()
     }
 
     /// The same by section of the specification.
-    #[must_use]
-    pub fn sections(&self) -> Vec<Section<'_>> {
+    fn sections(&self) -> Vec<Section<'_>> {
         let section = |found: &Found<'_>| (found.clause.document, found.clause.section);
         let clauses = self.clauses();
         let sections = clauses.chunk_by(|one, next| section(one) == section(next));
@@ -205,8 +187,7 @@ impl Report {
     }
 
     /// How many cases of this level have come to this.
-    #[must_use]
-    pub fn count(&self, level: Level, status: Status) -> usize {
+    fn count(&self, level: Level, status: Status) -> usize {
         let is_of_level = |verdict: &&Verdict| verdict.case.clause().level == level;
         count(self.verdicts.iter().filter(is_of_level), status)
     }

@@ -2,9 +2,8 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -25,30 +24,11 @@ pub struct Run {
     pub disruptive: bool,
 }
 
-/// What a case waits for before it begins.
-struct Room {
-    free: Mutex<usize>,
-    freed: Condvar,
-}
-
-impl Room {
-    fn take(&self, wanted: usize) {
-        let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.freed.wait_while(free, |free| *free < wanted);
-        *waited.unwrap_or_else(PoisonError::into_inner) -= wanted;
-    }
-
-    fn give(&self, count: usize) {
-        *self.free.lock().unwrap_or_else(PoisonError::into_inner) += count;
-        self.freed.notify_all();
-    }
-}
-
 /// What has failed so far, and what it came to: cases that need it are not tried.
 type Failed = Mutex<BTreeMap<String, String>>;
 
 /// Runs these cases, and hands each verdict over as it is there.
-pub fn run(subject: &Subject, cases: &[Case], how: Run, mut told: impl FnMut(Verdict) + Send) {
+pub fn run(subject: &Subject, cases: &[Case], how: Run, mut told: impl FnMut(Verdict)) {
     let (mut crowd, mut others) = (Vec::new(), Vec::new());
     let failed = Failed::default();
     for case in cases {
@@ -67,7 +47,7 @@ pub fn run(subject: &Subject, cases: &[Case], how: Run, mut told: impl FnMut(Ver
     others.sort_by_key(|case| (case.isolation, !is_needed(case)));
     let connections = subject.limits().connections(how.connections);
     let judge = |case: &Case| judge(subject, case, &failed);
-    side_by_side(&crowd, connections, judge, &mut |verdict| {
+    side_by_side(&crowd, connections, judge, |verdict| {
         told(verdict);
         true
     });
@@ -122,16 +102,12 @@ pub fn run_step(subject: &Subject, cases: &[Case], how: Run, known: &Known) -> W
     let is = |status, verdict: &Verdict| verdict.status() == status && !known.excuses(verdict);
     let fails = |verdict: &Verdict| is(Status::Fail, verdict);
     for (group, connections) in groups.iter().zip([connections, 1, connections]) {
-        side_by_side(
-            group,
-            connections,
-            |case| run_one(subject, case),
-            &mut |verdict| {
-                let goes_on = !fails(&verdict);
-                verdicts.push(verdict);
-                goes_on
-            },
-        );
+        let judge = |case: &Case| run_one(subject, case);
+        side_by_side(group, connections, judge, |verdict| {
+            let goes_on = !fails(&verdict);
+            verdicts.push(verdict);
+            goes_on
+        });
         let place =
             |verdict: &Verdict| cases.iter().position(|case| case.name == verdict.case.name);
         verdicts.sort_by_cached_key(place);
@@ -149,30 +125,27 @@ fn side_by_side(
     cases: &[&Case],
     connections: usize,
     judge: impl Fn(&Case) -> Verdict + Sync,
-    told: &mut (impl FnMut(Verdict) -> bool + Send),
+    mut told: impl FnMut(Verdict) -> bool,
 ) {
-    let room = Room {
-        free: Mutex::new(connections),
-        freed: Condvar::new(),
-    };
-    let told = Mutex::new(told);
-    let is_enough = AtomicBool::new(false);
+    let (done, verdicts) = mpsc::channel();
+    let mut waiting = cases.iter().peekable();
+    let wanted = |case: &Case| case.connections.min(connections);
+    let (mut free, mut running, mut goes_on) = (connections, 0, true);
     thread::scope(|scope| {
-        for case in cases {
-            let wanted = case.connections.min(connections);
-            room.take(wanted);
-            if is_enough.load(Ordering::Relaxed) {
-                return;
+        loop {
+            while let Some(case) = waiting.next_if(|case| goes_on && wanted(case) <= free) {
+                (free, running) = (free - wanted(case), running + 1);
+                scope.spawn(|| {
+                    done.send(catch_unwind(AssertUnwindSafe(|| judge(case))))
+                        .is_ok()
+                });
             }
-            let (room, told, judge, is_enough) = (&room, &told, &judge, &is_enough);
-            scope.spawn(move || {
-                let verdict = judge(case);
-                let mut told = told.lock().unwrap_or_else(PoisonError::into_inner);
-                if !told(verdict) {
-                    is_enough.store(true, Ordering::Relaxed);
-                }
-                room.give(wanted);
-            });
+            let Some(Ok(result)) = (running > 0).then(|| verdicts.recv()) else {
+                return;
+            };
+            let verdict = result.unwrap_or_else(|panic| resume_unwind(panic));
+            (free, running) = (free + wanted(&verdict.case), running - 1);
+            goes_on &= told(verdict);
         }
     });
 }
@@ -196,31 +169,22 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     if case.needs_peers() && !takes_peers {
         return Some(NO_PEERS.to_owned());
     }
-    let most = subject.limits().max_sessions;
-    let too_many = most.is_some_and(|most| case.connections as u64 > most);
-    match case.isolation {
-        Isolation::Any | Isolation::Alone
-            if subject.limits().filelimit.is_some_and(|limit| limit < FEW) =>
-        {
-            Some(
-                "the server takes very few connections that are not sessions yet (filelimit)"
-                    .into(),
-            )
-        }
-        Isolation::Any | Isolation::Alone if too_many => Some(format!(
-            "it may have {} sessions at a time, more than the server takes (max-sessions)",
-            case.connections
-        )),
-        Isolation::Any | Isolation::Alone => None,
-        Isolation::Disruptive if how.disruptive => None,
-        Isolation::Disruptive => {
-            Some("it disturbs the server's other users, and --disruptive was not given".into())
-        }
-        Isolation::Last if can_shut_down => None,
-        Isolation::Last => {
-            Some("how to shut the server down was not given (--shutdown-command)".into())
-        }
-    }
+    let (limits, sessions) = (subject.limits(), case.connections as u64);
+    let is_usual = case.isolation <= Isolation::Alone;
+    let why = if is_usual && limits.filelimit.is_some_and(|limit| limit < FEW) {
+        "the server takes very few connections that are not sessions yet (filelimit)"
+    } else if is_usual && limits.max_sessions.is_some_and(|most| sessions > most) {
+        &format!(
+            "it may have {sessions} sessions at a time, more than the server takes (max-sessions)"
+        )
+    } else if case.isolation == Isolation::Disruptive && !how.disruptive {
+        "it disturbs the server's other users, and --disruptive was not given"
+    } else if case.isolation == Isolation::Last && !can_shut_down {
+        "how to shut the server down was not given (--shutdown-command)"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
 }
 
 /// The verdict on a case that was not run.
@@ -254,10 +218,8 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
             (result, dialer.transcript().clone())
         }
         _ => {
-            return untried(
-                case,
-                Stop::Skip("it is about another kind of subject".into()),
-            );
+            let why = "it is about another kind of subject";
+            return untried(case, Stop::Skip(why.into()));
         }
     };
     Verdict {
@@ -270,9 +232,6 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
 
 /// What the procedure gives, also if the tester is at fault.
 fn caught(procedure: impl FnOnce() -> Judged) -> Judged {
-    catch_unwind(AssertUnwindSafe(procedure)).unwrap_or_else(|_| {
-        Err(Stop::Inconclusive(
-            "the tester has panicked; please report what it printed".into(),
-        ))
-    })
+    let why = "the tester has panicked; please report what it printed";
+    catch_unwind(AssertUnwindSafe(procedure)).unwrap_or(Err(Stop::Inconclusive(why.into())))
 }

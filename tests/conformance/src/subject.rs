@@ -43,19 +43,6 @@ impl Subject {
             Self::Client(program) | Self::Dialer(program) => &program.command,
         }
     }
-
-    /// The options of the tester that mean it.
-    #[must_use]
-    pub fn options(&self) -> String {
-        match self {
-            Self::Server(target) => {
-                let options = target.options.iter().map(|option| format!(" {option}"));
-                format!("{}{}", target.url, options.collect::<String>())
-            }
-            Self::Client(program) => program.again("--client"),
-            Self::Dialer(program) => program.again("--dialer"),
-        }
-    }
 }
 
 /// A client, or a server that dials, as a command that the shell runs.
@@ -66,8 +53,6 @@ pub struct Program {
     pub patience: Duration,
     /// What the tester's server is configured to, as a client may know it: the defaults.
     pub limits: Limits,
-    /// The options that say all this, to be repeated.
-    pub options: Vec<String>,
     /// The port on which the tester waits for a client; 0 for any.
     pub port: u16,
     /// Gives the address that the client is sent to instead of the tester's: something in between.
@@ -91,16 +76,8 @@ impl Program {
             command: command.to_owned(),
             patience: Duration::from_secs(4),
             limits: Limits::default(),
-            options: Vec::new(),
             port: 0,
             via: None,
         }
-    }
-
-    /// The options that mean it, with this one for its command.
-    fn again(&self, option: &str) -> String {
-        let quoted = self.command.replace('\'', r"'\''");
-        let options = self.options.iter().map(|option| format!(" {option}"));
-        format!("{option} '{quoted}'{}", options.collect::<String>())
     }
 }

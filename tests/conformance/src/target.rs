@@ -44,8 +44,6 @@ pub struct Target {
     pub patience: Duration,
     /// What to run to have the server shut down.
     pub shutdown: Option<String>,
-    /// The options that say all this, to be repeated.
-    pub options: Vec<String>,
 }
 
 impl Target {
@@ -55,18 +53,14 @@ impl Target {
     /// The URL cannot be understood, its name leads nowhere, or the certificates to be believed cannot be read.
     pub fn new(url: &str, trust: Trust) -> Result<Self, String> {
         let address = Address::parse_typed(url)?;
-        let host = &*address.host;
+        let (host, authority) = (&*address.host, address.uri.authority());
         let addresses: Vec<_> = (host, address.port)
             .to_socket_addrs()
             .map_err(|error| format!("{host}: {error}"))?
             .collect();
         Ok(Self {
             url: url.to_owned(),
-            host: address
-                .uri
-                .authority()
-                .map_or(host, |it| it.as_str())
-                .to_owned(),
+            host: authority.map_or(host, |it| it.as_str()).to_owned(),
             path: address.path().to_owned(),
             addresses,
             name: address.name,
@@ -77,7 +71,6 @@ impl Target {
             limits: Limits::default(),
             patience: Duration::from_secs(4),
             shutdown: None,
-            options: Vec::new(),
         })
     }
 

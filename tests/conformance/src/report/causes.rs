@@ -5,26 +5,23 @@ use crate::case::{Stop, Verdict};
 use crate::cases::order::{self, Goal};
 
 /// Cases that have come to the same, but for names and numbers. There is at least one.
-#[derive(Clone, Debug)]
-pub struct Cause<'a> {
+pub(super) struct Cause<'a> {
     /// The one to look at first, in the order in which one builds a server.
-    pub first: &'a Verdict,
+    pub(super) first: &'a Verdict,
     /// The others.
-    pub others: Vec<&'a Verdict>,
+    pub(super) others: Vec<&'a Verdict>,
 }
 
-impl Cause<'_> {
-    /// The clauses of the others, each with the number of its cases.
-    #[must_use]
-    pub fn clauses_of_others(&self) -> Vec<(&str, usize)> {
-        super::tally(self.others.iter().map(|verdict| verdict.case.clause_id()))
+impl<'a> Cause<'a> {
+    pub(super) fn alone(first: &'a Verdict) -> Self {
+        let others = Vec::new();
+        Self { first, others }
     }
 }
 
 impl Report {
     /// What has come to this, known failures aside: each cause once, in the order in which one builds a server.
-    #[must_use]
-    pub fn causes(&self, status: Status) -> Vec<Cause<'_>> {
+    pub(super) fn causes(&self, status: Status) -> Vec<Cause<'_>> {
         let verdicts = self.verdicts.iter();
         let mut verdicts: Vec<_> = verdicts
             .filter(|verdict| verdict.status() == status && !self.known.excuses(verdict))
@@ -36,13 +33,7 @@ impl Report {
             let symptom = symptom(verdict);
             match causes.iter_mut().find(|(of, _)| *of == symptom) {
                 Some((_, cause)) => cause.others.push(verdict),
-                None => causes.push((
-                    symptom,
-                    Cause {
-                        first: verdict,
-                        others: Vec::new(),
-                    },
-                )),
+                None => causes.push((symptom, Cause::alone(verdict))),
             }
         }
         causes.into_iter().map(|(_, cause)| cause).collect()
@@ -92,13 +83,8 @@ fn general(text: &str) -> String {
     };
     let is_number = |word: &str| word.starts_with(|first: char| first.is_ascii_digit());
     let words = kept.split_whitespace();
-    let words = words.map(|word| {
-        if is_number(word) && !is_code(word) {
-            "#"
-        } else {
-            word
-        }
-    });
+    let is_dropped = |word| is_number(word) && !is_code(word);
+    let words = words.map(|word| if is_dropped(word) { "#" } else { word });
     words.collect::<Vec<_>>().join(" ")
 }
 

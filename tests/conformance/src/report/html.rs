@@ -1,7 +1,6 @@
 //! The report as a page that needs nothing besides itself.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use super::{Cause, Found, Report, Section, Status, library};
 use crate::case::{Stop, Verdict};
@@ -18,8 +17,7 @@ pub fn page(report: &Report) -> String {
     let subject = escape(&report.subject);
     let worst = report.verdicts.iter().map(Verdict::status).max();
     let opens = worst.filter(|worst| *worst > Status::Pass);
-    let _ = write!(
-        page,
+    page += &format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n\
          <title>Mles conformance: {subject}</title>\n<style>\n{STYLE}</style>\n\
@@ -27,7 +25,7 @@ pub fn page(report: &Report) -> String {
     );
     for (status, line) in report.outcome() {
         let (class, line) = (status.word(), escape(&line));
-        let _ = writeln!(page, "<p class=\"verdict {class}\">{line}</p>");
+        page += &format!("<p class=\"verdict {class}\">{line}</p>\n");
     }
     causes(&mut page, report);
     page.push_str("<div class=\"columns\">\n<div>");
@@ -35,29 +33,27 @@ pub fn page(report: &Report) -> String {
     page.push_str("</div>\n<div>");
     sections(&mut page, report);
     page.push_str("</div></div>\n");
-    let _ = writeln!(
-        page,
+    page += &format!(
         "<p class=\"filter\" data-opens=\"{}\">Show \
          <button data-show=\"all\" aria-pressed=\"true\">all</button> \
          <button data-show=\"fail\">failed</button> \
          <button data-show=\"inconclusive\">unclear</button> \
-         <button data-show=\"skip\">not tried</button></p>",
+         <button data-show=\"skip\">not tried</button></p>\n",
         opens.map_or("all", Status::word)
     );
     let alike = alike(report);
     for section in report.sections() {
         let id = section_id(&section);
         let title = escape(section.title);
-        let _ = writeln!(page, "<section id=\"{id}\"><h2>{title}</h2>");
+        page += &format!("<section id=\"{id}\"><h2>{title}</h2>\n");
         for found in &section.clauses {
             clause(&mut page, report, found, &alike);
         }
         page.push_str("</section>\n");
     }
     libraries(&mut page);
-    let _ = writeln!(
-        page,
-        "<footer>{} {}, {:.1} s</footer>\n<script>\n{SCRIPT}</script>",
+    page += &format!(
+        "<footer>{} {}, {:.1} s</footer>\n<script>\n{SCRIPT}</script>\n",
         env!("CARGO_PKG_NAME"),
         env!("CARGO_PKG_VERSION"),
         report.took.as_secs_f32()
@@ -79,24 +75,19 @@ fn alike(report: &Report) -> BTreeMap<&str, &str> {
 }
 
 fn clause(page: &mut String, report: &Report, found: &Found<'_>, alike: &BTreeMap<&str, &str>) {
-    let status = found.status.map_or("skip", Status::word);
-    let statuses: Vec<_> = found
-        .verdicts
-        .iter()
-        .map(|verdict| verdict.status().word())
-        .collect();
+    let status = found.status.word();
+    let statuses = Vec::from_iter(found.verdicts.iter().map(|it| it.status().word()));
     let open = if status == "fail" { " open" } else { "" };
     let id = found.clause.id;
-    let _ = write!(
-        page,
+    *page += &format!(
         "<details class=\"clause {status}\" id=\"{id}\" data-has=\"{}\"{open}>\n\
          <summary><b>{}</b> <span class=\"id\">{id}</span> <i>{}</i> {}</summary>\n",
         statuses.join(" "),
-        found.status.map_or("not tried", told),
+        told(found.status),
         found.clause.level,
         marked(&found.clause.text),
     );
-    for verdict in &found.verdicts {
+    for verdict in found.verdicts {
         let like = alike.get(&*verdict.case.name).copied();
         one(page, report, verdict, like);
     }
@@ -136,19 +127,14 @@ fn causes(page: &mut String, report: &Report) {
         format!("<li><a href=\"#{name}\">{name}</a> {title}{more}\n")
     };
     let (first, rest) = causes.split_at(FIRST.min(causes.len()));
-    let (first, more): (String, String) = (
-        first.iter().map(item).collect(),
-        rest.iter().map(item).collect(),
-    );
-    let _ = write!(
-        page,
+    let [first, more] = [first, rest].map(|causes| String::from_iter(causes.iter().map(item)));
+    *page += &format!(
         "<h2>What fails, in the order in which one builds a server</h2>\n<ol class=\"causes\">\n{first}</ol>\n"
     );
     if !rest.is_empty() {
         let (count, start) = (rest.len(), FIRST + 1);
-        let _ = writeln!(
-            page,
-            "<details><summary>{count} more</summary><ol class=\"causes\" start=\"{start}\">\n{more}</ol></details>"
+        *page += &format!(
+            "<details><summary>{count} more</summary><ol class=\"causes\" start=\"{start}\">\n{more}</ol></details>\n"
         );
     }
 }
@@ -163,14 +149,13 @@ fn basics(page: &mut String, report: &Report) {
             Status::Pass | Status::Inconclusive | Status::Skip => basic.works,
         };
         let (class, told, id) = (status.word(), told(status), verdict.case.clause_id());
-        let _ = writeln!(
-            items,
-            "<li class=\"{class}\"><b>{told}</b> {} <a href=\"#{id}\">{id}</a>",
+        items += &format!(
+            "<li class=\"{class}\"><b>{told}</b> {} <a href=\"#{id}\">{id}</a>\n",
             escape(text)
         );
     }
     if !items.is_empty() {
-        let _ = writeln!(page, "<h2>Basics</h2>\n<ul class=\"basics\">\n{items}</ul>");
+        *page += &format!("<h2>Basics</h2>\n<ul class=\"basics\">\n{items}</ul>\n");
     }
 }
 
@@ -178,30 +163,30 @@ fn basics(page: &mut String, report: &Report) {
 fn sections(page: &mut String, report: &Report) {
     page.push_str("<h2>Sections</h2>\n<table class=\"summary\">\n<tr><th>");
     for status in Status::ALL {
-        let _ = write!(page, "<th>{}", told(status));
+        *page += &format!("<th>{}", told(status));
     }
     page.push('\n');
     let row = |page: &mut String, count: &dyn Fn(Status) -> usize| {
         for status in Status::ALL {
-            let _ = match count(status) {
-                0 => write!(page, "<td class=\"none\">–"),
-                count => write!(page, "<td class=\"{}\">{count}", status.word()),
+            *page += &match count(status) {
+                0 => "<td class=\"none\">–".to_owned(),
+                count => format!("<td class=\"{}\">{count}", status.word()),
             };
         }
         page.push('\n');
     };
     let all = report.sections();
     for document in all.chunk_by(|one, next| one.document == next.document) {
-        let _ = writeln!(page, "<tr><th colspan=\"5\">spec/{}", document[0].document);
+        *page += &format!("<tr><th colspan=\"5\">spec/{}\n", document[0].document);
         let (tried, untried): (Vec<_>, Vec<_>) =
             document.iter().partition(|section| section.is_tried());
         for section in tried {
             let (id, title) = (section_id(section), escape(section.title));
-            let _ = write!(page, "<tr><th><a href=\"#{id}\">{title}</a>");
+            *page += &format!("<tr><th><a href=\"#{id}\">{title}</a>");
             row(page, &|status| section.count(status));
         }
         if !untried.is_empty() {
-            let _ = write!(page, "<tr><th>{} sections not tried", untried.len());
+            *page += &format!("<tr><th>{} sections not tried", untried.len());
             row(page, &|status| {
                 untried.iter().map(|section| section.count(status)).sum()
             });
@@ -209,7 +194,7 @@ fn sections(page: &mut String, report: &Report) {
     }
     page.push_str("<tr><th colspan=\"5\">All\n");
     for level in Level::ALL {
-        let _ = write!(page, "<tr><th>{level}");
+        *page += &format!("<tr><th>{level}");
         row(page, &|status| report.count(level, status));
     }
     page.push_str("</table>\n");
@@ -226,55 +211,43 @@ fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>
     let open = if is_new { " open" } else { "" };
     let known = if is_known { ", known failure" } else { "" };
     let goal = Goal::of(case).word();
-    let _ = writeln!(
-        page,
+    *page += &format!(
         "<details class=\"case {class}\" id=\"{name}\" data-status=\"{class}\"{open}><summary><b>{told}</b> \
-         <span class=\"id\">{name}</span> {} <i>(goal: {goal}{known})</i></summary>",
+         <span class=\"id\">{name}</span> {} <i>(goal: {goal}{known})</i></summary>\n",
         escape(&case.title)
     );
     match &verdict.result {
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
             if let Some(wrong) = &verdict.case.wrong {
-                let _ = writeln!(page, "<p>{}</p>", escape(wrong));
+                *page += &format!("<p>{}</p>\n", escape(wrong));
             }
-            let _ = writeln!(
-                page,
-                "<dl><dt>expected<dd>{}<dt>came<dd>{}</dl>",
-                escape(expected),
-                escape(came)
-            );
+            let (expected, came) = (escape(expected), escape(came));
+            *page += &format!("<dl><dt>expected<dd>{expected}<dt>came<dd>{came}</dl>\n");
         }
         Err(Stop::Skip(why) | Stop::Inconclusive(why)) => {
-            let _ = writeln!(page, "<p>{}</p>", escape(why));
+            *page += &format!("<p>{}</p>\n", escape(why));
         }
     }
     if let Some(like) = like {
         let like = escape(like);
-        let _ = writeln!(
-            page,
-            "<p>In the same way as <a href=\"#{like}\">{like}</a>.</p>"
-        );
+        *page += &format!("<p>In the same way as <a href=\"#{like}\">{like}</a>.</p>\n");
     }
     if let Some(habit) = library::habit_behind(verdict) {
         let habit = escape(&habit.text);
-        let _ = writeln!(
-            page,
-            "<p><a href=\"#libraries\">Is it your WebSocket library?</a> Of many this is known: {habit}.</p>"
+        *page += &format!(
+            "<p><a href=\"#libraries\">Is it your WebSocket library?</a> Of many this is known: {habit}.</p>\n"
         );
     }
     if !verdict.transcript.is_empty() {
         page.push_str("<pre>");
         for line in &verdict.transcript {
-            let _ = writeln!(page, "{}", escape(&line.to_string()));
+            *page += &format!("{}\n", escape(&line.to_string()));
         }
         page.push_str("</pre>\n");
     }
     let command = escape(&report.command_for(case));
-    let _ = writeln!(
-        page,
-        "<p class=\"again\"><code>{command}</code></p></details>"
-    );
+    *page += &format!("<p class=\"again\"><code>{command}</code></p></details>\n");
 }
 
 /// What is in the examples' README, which the page may be far from.
@@ -282,26 +255,19 @@ fn libraries(page: &mut String) {
     page.push_str(
         "<aside id=\"libraries\"><h2>What a stock WebSocket library does otherwise</h2>\n<ul>\n",
     );
-    for habit in library::habits() {
-        let _ = writeln!(page, "<li>{}", marked(&habit.text));
+    for habit in library::HABITS.iter() {
+        *page += &format!("<li>{}\n", marked(&habit.text));
     }
-    let _ = writeln!(
-        page,
-        "</ul>\n<p>From {}.</p></aside>",
-        escape(library::WHERE)
-    );
+    *page += &format!("</ul>\n<p>From {}.</p></aside>\n", escape(library::WHERE));
 }
 
 /// A clause's text, in which code stands between backquotes.
 fn marked(text: &str) -> String {
-    let mut marked = String::new();
-    for (number, part) in text.split('`').enumerate() {
-        match number % 2 {
-            0 => marked.push_str(&escape(part)),
-            _ => _ = write!(marked, "<code>{}</code>", escape(part)),
-        }
-    }
-    marked
+    let part = |(number, part)| match number % 2 {
+        0 => escape(part),
+        _ => format!("<code>{}</code>", escape(part)),
+    };
+    text.split('`').enumerate().map(part).collect()
 }
 
 fn escape(text: &str) -> String {

@@ -20,7 +20,7 @@ pub fn value(report: &Report) -> Value {
                 "section": found.clause.section,
                 "document": found.clause.document,
                 "text": found.clause.text,
-                "status": found.status.map(Status::word),
+                "status": found.status.word(),
                 "cases": found.verdicts.iter().map(|verdict| one(report, verdict)).collect::<Vec<_>>(),
             })
         })

@@ -6,21 +6,21 @@ use crate::case::{Stop, Verdict};
 use crate::clause;
 
 /// Where it stands.
-pub const WHERE: &str =
+pub(super) const WHERE: &str =
     "spec/examples/README.md, \"What a stock WebSocket library does otherwise\"";
 
 /// One thing that a library does, and what it is against.
-#[derive(Clone, Debug)]
-pub struct Habit {
+#[derive(Debug)]
+pub(super) struct Habit {
     /// What it does.
-    pub text: String,
+    pub(super) text: String,
     /// The clauses, or cases of them.
-    pub cases: Vec<String>,
+    cases: Vec<String>,
     /// The close code by which it shows, if it does by one.
-    pub code: Option<String>,
+    code: Option<String>,
 }
 
-static HABITS: LazyLock<Vec<Habit>> = LazyLock::new(|| {
+pub(super) static HABITS: LazyLock<Vec<Habit>> = LazyLock::new(|| {
     const README: &str = include_str!("../../../../spec/examples/README.md");
     const HEADING: &str = "## What a stock WebSocket library does otherwise";
     let (_, behind) = README.split_once(HEADING).unwrap_or_default();
@@ -28,12 +28,8 @@ static HABITS: LazyLock<Vec<Habit>> = LazyLock::new(|| {
     // A list, then a paragraph that is about something else.
     let list = section
         .split("\n\n")
-        .find(|part| part.trim_start().starts_with("- "));
-    let items = list
-        .unwrap_or_default()
-        .trim()
-        .trim_start_matches("- ")
-        .split("\n- ");
+        .find_map(|it| it.trim().strip_prefix("- "));
+    let items = list.unwrap_or_default().split("\n- ");
     items.map(habit).collect()
 });
 
@@ -42,26 +38,16 @@ fn habit(item: &str) -> Habit {
     let ends = |letter: char| !letter.is_ascii_alphanumeric() && !"./-".contains(letter);
     let is_case = |word: &&str| clause::find(word.split('/').next().unwrap_or_default()).is_some();
     let is_code = |word: &&str| word.len() == 4 && word.bytes().all(|byte| byte.is_ascii_digit());
+    let cases = text.split(ends).filter(is_case);
     Habit {
         code: text.split(' ').find(is_code).map(str::to_owned),
-        cases: text
-            .split(ends)
-            .filter(is_case)
-            .map(str::to_owned)
-            .collect(),
+        cases: cases.map(str::to_owned).collect(),
         text: text.trim_end_matches([';', '.']).to_owned(),
     }
 }
 
-/// All of it.
-#[must_use]
-pub fn habits() -> &'static [Habit] {
-    &HABITS
-}
-
 /// What a library may have done, if this is the verdict on a case.
-#[must_use]
-pub fn habit_behind(verdict: &Verdict) -> Option<&'static Habit> {
+pub(super) fn habit_behind(verdict: &Verdict) -> Option<&'static Habit> {
     let Err(Stop::Fail { came, .. }) = &verdict.result else {
         return None;
     };
@@ -94,13 +80,10 @@ mod tests {
         assert_eq!(text("M1.5/reassembled", "nothing"), None);
         assert!(text("H1.12/4000", "close 1011").is_some());
         assert_eq!(text("H1.12/4000", "nothing"), None, "no exception");
-        for habit in habits() {
+        for habit in HABITS.iter() {
             assert!(!habit.cases.is_empty(), "{habit:?}");
             for which in habit.cases.iter().filter(|which| which.contains('/')) {
-                assert!(
-                    all.iter().any(|case| case.name == *which),
-                    "{which} is no case"
-                );
+                assert!(all.iter().any(|case| case.name == *which), "{which}");
             }
         }
     }

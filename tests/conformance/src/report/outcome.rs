@@ -14,8 +14,7 @@ impl Report {
     }
 
     /// Whether a goal is reached. Known failures count, and a part of its cases cannot reach it.
-    #[must_use]
-    pub fn reached(&self, goal: Goal) -> Status {
+    pub(super) fn reached(&self, goal: Goal) -> Status {
         match self.musts(goal).map(Verdict::status).max() {
             Some(Status::Pass) if self.left_out.is_some_and(|lowest| lowest <= goal) => {
                 Status::Skip

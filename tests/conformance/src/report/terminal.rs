@@ -1,19 +1,12 @@
 //! The report for a terminal.
 
-mod basics;
+mod progress;
 mod summary;
-mod walk;
-
-use std::io::{self, Write};
 
 use super::{Found, Report, Status, count, counted, tally};
 use crate::case::{Stop, Verdict};
 use crate::clause::Level;
 use crate::runner::TOO_LONG;
-
-pub use basics::{write_basics, write_why_only_basics};
-pub use summary::write_failure;
-pub use walk::{write_step, write_stop};
 
 /// How much is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,14 +45,7 @@ impl Style {
     fn sign(self, status: Status) -> String {
         self.paint(status, sign(status))
     }
-
-    fn is_verbose(self) -> bool {
-        self.detail == Detail::Everything
-    }
 }
-
-/// How many lines of a transcript are told of a case that is told alone.
-const LINES_ALONE: usize = 30;
 
 /// The sign of a status.
 fn sign(status: Status) -> &'static str {
@@ -71,181 +57,169 @@ fn sign(status: Status) -> &'static str {
     }
 }
 
-/// Writes the report.
-///
-/// # Errors
-/// It cannot be written.
-pub fn write(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    match style.detail {
-        Detail::Sections => summary::write_sections(report, style, out)?,
-        Detail::Clauses | Detail::Everything => write_clauses(report, style, out)?,
-    }
-    if !style.is_verbose() {
-        summary::write_causes(report, style, out)?;
-    }
-    write_end(report, style, out)
-}
-
-/// A line for each clause, and each case if everything is to be told.
-fn write_clauses(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    let clauses = report.clauses();
-    for section in clauses.chunk_by(|one, next| one.clause.section == next.clause.section) {
-        writeln!(out, "\n{}", section[0].clause.section)?;
-        let is_skipped = |found: &Found<'_>| found.status == Some(Status::Skip);
-        if section.iter().all(is_skipped) && !style.is_verbose() {
-            writeln!(out, "  {} not tried", style.sign(Status::Skip))?;
-            continue;
-        }
-        for found in section {
-            write_found(report, found, style, out)?;
-        }
-    }
-    Ok(())
-}
-
-/// One line for a clause, and what there is to be told of its cases.
-fn write_found(
-    report: &Report,
-    found: &Found<'_>,
+/// Text for a terminal, to which the methods append.
+#[derive(Debug)]
+pub struct Screen {
     style: Style,
-    out: &mut impl Write,
-) -> io::Result<()> {
-    let Some(status) = found.status else {
-        return Ok(());
-    };
-    let of = |status| count(found.verdicts.iter().copied(), status);
-    let count = found.verdicts.len();
-    let tried = count - of(Status::Skip);
-    let mut told = match (status, tried) {
-        (Status::Skip, _) => "not tried".to_owned(),
-        (Status::Pass, 1) if count == 1 => found.verdicts[0].case.title.clone(),
-        (Status::Pass, _) => counted(tried, "case"),
-        (Status::Fail | Status::Inconclusive, _) => {
-            format!("{} of {tried} passed", of(Status::Pass))
-        }
-    };
-    if tried > 0 && tried < count {
-        told.push_str(&format!(", {} not tried", count - tried));
-    }
-    let (id, level) = (found.clause.id, found.clause.level);
-    writeln!(out, "  {} {id:<6} {level:<6} {told}", style.sign(status))?;
-    if style.is_verbose() {
-        for verdict in &found.verdicts {
-            write_verdict(report, verdict, style, out)?;
-        }
-    }
-    Ok(())
+    text: String,
 }
 
-/// Writes one verdict with what led to it.
-fn write_verdict(
-    report: &Report,
-    verdict: &Verdict,
-    style: Style,
-    out: &mut impl Write,
-) -> io::Result<()> {
-    let status = verdict.status();
-    let case = &verdict.case;
-    writeln!(
-        out,
-        "      {} {}: {}",
-        style.sign(status),
-        case.name,
-        case.title
-    )?;
-    match &verdict.result {
-        Ok(()) => {}
-        Err(Stop::Fail { expected, came }) => {
-            if let Some(wrong) = &verdict.case.wrong {
-                writeln!(out, "          wrong     {wrong}")?;
+impl Screen {
+    /// What `write` appends.
+    pub fn text(style: Style, write: impl FnOnce(&mut Self)) -> String {
+        let text = String::new();
+        let mut screen = Self { style, text };
+        write(&mut screen);
+        screen.text
+    }
+
+    fn line(&mut self, line: impl AsRef<str>) {
+        self.text.extend([line.as_ref(), "\n"]);
+    }
+
+    /// A line in the colour of a status, behind its sign.
+    fn marked(&mut self, status: Status, line: &str) {
+        let (sign, line) = (self.style.sign(status), self.style.paint(status, line));
+        self.line(format!("{sign} {line}"));
+    }
+
+    fn is_verbose(&self) -> bool {
+        self.style.detail == Detail::Everything
+    }
+
+    /// The whole report.
+    pub fn report(&mut self, report: &Report) {
+        match self.style.detail {
+            Detail::Sections => self.sections(report),
+            Detail::Clauses | Detail::Everything => self.clauses(report),
+        }
+        if !self.is_verbose() {
+            self.causes(report);
+        }
+        self.end(report);
+    }
+
+    /// A line for each clause, and each case if everything is to be told.
+    fn clauses(&mut self, report: &Report) {
+        for section in report.sections() {
+            self.line(format!("\n{}", section.title));
+            if !section.is_tried() && !self.is_verbose() {
+                self.line(format!("  {} not tried", self.style.sign(Status::Skip)));
+                continue;
             }
-            writeln!(out, "          expected  {expected}")?;
-            writeln!(out, "          came      {came}")?;
+            for found in section.clauses {
+                self.clause(found);
+                if self.is_verbose() {
+                    found.verdicts.iter().for_each(|it| self.case(report, it));
+                }
+            }
         }
-        Err(Stop::Skip(why)) => return writeln!(out, "          skipped: {why}"),
-        Err(Stop::Inconclusive(why)) => writeln!(out, "          inconclusive: {why}")?,
     }
-    for line in &verdict.transcript {
-        writeln!(out, "          {line}")?;
-    }
-    writeln!(out, "          again: {}", report.command_for(case))
-}
 
-/// The counts, and the verdict on all.
-///
-/// # Errors
-/// It cannot be written.
-pub fn write_end(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    writeln!(out)?;
-    for level in Level::ALL {
-        let parts = Status::ALL.map(|status| (status, report.count(level, status)));
-        if parts.iter().all(|(_, count)| *count == 0) {
-            continue;
+    fn clause(&mut self, found: Found<'_>) {
+        let all = found.verdicts.len();
+        let tried = all - count(found.verdicts, Status::Skip);
+        let mut told = match found.status {
+            Status::Skip => "not tried".to_owned(),
+            Status::Pass if all == 1 => found.verdicts[0].case.title.clone(),
+            Status::Pass => counted(tried, "case"),
+            Status::Fail | Status::Inconclusive => {
+                format!("{} of {tried} passed", count(found.verdicts, Status::Pass))
+            }
+        };
+        if tried > 0 && tried < all {
+            told += &format!(", {} not tried", all - tried);
         }
-        write!(out, "{level:<7}")?;
-        for (status, count) in parts {
-            let text = format!("{count} {}", status.word());
-            let shown = if count == 0 && status != Status::Pass {
-                Status::Skip
-            } else {
-                status
-            };
-            write!(out, "  {}", style.paint(shown, &text))?;
-        }
-        writeln!(out)?;
+        let (id, level, sign) = (
+            found.clause.id,
+            found.clause.level,
+            self.style.sign(found.status),
+        );
+        self.line(format!("  {sign} {id:<6} {level:<6} {told}"));
     }
-    let seconds = report.took.as_secs_f32();
-    let clauses = counted(report.clauses().len(), "clause");
-    let cases = counted(report.verdicts.len(), "case");
-    let subject = &report.subject;
-    writeln!(out, "{cases} about {clauses} in {seconds:.1} s: {subject}")?;
-    write_left_out(&report.verdicts, "", style, out)?;
-    if style.is_verbose() {
-        write_wrong(report, style, out)?;
-    }
-    write_outcome(report, style, out)
-}
 
-fn write_outcome(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    writeln!(out)?;
-    for (status, line) in report.outcome() {
-        writeln!(out, "{} {}", style.sign(status), style.paint(status, &line))?;
-    }
-    Ok(())
-}
-
-/// What was not tried, and why.
-fn write_left_out(
-    verdicts: &[Verdict],
-    indent: &str,
-    style: Style,
-    out: &mut impl Write,
-) -> io::Result<()> {
-    let mut reasons = tally(verdicts.iter().filter_map(|verdict| match &verdict.result {
-        // How long each of them takes, only the page says.
-        Err(Stop::Skip(why)) if why.ends_with(TOO_LONG) => {
-            Some("it takes longer than 30 s, and --slow was not given")
+    /// One verdict with what led to it.
+    fn case(&mut self, report: &Report, verdict: &Verdict) {
+        let (sign, case) = (self.style.sign(verdict.status()), &verdict.case);
+        self.line(format!("      {sign} {}: {}", case.name, case.title));
+        match &verdict.result {
+            Ok(()) => {}
+            Err(Stop::Fail { expected, came }) => {
+                if let Some(wrong) = &case.wrong {
+                    self.line(format!("          wrong     {wrong}"));
+                }
+                self.line(format!("          expected  {expected}"));
+                self.line(format!("          came      {came}"));
+            }
+            Err(Stop::Skip(why)) => return self.line(format!("          skipped: {why}")),
+            Err(Stop::Inconclusive(why)) => self.line(format!("          inconclusive: {why}")),
         }
-        Err(Stop::Skip(why)) => Some(why),
-        _ => None,
-    }));
-    reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    for (why, count) in reasons {
-        let told = format!("{indent}not tried: {count:>3}: {why}");
-        writeln!(out, "{}", style.paint(Status::Skip, &told))?;
+        for line in &verdict.transcript {
+            self.line(format!("          {line}"));
+        }
+        self.line(format!("          again: {}", report.command_for(case)));
     }
-    Ok(())
-}
 
-/// The names of what has not passed, once more: they stand far above.
-fn write_wrong(report: &Report, style: Style, out: &mut impl Write) -> io::Result<()> {
-    for status in [Status::Inconclusive, Status::Fail] {
-        let verdicts = report.verdicts.iter();
-        for verdict in verdicts.filter(|verdict| verdict.status() == status) {
-            let level = verdict.case.clause().level;
-            let told = format!("{} {} ({level})", sign(status), verdict.case.name);
-            writeln!(out, "{}", style.paint(status, &told))?;
+    /// The counts, and the verdict on all.
+    pub fn end(&mut self, report: &Report) {
+        self.line("");
+        for level in Level::ALL {
+            let counts = Status::ALL.map(|status| (status, report.count(level, status)));
+            let parts = counts.map(|(status, count)| {
+                let is_dim = count == 0 && status != Status::Pass;
+                let shown = if is_dim { Status::Skip } else { status };
+                self.style
+                    .paint(shown, &format!("{count} {}", status.word()))
+            });
+            if counts.iter().any(|(_, count)| *count > 0) {
+                self.line(format!("{level:<7}  {}", parts.join("  ")));
+            }
+        }
+        let (seconds, subject) = (report.took.as_secs_f32(), &report.subject);
+        let clauses = counted(report.clauses().len(), "clause");
+        let cases = counted(report.verdicts.len(), "case");
+        self.line(format!(
+            "{cases} about {clauses} in {seconds:.1} s: {subject}"
+        ));
+        self.left_out(&report.verdicts, "");
+        if self.is_verbose() {
+            self.not_passed(report);
+        }
+        self.outcome(report);
+    }
+
+    fn outcome(&mut self, report: &Report) {
+        self.line("");
+        for (status, line) in report.outcome() {
+            self.marked(status, &line);
         }
     }
-    Ok(())
+
+    /// What was not tried, and why.
+    fn left_out(&mut self, verdicts: &[Verdict], indent: &str) {
+        let mut reasons = tally(verdicts.iter().filter_map(|verdict| match &verdict.result {
+            // How long each of them takes, only the page says.
+            Err(Stop::Skip(why)) if why.ends_with(TOO_LONG) => {
+                Some("it takes longer than 30 s, and --slow was not given")
+            }
+            Err(Stop::Skip(why)) => Some(why),
+            _ => None,
+        }));
+        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        for (why, count) in reasons {
+            let told = format!("{indent}not tried: {count:>3}: {why}");
+            self.line(self.style.paint(Status::Skip, &told));
+        }
+    }
+
+    /// The names of what has not passed, once more: they stand far above.
+    fn not_passed(&mut self, report: &Report) {
+        for status in [Status::Inconclusive, Status::Fail] {
+            for verdict in report.verdicts.iter().filter(|it| it.status() == status) {
+                let level = verdict.case.clause().level;
+                let told = format!("{} {} ({level})", sign(status), verdict.case.name);
+                self.line(self.style.paint(status, &told));
+            }
+        }
+    }
 }

@@ -295,12 +295,6 @@ impl Decoder {
         self.bytes.extend(bytes);
     }
 
-    /// Whether part of a frame has come in.
-    #[must_use]
-    pub fn is_within_frame(&self) -> bool {
-        self.rest > 0 || self.start < self.bytes.len()
-    }
-
     /// What has come of a frame that is given in parts.
     fn part(&mut self, head: Option<(u8, u64)>) -> Piece {
         let (bytes, rest) = (&self.bytes[self.start..], usize::try_from(self.rest));
@@ -408,7 +402,7 @@ mod tests {
                 }
             }
             assert_eq!(out, frames, "{size} bytes at a time");
-            assert!(!decoder.is_within_frame());
+            assert_eq!(decoder.start, decoder.bytes.len());
         }
     }
 

@@ -1,0 +1,70 @@
+//! `mles-conformance`: judges an implementation of Mles over the network.
+
+mod job;
+mod options;
+
+use std::io::{self, ErrorKind, Write as _};
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::Parser as _;
+use mles_conformance::clause;
+use mles_conformance::report::{html, json, why_unjudged};
+
+use job::Job;
+use options::Options;
+
+#[expect(clippy::print_stderr, reason = "it is an error")]
+fn main() -> ExitCode {
+    let options = Options::parse();
+    let code = match options.list {
+        true => list(&options).map(|()| 0),
+        false => judge(&options),
+    };
+    ExitCode::from(code.unwrap_or_else(|error| {
+        eprintln!("mles-conformance: {error}");
+        2
+    }))
+}
+
+fn judge(options: &Options) -> Result<u8, String> {
+    let report = Job::run(options)?;
+    if let Some(file) = &options.json {
+        save(file, &format!("{:#}\n", json::value(&report)))?;
+    }
+    if let Some(file) = &options.html {
+        save(file, &html::page(&report))?;
+    }
+    Ok(report.exit_code())
+}
+
+fn list(options: &Options) -> Result<(), String> {
+    let cases = options.chosen()?;
+    let mut text = String::new();
+    for clause in clause::all() {
+        let of_it = Vec::from_iter(cases.iter().filter(|case| case.clause_id() == clause.id));
+        let why = why_unjudged(clause.id);
+        if of_it.is_empty() && (!options.only.is_empty() || why.is_none()) {
+            continue;
+        }
+        text += &format!("{:<6} {:<6} {}\n", clause.id, clause.level, clause.text);
+        for case in of_it {
+            text += &format!("         {}: {}\n", case.name, case.title);
+        }
+        text.extend(why.map(|why| format!("         no case: {why}\n")));
+    }
+    print(&text)
+}
+
+/// Writes to the standard output. Whoever reads it may stop, as `head` does.
+fn print(text: &str) -> Result<(), String> {
+    let mut out = io::stdout().lock();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.to_string()),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+fn save(file: &Path, text: &str) -> Result<(), String> {
+    std::fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))
+}

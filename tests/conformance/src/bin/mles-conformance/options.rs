@@ -1,0 +1,311 @@
+//! The command line, and what it asks for.
+
+use std::collections::HashSet;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Parser;
+use mles_common::io::file::NamedFile;
+use mles_conformance::cases::{self, order::Goal};
+use mles_conformance::report::terminal::{Detail, Style};
+use mles_conformance::wire::Trust;
+use mles_conformance::{Case, Known, Program, Run, Subject, Target};
+
+/// Judges an implementation of Mles over the network, clause by clause of the specification.
+///
+/// It begins with the basics: whether two people can talk. If they cannot, it stops there.
+///
+/// A server is given by its URL. A client is given as a command, which is run for each case: it is to connect to
+/// $MLES_URL as $MLES_UID on $MLES_CHANNEL, with the key $MLES_KEY if there is one, trusting the certificate in the file
+/// $MLES_CA; to send each line of its input as a text message; and to print each message that it receives as a line.
+///
+/// How a server dials others is judged by itself: it too is given as a command, which is run for each case. It is to listen
+/// on $MLES_LISTEN, with the clients' key $MLES_KEY if there is one, and to have the peers in $MLES_PEER, with the key
+/// $MLES_PEER_KEY, and bridges to the servers in $MLES_BRIDGE: lists of URLs separated by commas, which may be empty; and to
+/// trust the certificate in the file $MLES_PEER_CA.
+///
+/// A server is interoperable if nothing fails that correct clients notice in ordinary use; a stock WebSocket library is
+/// enough for that. It is complete if it keeps every MUST.
+///
+/// Exit status: 0 if every MUST that was tried is kept, 1 if one is not, 2 if there was nothing to judge, 3 if of some
+/// MUSTs it cannot be said. Known failures (--except) do not count.
+#[derive(Debug, Parser)]
+#[command(name = "mles-conformance", version)]
+pub(crate) struct Options {
+    /// The server: wss://host:port
+    #[arg(required_unless_present_any = ["list", "client", "dialer"], conflicts_with_all = ["client", "dialer"])]
+    server: Option<String>,
+    /// Judge a client: the command that runs it, for the shell
+    #[arg(long, value_name = "COMMAND")]
+    client: Option<String>,
+    /// The port on which to wait for that client; cases then run one at a time [default: any that is free]
+    #[arg(long, requires = "client", conflicts_with_all = ["server", "dialer"])]
+    port: Option<u16>,
+    /// Judge how a server dials its peers and bridges: the command that runs it, for the shell
+    #[arg(long, value_name = "COMMAND", conflicts_with = "client")]
+    dialer: Option<String>,
+    /// A file with the key of the server's clients, if it has one
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// A file with the key of the server's peers: judge it as a server that takes peers, too
+    #[arg(long, value_name = "FILE", conflicts_with = "peering")]
+    peer_key_file: Option<PathBuf>,
+    /// The server takes peers without a key: judge that too
+    #[arg(long)]
+    peering: bool,
+    /// Take any certificate
+    #[arg(long, conflicts_with = "ca")]
+    insecure: bool,
+    /// Trust the certificates in this file (PEM)
+    #[arg(long, value_name = "FILE")]
+    ca: Option<PathBuf>,
+    /// Judge only these: a letter, group, clause or case, such as J, J2, J2.1 or J2.1/oldest-first (may be repeated)
+    #[arg(long, value_name = "WHICH")]
+    pub(crate) only: Vec<String>,
+    /// Play the cases in this file instead of the built-in ones: JSON of at most 1 MiB, see spec/vectors/README.md
+    #[arg(long, value_name = "FILE", conflicts_with = "client")]
+    cases: Option<PathBuf>,
+    /// Try only the cases that this verdict needs, so that the exit status follows it
+    #[arg(long, value_enum, default_value_t = Goal::Complete)]
+    goal: Goal,
+    /// Known failures: a letter, group, clause or case that neither decides the exit status nor stops --first (may be repeated)
+    #[arg(long, value_name = "WHICH")]
+    except: Vec<String>,
+    /// A file of known failures, one a line; # begins a comment (may be repeated)
+    #[arg(long, value_name = "FILE")]
+    except_file: Vec<PathBuf>,
+    /// What the server is configured to, named as its options: limit=100, ping-interval=2s (may be repeated)
+    #[arg(long, value_name = "LIMIT=VALUE")]
+    set: Vec<String>,
+    /// One thing to do after the other: try the cases in the order in which one builds a server, and stop at the first that
+    /// fails. With =WHERE, begin at this step (number or name), or at this case, clause, group or letter
+    #[arg(long, value_name = "WHERE", num_args = 0..=1, require_equals = true, default_missing_value = "")]
+    pub(crate) first: Option<String>,
+    /// Go on if the basics fail. So do --verbose, --json and --html
+    #[arg(long)]
+    keep_going: bool,
+    /// Also cases that take longer than 30 s
+    #[arg(long)]
+    slow: bool,
+    /// Also cases that disturb the server's other users: not for a server that somebody uses
+    #[arg(long)]
+    disruptive: bool,
+    /// A command that makes the server shut down, for the cases about that; they run last
+    #[arg(long, value_name = "COMMAND")]
+    shutdown_command: Option<String>,
+    /// How many connections there may be at a time [default: 24; 48 to a server on this machine]
+    #[arg(long, value_name = "COUNT")]
+    connections: Option<usize>,
+    /// How long what has to happen at once may take, in seconds; less than the probe's timeout
+    #[arg(long, value_name = "SECONDS", default_value_t = 4.0)]
+    patience: f32,
+    /// Write the report as JSON to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) json: Option<PathBuf>,
+    /// Write the report as a page for a browser to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
+    /// Show what was sent and what came for every case, not only for those that failed
+    #[arg(long)]
+    verbose: bool,
+    /// List the clauses and their cases, and why clauses have none
+    #[arg(long)]
+    pub(crate) list: bool,
+}
+
+impl Options {
+    /// The cases of `--cases`, or else the built-in ones.
+    fn available(&self) -> Result<Vec<Case>, String> {
+        let file = self.cases.as_deref();
+        file.map_or_else(|| Ok(cases::all()), cases::files::read)
+    }
+
+    /// The cases that are meant. Without a command, `--list` has those about all subjects.
+    pub(crate) fn chosen(&self) -> Result<Vec<Case>, String> {
+        let mut all = self.available()?;
+        let kind = [self.client.is_some(), self.dialer.is_some()];
+        if !self.list || kind.contains(&true) {
+            all.retain(|case| [case.is_about_clients(), case.is_about_dialers()] == kind);
+        }
+        if all.is_empty() {
+            let none = "--cases: no case in the file is for this subject";
+            return Err(format!("{none}; those with \"lists\" need --dialer"));
+        }
+        let mut meant = HashSet::new();
+        for selection in &self.only {
+            let cases = cases::meant_by(&all, selection);
+            if cases.is_empty() {
+                return Err(no_such_case("--only ", selection));
+            }
+            meant.extend(cases.into_iter().map(|case| case.name));
+        }
+        all.retain(|case| self.only.is_empty() || meant.contains(&case.name));
+        all.retain(|case| Goal::of(case) <= self.goal);
+        match all.is_empty() {
+            true => Err("--goal needs none of the chosen cases: leave it out to try them".into()),
+            false => Ok(all),
+        }
+    }
+
+    pub(crate) fn known(&self) -> Result<Known, String> {
+        let (all, mut known) = (self.available()?, Known::default());
+        for list in &self.except {
+            let added = known.add(list, &all);
+            added.map_err(|error| format!("--except: {error}"))?;
+        }
+        for file in &self.except_file {
+            known.add_file(file, &all)?;
+        }
+        Ok(known)
+    }
+
+    /// What is to be judged. A server has to answer: else nothing can be.
+    pub(crate) fn subject(&self) -> Result<Subject, String> {
+        let program = |command| {
+            let mut program = Program::new(command);
+            program.patience = self.patience()?;
+            program.port = self.port.unwrap_or(0);
+            Ok(Arc::new(program))
+        };
+        match (&self.client, &self.dialer) {
+            (Some(command), _) => program(command).map(Subject::Client),
+            (None, Some(command)) => program(command).map(Subject::Dialer),
+            (None, None) => self.target().map(Arc::new).map(Subject::Server),
+        }
+    }
+
+    fn target(&self) -> Result<Target, String> {
+        let trust = match &self.ca {
+            Some(file) => Trust::File(file.clone()),
+            None if self.insecure => Trust::Anyone,
+            None => Trust::System,
+        };
+        let mut target = Target::new(self.server.as_deref().unwrap_or_default(), trust)?;
+        if let Some(file) = &self.key_file {
+            target.key = Some(key("--key-file", file)?);
+        }
+        target.peer_key = match &self.peer_key_file {
+            Some(file) => Some(key("--peer-key-file", file)?),
+            None => self.peering.then(String::new),
+        };
+        for limit in &self.set {
+            target.limits.set(limit)?;
+        }
+        target.shutdown.clone_from(&self.shutdown_command);
+        target.patience = self.patience()?;
+        target.check()?;
+        Ok(target)
+    }
+
+    fn patience(&self) -> Result<Duration, String> {
+        let patience = Duration::try_from_secs_f32(self.patience);
+        patience.map_err(|error| format!("--patience: {error}"))
+    }
+
+    pub(crate) fn how(&self, subject: &Subject) -> Run {
+        let is_near = matches!(subject, Subject::Server(target) if target.is_near());
+        let usual = if is_near { 48 } else { 24 };
+        Run {
+            connections: match self.port {
+                Some(_) => 1,
+                None => self.connections.unwrap_or(usual).max(1),
+            },
+            longest: (!self.slow).then_some(Duration::from_secs(30)),
+            disruptive: self.disruptive,
+        }
+    }
+
+    pub(crate) fn style(&self) -> Style {
+        let colour = io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
+        let detail = match (self.verbose, &*self.only) {
+            (true, _) => Detail::Everything,
+            (false, []) => Detail::Sections,
+            (false, _) => Detail::Clauses,
+        };
+        Style { colour, detail }
+    }
+
+    /// Whether the basics are tried before the other cases.
+    pub(crate) fn begins_with_basics(&self) -> bool {
+        self.only.is_empty() && self.cases.is_none()
+    }
+
+    /// Whether all cases are tried though the basics fail: who asks for a report of everything gets that.
+    pub(crate) fn goes_on(&self) -> bool {
+        self.keep_going || self.verbose || self.json.is_some() || self.html.is_some()
+    }
+
+    /// The command that judges the same subject in the same way, without a selection.
+    pub(crate) fn again(&self) -> String {
+        let flag = |option: &str, is_given: bool| is_given.then(|| option.to_owned());
+        let file = |option, file: &PathBuf| repeated(option, &file.to_string_lossy());
+        let mut words = vec!["mles-conformance".to_owned()];
+        words.extend(self.client.iter().map(|it| quoted("--client", it)));
+        words.extend(self.dialer.iter().map(|it| quoted("--dialer", it)));
+        if let Some(server) = &self.server {
+            words.push(server.clone());
+            words.extend(self.ca.iter().map(|it| file("--ca", it)));
+            words.extend(flag("--insecure", self.insecure));
+            words.extend(self.key_file.iter().map(|it| file("--key-file", it)));
+            let peer_key_file = self.peer_key_file.iter();
+            words.extend(peer_key_file.map(|it| file("--peer-key-file", it)));
+            words.extend(flag("--peering", self.peering));
+            words.extend(self.set.iter().map(|limit| format!("--set {limit}")));
+            let shutdown = self.shutdown_command.iter();
+            words.extend(shutdown.map(|it| repeated("--shutdown-command", it)));
+        }
+        words.extend(self.cases.iter().map(|it| file("--cases", it)));
+        words.extend(flag("--slow", self.slow));
+        words.extend(flag("--disruptive", self.disruptive));
+        words.extend(self.port.map(|port| format!("--port {port}")));
+        words.extend((self.goal != Goal::Complete).then(|| repeated("--goal", self.goal.word())));
+        words.extend(self.except.iter().map(|it| repeated("--except", it)));
+        words.extend(self.except_file.iter().map(|it| file("--except-file", it)));
+        words.join(" ")
+    }
+}
+
+pub(crate) fn no_such_case(option: &str, selection: &str) -> String {
+    format!("{option}{selection}: there is no such case; --list shows them all")
+}
+
+/// An option with its value, quoted for the shell where that is needed.
+fn repeated(option: &str, value: &str) -> String {
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/.,-_".contains(letter);
+    match !value.is_empty() && value.chars().all(is_plain) {
+        true => format!("{option} {value}"),
+        false => quoted(option, value),
+    }
+}
+
+fn quoted(option: &str, value: &str) -> String {
+    format!("{option} '{}'", value.replace('\'', r"'\''"))
+}
+
+/// The key in a file: its first line.
+fn key(option: &str, file: &Path) -> Result<String, String> {
+    let text = NamedFile::new(option, file).read_text(1 << 16, "a file with a key")?;
+    let text = String::from_utf8(text).unwrap_or_default();
+    let key = text.lines().next().filter(|key| !key.is_empty());
+    let none = || format!("{option}: '{}' has no key in UTF-8", file.display());
+    key.map(str::to_owned).ok_or_else(none)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_of_everything_has_everything() {
+        let goes_on = |args| {
+            let line = format!("mles-conformance wss://localhost {args}");
+            Options::parse_from(line.split(' ')).goes_on()
+        };
+        assert!(!goes_on("--insecure --slow"));
+        for args in ["--keep-going", "--verbose", "--json x", "--html x"] {
+            assert!(goes_on(args), "{args}");
+        }
+    }
+}

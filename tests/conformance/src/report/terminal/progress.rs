@@ -1,0 +1,80 @@
+//! What is printed before all cases are tried: the basics, and the steps of `--first`.
+
+use super::Screen;
+use crate::report::{Cause, Report, Status, count, counted};
+use crate::{Case, Verdict, Walk};
+
+/// How many lines of a transcript are told of a case that is told alone.
+const LINES_ALONE: usize = 30;
+
+impl Screen {
+    /// A line for each of the basics.
+    pub fn basics(&mut self, report: &Report) {
+        let found = report.basics();
+        let verdicts = || found.iter().map(|(_, verdict)| *verdict);
+        let mut topics: Vec<_> = found.iter().map(|(basic, _)| basic.topic).collect();
+        topics.dedup();
+        let tried = found.len() - count(verdicts(), Status::Skip);
+        let right = count(verdicts(), Status::Pass);
+        let topics = topics.join(", ");
+        self.line(format!("Basics: {topics}: {right} of {tried}"));
+        for (basic, verdict) in &found {
+            let status = verdict.status();
+            let told = match status {
+                Status::Pass => basic.works.to_owned(),
+                Status::Fail => format!("{} ({})", basic.broken, verdict.case.clause_id()),
+                Status::Inconclusive => format!("not yet: {}", basic.works),
+                Status::Skip => format!("not tried: {}", basic.works),
+            };
+            let sign = self.style.sign(status);
+            self.line(format!("  {sign} {:<8} {told}", basic.topic));
+        }
+    }
+
+    /// Why the run ends with the basics, and what to do next.
+    pub fn why_only_basics(&mut self, report: &Report) {
+        // What comes first is often the cause of the others.
+        let first = |status| report.causes(status).into_iter().next();
+        if let Some(cause) = first(Status::Fail).or_else(|| first(Status::Inconclusive)) {
+            self.failure(report, &cause, LINES_ALONE);
+        }
+        self.line(format!(
+            "\nStopped here: most other cases would fail for the same reasons.\n  \
+             all cases nevertheless:             {0} --keep-going\n  \
+             one thing to do after the other:    {0} --first",
+            report.command
+        ));
+        self.outcome(report);
+    }
+
+    /// A line for a step that was walked.
+    pub fn step(&mut self, number: usize, title: &str, walk: &Walk) {
+        let passed = count(&walk.verdicts, Status::Pass);
+        let known = walk.verdicts.len() - passed - count(&walk.verdicts, Status::Skip);
+        let (cases, failures) = (counted(passed, "case"), counted(known, "known failure"));
+        let status = match passed {
+            0 => Status::Skip,
+            _ => Status::Pass,
+        };
+        let (status, told) = match (walk.stopped, known) {
+            (Some(nth), _) => (walk.verdicts[nth].status(), "here it stops".to_owned()),
+            (None, 0) => (status, cases),
+            (None, _) => (status, format!("{cases}, {failures}")),
+        };
+        let sign = self.style.sign(status);
+        self.line(format!("{number:>2}. {sign} {title}: {told}"));
+        self.left_out(&walk.verdicts, "      ");
+    }
+
+    /// The first case that has not passed, and how to go on.
+    pub fn stop(&mut self, report: &Report, verdict: &Verdict, next: Option<&Case>) {
+        self.failure(report, &Cause::alone(verdict), LINES_ALONE);
+        let (first, name) = (format!("{} --first", report.command), &verdict.case.name);
+        self.line(format!("\nOnce it passes:      {first}"));
+        if let Some(next) = next {
+            self.line(format!("Leave it for later:  {first}={}", next.name));
+        }
+        self.line(format!("Leave it out:        {first} --except {name}"));
+        self.outcome(report);
+    }
+}

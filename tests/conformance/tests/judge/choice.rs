@@ -44,8 +44,10 @@ pub(crate) fn slice<T>(mut all: Vec<T>, case: impl Fn(&T) -> (&Case, Duration)) 
     all.into_iter().skip(part).step_by(of).collect()
 }
 
-/// How to try the same again, and how to try these cases alone.
-pub(crate) fn again(test: &str, cases: &[&str]) -> String {
+/// How to try the current test again, and how to try these cases alone.
+pub(crate) fn again(cases: &[&str]) -> String {
+    let thread = std::thread::current();
+    let test = thread.name().unwrap_or_default();
     let part = std::env::var("TEST_PART").map(|part| format!("TEST_PART={part} "));
     let (part, cases) = (part.unwrap_or_default(), cases.join(" "));
     let test = format!("cargo test -p mles-conformance --test judge -- --exact {test}");

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use mles_conformance::{cases, clause};
 
-use crate::clients::CLIENTS;
-use crate::dialers::DIALERS;
-use crate::mutant;
+use crate::mutants::{self, paired};
+use crate::program::{CLIENTS, DIALERS};
+use crate::server_cases;
 
 #[test]
 fn every_clause_has_a_case_or_a_reason() {
@@ -38,16 +38,9 @@ fn cases_have_titles_and_names_of_their_own() {
 
 #[test]
 fn every_case_has_a_mutant() {
-    let pairs = [mutant::pairs(), CLIENTS.pairs(), DIALERS.pairs()];
-    let tried: BTreeSet<_> = pairs
-        .iter()
-        .flatten()
-        .map(|(case, _)| &*case.name)
-        .collect();
-    let all = cases::all();
-    let without: Vec<_> = all
-        .iter()
-        .filter(|case| !tried.contains(&*case.name))
-        .collect();
+    let servers = paired(server_cases(), &mutants::servers());
+    let pairs = [servers, CLIENTS.pairs(), DIALERS.pairs()].concat();
+    let mut without = cases::all();
+    without.retain(|case| pairs.iter().all(|(tried, _)| tried.name != case.name));
     assert!(without.is_empty(), "no mutant: {without:?}");
 }

@@ -1,137 +1,88 @@
 //! Servers that are right in a way of their own: what the specification leaves open they do otherwise than ours, or they
 //! are far away. No case may call them wrong, or be unable to judge them.
 
+use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpStream};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use black_box::{Launch, PEER_KEY, STD};
+use black_box::{PEER_KEY, STD};
 use mles_conformance::report::Status;
 use mles_conformance::wire::{Frame, Opcode, Response};
-use mles_conformance::{Case, Isolation, Limits, Run, Subject, run, run_one};
+use mles_conformance::{Case, Isolation, Limits, Run, Subject, Verdict, run, run_one};
 use rustls::ServerConnection;
 use serde_json::{Map, Value};
 
 use crate::choice::{is_deep, slice};
-use crate::mutant::{is_close, is_data};
-use crate::proxy::{Entry, Hooks, Proxy, Wires};
-use crate::right::{CALM, target, tried};
-use crate::transport::hello;
+use crate::hooks::Direction::Down;
+use crate::hooks::{Hooks, changes, is_close, is_data, response};
+use crate::mutants::transport::hello;
+use crate::proxy::{Entry, Proxy, Wires};
+use crate::right::{CALM, Right, launch, target, tried};
 use crate::turn::turn;
 use crate::way::Manner;
 use crate::{assert_none, at_a_time, not_passed, server_cases, until_right, wrong};
 
-/// How often something was done otherwise.
-type Count = Arc<AtomicUsize>;
+/// What a talkative server has done otherwise so far.
+static APPLIED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
 
-fn count(counter: &Count) {
-    counter.fetch_add(1, Ordering::Relaxed);
+pub(crate) fn applied(what: &'static str) {
+    APPLIED.lock().unwrap().insert(what);
 }
 
-/// What a talkative server does, counted.
-#[derive(Clone, Default)]
-struct Talkative {
-    heads: Count,
-    sentences: Count,
-    pongs: Count,
-    pings: Count,
-    reasons: Count,
-    links: Count,
-    records: Count,
-    way: Manner,
+fn talkative() -> Hooks {
+    let (mut written, mut has_pinged) = (Written::default(), false);
+    response(in_other_words).and(changes(Down, move |frame, wires| {
+        if is_close(frame) {
+            *frame = with_another_reason(frame);
+        } else if is_data(frame) {
+            if !std::mem::replace(&mut has_pinged, true) {
+                applied("pings");
+                wires.send(Down, Frame::ping("a ping that nothing asks for"));
+            }
+            applied("pongs");
+            wires.send(Down, Frame::pong("a pong that nothing has asked for"));
+            written.otherwise(frame);
+        }
+    }))
 }
 
-impl Talkative {
-    fn new() -> Self {
-        Self {
-            way: Manner {
-                pieces: Some(3),
-                ..Manner::default()
-            },
-            ..Self::default()
-        }
-    }
-
-    /// Everything of it was done.
-    fn was_applied(&self) {
-        for (what, counter) in [
-            ("heads", &self.heads),
-            ("sentences", &self.sentences),
-            ("pongs", &self.pongs),
-            ("pings", &self.pings),
-            ("reasons", &self.reasons),
-            ("links", &self.links),
-            ("records", &self.records),
-            ("pieces", &self.way.applied),
-        ] {
-            assert!(counter.load(Ordering::Relaxed) > 0, "{what}");
-        }
-    }
-
-    fn hooks(&self) -> Hooks {
-        let (mut down, mut has_pinged) = (Written::default(), false);
-        let (response, all) = (self.clone(), self.clone());
-        Hooks::default()
-            .in_records(&self.records)
-            .response(move |head, _| response.rewrites(head))
-            .down(move |frame, wires| {
-                if is_close(&frame) {
-                    return all.closes(&frame, wires);
-                }
-                if !is_data(&frame) {
-                    return wires.send_client(frame);
-                }
-                if !std::mem::replace(&mut has_pinged, true) {
-                    count(&all.pings);
-                    wires.send_client(Frame::ping("a ping that nothing asks for"));
-                }
-                count(&all.pongs);
-                wires.send_client(Frame::pong("a pong that nothing has asked for"));
-                wires.send_client(down.otherwise(frame, &all.links));
-            })
-    }
-
-    /// The same answer with names in lower case, further fields, and other words.
-    fn rewrites(&self, response: &mut Response) {
-        count(&self.heads);
-        for (name, value) in &mut response.fields {
-            name.make_ascii_lowercase();
-            *value = match (&**name, &**value) {
-                ("upgrade", "websocket") => "WebSocket".into(),
-                ("connection", "Upgrade" | "upgrade") => "keep-alive, UPGRADE".into(),
-                _ => value.clone(),
-            };
-        }
-        response
-            .fields
-            .insert(0, ("server".into(), "another/1.0 (of its own)".into()));
-        response.fields.reverse();
-        response
-            .fields
-            .push(("x-frame-options".into(), "DENY".into()));
-        if response.status != 101 && !response.body.is_empty() {
-            count(&self.sentences);
-            // How long it is, the end of the connection tells.
-            *response = response.clone().without("Content-Length");
-            response.body.extend(b" Please see the manual.\r\n");
-        }
-    }
-
-    /// The same code with another reason.
-    fn closes(&self, frame: &Frame, wires: &mut Wires) {
-        count(&self.reasons);
-        let close = frame.as_close();
-        let code = close.code.unwrap_or(1000);
-        let reason = match code {
-            1000 => String::new(),
-            // It says which clock is behind (O1.7).
-            4011 => format!("{} (see the manual)", close.reason),
-            // Not every language parts its words.
-            _ => "もう一度接続してください".into(),
+/// The same answer with names in lower case, further fields, and other words.
+fn in_other_words(response: &mut Response, wires: &mut Wires) {
+    applied("heads");
+    wires.use_small_records();
+    let fields = &mut response.fields;
+    for (name, value) in fields.iter_mut() {
+        name.make_ascii_lowercase();
+        *value = match (&**name, &**value) {
+            ("upgrade", "websocket") => "WebSocket".into(),
+            ("connection", "Upgrade" | "upgrade") => "keep-alive, UPGRADE".into(),
+            _ => value.clone(),
         };
-        wires.send_client(Frame::close(code, &reason));
     }
+    fields.reverse();
+    fields.push(("server".into(), "another/1.0 (of its own)".into()));
+    fields.push(("x-frame-options".into(), "DENY".into()));
+    if response.status != 101 && !response.body.is_empty() {
+        applied("sentences");
+        // How long it is, the end of the connection tells.
+        *response = response.clone().without("Content-Length");
+        response.body.extend(b" Please see the manual.\r\n");
+    }
+}
+
+fn with_another_reason(frame: &Frame) -> Frame {
+    applied("reasons");
+    let close = frame.as_close();
+    let code = close.code.unwrap_or(1000);
+    let reason = match code {
+        1000 => String::new(),
+        // It says which clock is behind (O1.7).
+        4011 => format!("{} (see the manual)", close.reason),
+        // Not every language parts its words.
+        _ => "もう一度接続してください".into(),
+    };
+    Frame::close(code, &reason)
 }
 
 /// What is said on a link, as another writes it.
@@ -144,28 +95,27 @@ struct Written {
 
 impl Written {
     /// The same object with its members the other way round, and with spaces (F1.1).
-    fn otherwise(&mut self, mut frame: Frame, counter: &Count) -> Frame {
+    fn otherwise(&mut self, frame: &mut Frame) {
         if std::mem::take(&mut self.is_payload) || frame.opcode != Opcode::TEXT {
-            return frame;
+            return;
         }
         let members = serde_json::from_slice::<Map<String, Value>>(&frame.payload);
         let Ok(members) = members else {
             self.is_link.get_or_insert(false);
-            return frame;
+            return;
         };
         let is_link = || members.contains_key("path") && members.contains_key("max");
         if !*self.is_link.get_or_insert_with(is_link) {
-            return frame;
+            return;
         }
         self.is_payload = members.contains_key("node");
-        count(counter);
+        applied("links");
         let written = members.iter().rev().map(|(name, value)| {
             let name = Value::from(name.as_str());
             format!(" {name} :\t{value} ")
         });
         let written: Vec<_> = written.collect();
         frame.payload = format!(" {{{}}}\r\n", written.join(",")).into_bytes();
-        frame
     }
 }
 
@@ -184,13 +134,6 @@ enum Like {
 }
 
 impl Like {
-    const ALL: [Self; 4] = [
-        Self::Ours,
-        Self::Talkative,
-        Self::FarAway,
-        Self::ClosingLate,
-    ];
-
     /// Whether a case is to pass with it.
     fn is_for(self, case: &Case) -> bool {
         let is_meant = |names: &[&str]| names.iter().any(|name| case.is_meant_by(name));
@@ -204,18 +147,13 @@ impl Like {
         }
     }
 
-    fn proxy(self, server: SocketAddr, talkative: &Talkative) -> Proxy {
+    fn proxy(self, server: SocketAddr) -> Proxy {
         let mut entry = Entry::default();
+        let late = Manner::Late(Duration::from_millis(100));
         match self {
             Self::Ours => Proxy::start(server, entry, Hooks::default),
-            Self::Talkative => {
-                let each = talkative.clone();
-                Proxy::start(server, entry, move || each.hooks()).over(&talkative.way)
-            }
-            Self::FarAway => Proxy::start(server, entry, Hooks::default).over(&Manner {
-                late: Duration::from_millis(100),
-                ..Manner::default()
-            }),
+            Self::Talkative => Proxy::start(server, entry, talkative).over(Manner::Pieces(3)),
+            Self::FarAway => Proxy::start(server, entry, Hooks::default).over(late),
             Self::ClosingLate => {
                 entry.first = Some(ends_behind_the_handshake);
                 Proxy::start(server, entry, Hooks::default)
@@ -237,25 +175,24 @@ fn is_quick(case: &Case) -> bool {
 /// No case calls one of them wrong, or cannot judge it.
 #[test]
 fn servers_behind_proxies_are_right() {
-    let talkative = Talkative::new();
-    let each = |case: Case| Like::ALL.map(|like| (case.clone(), like));
+    let all = [
+        Like::Ours,
+        Like::Talkative,
+        Like::FarAway,
+        Like::ClosingLate,
+    ];
+    let each = |case: Case| all.map(|like| (case.clone(), like));
     let mut pairs: Vec<_> = server_cases().into_iter().flat_map(each).collect();
     pairs.retain(|(case, like)| like.is_for(case));
     let pairs = slice(pairs, |(case, _)| (case, CALM.lasts(case)));
-    let wrong = tried(
-        &STD,
-        CALM,
-        pairs,
-        |(case, _)| case,
-        |right, (case, like)| {
-            let proxy = |server| Some(like.proxy(server, &talkative));
-            let verdict = until_right(|| right.judge(case, "", proxy));
-            not_passed(&verdict, &format!("a server that is {like:?}"))
-        },
-    );
-    assert_none(&wrong);
+    let judge = |right: &Right, (case, like): &(Case, Like)| {
+        let verdict = until_right(|| right.judge(case, "", |server| Some(like.proxy(server))));
+        not_passed(&verdict, &format!("a server that is {like:?}"))
+    };
+    assert_none(&tried(&STD, CALM, pairs, |(case, _)| case, judge));
     if is_deep() {
-        talkative.was_applied();
+        let all = "heads links pieces pings pongs reasons records sentences";
+        assert_eq!(*APPLIED.lock().unwrap(), all.split(' ').collect());
     }
 }
 
@@ -307,27 +244,18 @@ fn servers_with_unusual_limits_are_right() {
     };
     let _turn = turn();
     let judged = at_a_time(UNUSUAL.len(), &UNUSUAL, |limits| {
-        let args: Vec<_> = limits
-            .split(' ')
-            .map(|limit| format!("--{limit}"))
-            .collect();
-        let launch = Launch::new(&STD).args(&args);
-        let server = launch.env(PEER_KEY.0, PEER_KEY.1).start();
+        let server = launch(&STD, limits).env(PEER_KEY.0, PEER_KEY.1).start();
         let mut target = target(server.address(), limits);
         target.peer_key = Some(PEER_KEY.1.to_owned());
         let subject = Subject::Server(Arc::new(target));
         let mut judged = Vec::new();
         run(&subject, &cases, how, |verdict| judged.push(verdict));
-        let is_right = |status| matches!(status, Status::Pass | Status::Skip);
+        let is_wrong = |verdict: &Verdict| verdict.status() > Status::Pass;
         // With such times a busy machine may leave it open: alone it has to be said.
-        judged.retain(|verdict| !is_right(verdict.status()));
-        let judged = judged
-            .iter()
-            .map(|verdict| until_right(|| run_one(&subject, &verdict.case)));
-        let wrongly = judged.filter(|verdict| !is_right(verdict.status()));
+        let again = |verdict: Verdict| until_right(|| run_one(&subject, &verdict.case));
+        let wrongly = judged.into_iter().filter(is_wrong).map(again);
         let whom = format!("a server with {limits}");
-        let wrong: Vec<_> = wrongly.map(|verdict| wrong(&verdict, &whom)).collect();
-        (!wrong.is_empty()).then_some(wrong)
+        Vec::from_iter(wrongly.filter(is_wrong).map(|it| wrong(&it, &whom)))
     });
-    assert_none(&judged.into_iter().flatten().collect::<Vec<_>>());
+    assert_none(&judged);
 }

@@ -8,33 +8,19 @@
     reason = "this is test code: what is not expected is a panic, and that is how it says so"
 )]
 
-mod auth;
 mod choice;
-mod clients;
-mod closing;
 mod command;
 mod coverage;
-mod dialers;
 mod files;
-mod general;
 mod harmless;
-mod header;
-mod history;
-mod join;
-mod keep_alive;
-mod leaving;
+mod hooks;
 mod listener;
-mod messages;
-mod mutant;
-mod peering;
+mod mutants;
 mod program;
 mod proxy;
 mod right;
-mod roles;
 mod servers;
 mod silent;
-mod slow;
-mod transport;
 mod turn;
 mod tutor;
 mod way;
@@ -46,13 +32,7 @@ use choice::again;
 use mles_conformance::report::Status;
 use mles_conformance::{Case, Verdict, cases};
 
-/// The name of the test that this is called in.
-fn this_test() -> String {
-    thread::current().name().unwrap_or_default().to_owned()
-}
-
 /// What is wrong with the verdict on a case.
-#[derive(Clone)]
 struct Wrong {
     case: String,
     text: String,
@@ -67,7 +47,7 @@ fn assert_none(wrong: &[Wrong]) {
     let mut cases: Vec<_> = wrong.iter().map(|one| &*one.case).collect();
     cases.sort_unstable();
     cases.dedup();
-    panic!("{}\n{}", texts.join("\n"), again(&this_test(), &cases));
+    panic!("{}\n{}", texts.join("\n"), again(&cases));
 }
 
 /// What a case says. A machine that is busy may keep it from saying anything: then it is asked again.
@@ -150,27 +130,18 @@ fn server_cases() -> Vec<Case> {
     cases_that(|case| !case.is_about_clients() && !case.is_about_dialers())
 }
 
-/// Does this to all of them, so many at a time.
-fn at_a_time<T: Sync, W: Send>(
+/// Does this to all of them, so many at a time, and gives what is wrong.
+fn at_a_time<T: Sync, W: IntoIterator<Item = Wrong>>(
     count: usize,
     all: &[T],
-    work: impl Fn(&T) -> Option<W> + Sync,
-) -> Vec<W> {
-    let next = Mutex::new(all.iter());
-    let found = Mutex::new(Vec::new());
+    work: impl Fn(&T) -> W + Sync,
+) -> Vec<Wrong> {
+    let waiting = Mutex::new(all.iter());
+    let next = || waiting.lock().unwrap().next();
+    let worker = || Vec::from_iter(std::iter::from_fn(next).flat_map(&work));
     thread::scope(|scope| {
-        for _ in 0..count {
-            scope.spawn(|| {
-                loop {
-                    let Some(one) = next.lock().unwrap().next() else {
-                        return;
-                    };
-                    if let Some(one) = work(one) {
-                        found.lock().unwrap().push(one);
-                    }
-                }
-            });
-        }
-    });
-    found.into_inner().unwrap()
+        let workers: Vec<_> = (0..count).map(|_| scope.spawn(worker)).collect();
+        let wrong = workers.into_iter().flat_map(|it| it.join().unwrap());
+        wrong.collect()
+    })
 }

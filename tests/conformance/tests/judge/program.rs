@@ -1,15 +1,16 @@
 //! Subjects that a command runs: clients, and servers that dial.
 
 use std::cmp::Reverse;
-use std::sync::Mutex;
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
-use black_box::{Binary, SMOL, STD};
-use mles_conformance::{Case, Limits, Program, Subject, Via, run_one};
+use black_box::{Binary, SMOL, STD, TempDir};
+use mles_conformance::{Case, Limits, Program, Subject, run_one};
 
 use crate::choice::{chosen, slice};
-use crate::mutant::{Mutant, mutant, paired, run_wrong};
-use crate::proxy::{Entry, Hooks, Proxy};
+use crate::hooks::Hooks;
+use crate::mutants::{Mutant, clients, dialers, mutant, paired, run_wrong};
+use crate::proxy::{Entry, Proxy};
 use crate::turn::turn;
 use crate::{
     Wrong, assert_none, at_a_time, cases_that, not_failed, not_passed, passed, until_right,
@@ -18,45 +19,83 @@ use crate::{
 
 /// A kind of subject, and the cases about it.
 pub(crate) struct Kind {
-    pub(crate) is_about: fn(&Case) -> bool,
+    is_about: fn(&Case) -> bool,
     /// The command that runs a right one.
-    pub(crate) right: fn(&Binary) -> String,
-    pub(crate) mutants: fn() -> Vec<Mutant>,
+    right: fn(&Binary) -> String,
+    mutants: fn() -> Vec<Mutant>,
     /// Commands that do nothing, or connect and say nothing; `RIGHT` stands for the command that is right.
-    pub(crate) silent: &'static [&'static str],
-    pub(crate) subject: fn(Program) -> Subject,
+    silent: [&'static str; 2],
+    subject: fn(Arc<Program>) -> Subject,
+}
+
+pub(crate) const CLIENTS: Kind = Kind {
+    is_about: Case::is_about_clients,
+    right: |binary| {
+        let options = r#""$MLES_URL" --uid "$MLES_UID" --channel "$MLES_CHANNEL" --insecure"#;
+        format!("{} talk {options}", binary.path().display())
+    },
+    mutants: clients::mutants,
+    silent: [
+        "cat > /dev/null",
+        "exec bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_URL##*:}; cat <&3'",
+    ],
+    subject: Subject::Client,
+};
+
+pub(crate) const DIALERS: Kind = Kind {
+    is_about: Case::is_about_dialers,
+    right: |binary| {
+        let (files, program) = (FILES.path().display(), binary.path());
+        let program = program.display();
+        format!(r#"XDG_DATA_HOME="{files}/$$"; export XDG_DATA_HOME; exec {program}"#)
+    },
+    mutants: dialers::mutants,
+    silent: [
+        "(unset MLES_PEER MLES_BRIDGE; RIGHT) & wait",
+        "(unset MLES_PEER MLES_BRIDGE; RIGHT) & exec bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_PEER##*:}; cat <&3'",
+    ],
+    subject: Subject::Dialer,
+};
+
+/// The certificates that servers make for themselves.
+static FILES: LazyLock<TempDir> = LazyLock::new(TempDir::new);
+
+#[test]
+fn verdicts_on_clients_are_right() {
+    CLIENTS.judge();
+}
+
+#[test]
+fn verdicts_on_dialers_are_right() {
+    DIALERS.judge();
 }
 
 /// Whom a case is tried on.
 #[derive(Clone, Copy)]
 enum Whom {
     Right(Binary),
-    Mutant(usize),
+    Mutant(Mutant),
     Silent(&'static str),
 }
 
 impl Kind {
     /// The cases, each with its mutants.
-    pub(crate) fn pairs(&self) -> Vec<(Case, usize)> {
+    pub(crate) fn pairs(&self) -> Vec<(Case, Mutant)> {
         paired(cases_that(self.is_about), &(self.mutants)())
     }
 
     /// Our programs pass every case through a proxy that changes nothing; the mutants fail; silent subjects do not pass.
-    pub(crate) fn judge(&self) {
+    fn judge(&self) {
         const TOGETHER: usize = 40;
         let mut trials = Vec::new();
         for case in chosen(cases_that(self.is_about), |case| (case, lasts(case))) {
             trials.extend([SMOL, STD].map(|binary| (case.clone(), Whom::Right(binary))));
         }
         for case in slice(cases_that(self.is_about), |case| (case, lasts(case))) {
-            trials.extend(
-                self.silent
-                    .iter()
-                    .map(|it| (case.clone(), Whom::Silent(it))),
-            );
+            trials.extend(self.silent.map(|it| (case.clone(), Whom::Silent(it))));
         }
-        for (case, nth) in slice(self.pairs(), |(case, _)| (case, lasts(case))) {
-            trials.push((case, Whom::Mutant(nth)));
+        for (case, mutant) in slice(self.pairs(), |(case, _)| (case, lasts(case))) {
+            trials.push((case, Whom::Mutant(mutant)));
         }
         // What lasts longest begins first.
         trials.sort_by_cached_key(|(case, _)| Reverse(lasts(case)));
@@ -66,21 +105,15 @@ impl Kind {
     }
 
     fn wrong(&self, case: &Case, whom: Whom) -> Option<Wrong> {
-        let run = |binary, mutant, patience| {
-            run_one(
-                &self.subject(&(self.right)(&binary), &mutant, patience),
-                case,
-            )
-        };
+        let run = |binary, mutant, patience| run_one(&self.subject(binary, mutant, patience), case);
         match whom {
             Whom::Right(binary) => {
                 let verdict = until_right(|| run(binary, mutant("is right", Hooks::default), CALM));
                 not_passed(&verdict, binary.name)
             }
-            Whom::Mutant(nth) => {
-                let mutant = || (self.mutants)().swap_remove(nth);
-                let verdict = until_said(|| run(STD, mutant(), BRISK));
-                not_failed(&verdict, &format!("who {}", mutant().what))
+            Whom::Mutant(mutant) => {
+                let verdict = until_said(|| run(STD, mutant, BRISK));
+                not_failed(&verdict, &format!("who {}", mutant.what))
             }
             Whom::Silent(command) => {
                 let silent = run_wrong("does nothing", command);
@@ -89,21 +122,18 @@ impl Kind {
         }
     }
 
-    /// What this command runs, with the mutant's proxy between it and the tester.
-    fn subject(&self, command: &str, mutant: &Mutant, patience: Duration) -> Subject {
+    /// The mutant of this program, with its proxy between it and the tester.
+    fn subject(&self, binary: Binary, mutant: Mutant, patience: Duration) -> Subject {
+        let mut program = Program::new(&mutant.command.replace("RIGHT", &(self.right)(&binary)));
+        program.patience = patience;
         let proxies = Mutex::new(Vec::new());
-        let hooks = mutant.hooks.clone();
-        let via: Via = Box::new(move |judge| {
-            let hooks = hooks.clone();
-            let proxy = Proxy::start(judge, Entry::default(), move || hooks());
-            let address = proxy.address;
+        program.via = Some(Box::new(move |tester| {
+            let proxy = Proxy::start(tester, Entry::default(), mutant.hooks);
+            let address = proxy.addresses()[0];
             proxies.lock().unwrap().push(proxy);
             address
-        });
-        let mut program = Program::new(&mutant.command.replace("RIGHT", command));
-        program.patience = patience;
-        program.via = Some(via);
-        (self.subject)(program)
+        }));
+        (self.subject)(Arc::new(program))
     }
 }
 

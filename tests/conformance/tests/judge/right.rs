@@ -55,23 +55,21 @@ pub(crate) const CALM: Pace = Pace {
     has_keys: true,
 };
 
+const SMALL_CHANNELS: &str = "history-channel-bytes=256KiB";
+const SMALL_HISTORIES: &str = "history-bytes=8MiB history-channel-bytes=256KiB";
+const ONE_SMALL_CHANNEL: &str = "history-bytes=256KiB history-channel-bytes=256KiB";
+
 /// Cases that need a server of their own: beginnings of names, and settings besides the usual ones, or instead of them.
 const SETTINGS: &[(&str, &str)] = &[
     ("M3.3/newest-announcements", "limit=12"),
     ("M3.4", "limit=0"),
-    ("M3.5", "history-channel-bytes=256KiB"),
-    ("M3.6", "history-channel-bytes=256KiB"),
-    ("M3.12", "history-channel-bytes=256KiB"),
+    ("M3.5", SMALL_CHANNELS),
+    ("M3.6", SMALL_CHANNELS),
+    ("M3.12", SMALL_CHANNELS),
     ("M3.7", "history-bytes=1536KiB history-channel-bytes=256KiB"),
-    (
-        "M3.8/above-the-total",
-        "history-bytes=256KiB history-channel-bytes=256KiB",
-    ),
-    ("M3.8", "history-channel-bytes=256KiB"),
-    (
-        "M3.9/forgotten-with",
-        "history-bytes=8MiB history-channel-bytes=256KiB",
-    ),
+    ("M3.8/above-the-total", ONE_SMALL_CHANNEL),
+    ("M3.8", SMALL_CHANNELS),
+    ("M3.9/forgotten-with", SMALL_HISTORIES),
     ("M3.9", "history-bytes=256KiB"),
     ("M3.10", "history-channel-bytes=256KiB limit=40"),
     ("M4.6/closed-with-4004", "max-message=64KiB"),
@@ -84,13 +82,10 @@ const SETTINGS: &[(&str, &str)] = &[
     // Who does not read is silent for long, on a machine that is busy.
     ("L2", "ping-interval=24s"),
     ("L3", "ping-interval=24s"),
-    (
-        "S1.6/never",
-        "history-bytes=8MiB history-channel-bytes=256KiB",
-    ),
+    ("S1.6/never", SMALL_HISTORIES),
     ("S2.3", "history-bytes=4MiB"),
     ("S2.4", "history-bytes=4MiB"),
-    ("W1.5", "history-bytes=8MiB history-channel-bytes=256KiB"),
+    ("W1.5", SMALL_HISTORIES),
     ("X1.10", "max-sessions=6"),
     ("X1.12", "filelimit=8"),
     ("X1.17/room-last", "max-sessions=6"),
@@ -124,20 +119,19 @@ pub(crate) struct Right {
     shared: [OnceLock<Server>; 2],
 }
 
+/// A server with these settings.
+pub(crate) fn launch(binary: &Binary, settings: &str) -> Launch {
+    let options = settings.split_whitespace().map(|it| format!("--{it}"));
+    Launch::new(binary).args(&options.collect::<Vec<_>>())
+}
+
 impl Right {
     fn start(&self, settings: &str, has_keys: bool) -> Server {
-        let args: Vec<_> = settings
-            .split_whitespace()
-            .map(|limit| format!("--{limit}"))
-            .collect();
-        let launch = Launch::new(&self.binary).args(&args);
-        match has_keys {
-            true => launch
-                .env("MLES_KEY", KEY)
-                .env(PEER_KEY.0, PEER_KEY.1)
-                .start(),
-            false => launch.start(),
+        let mut launch = launch(&self.binary, settings);
+        if has_keys {
+            launch = launch.env("MLES_KEY", KEY).env(PEER_KEY.0, PEER_KEY.1);
         }
+        launch.start()
     }
 
     /// Runs a case on the server that it applies to, which is set to this besides, unlike what the tester is told;
@@ -172,15 +166,9 @@ impl Right {
             None => shared.get_or_init(|| self.start(&told, has_keys)),
         };
         let proxy = proxy(server.address());
-        let addresses = match &proxy {
-            Some(proxy) => proxy.addresses.clone(),
-            None => server.addresses().to_vec(),
-        };
-        let address = proxy
-            .as_ref()
-            .map_or(server.address(), |proxy| proxy.address);
-        let mut target = target(address, &told);
-        target.addresses = addresses;
+        let addresses = proxy.as_ref().map_or(server.addresses(), Proxy::addresses);
+        let mut target = target(addresses[0], &told);
+        target.addresses = addresses.to_vec();
         target.patience = self.pace.patience;
         target.key = has_keys.then(|| KEY.to_owned());
         target.peer_key = has_keys.then(|| PEER_KEY.1.to_owned());

@@ -1,16 +1,22 @@
-//! The servers of this repository are right.
+//! The servers of this repository and the examples are right, and their mutants are not.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use black_box::{Launch, PEER_KEY, SMOL, STD, TempDir};
-use mles_conformance::Case;
 use mles_conformance::cases::basics::BASICS;
+use mles_conformance::cases::needs::needed_by;
+use mles_conformance::{Case, Verdict};
 
-use crate::choice::{chosen, is_deep};
+use crate::choice::{chosen, is_deep, slice};
 use crate::command::Tester;
-use crate::right::{CALM, Right, tried};
-use crate::{assert_none, at_a_time, not_passed, server_cases, until_right};
+use crate::mutants::{self, Mutant, paired};
+use crate::proxy::Proxy;
+use crate::right::{BRISK, CALM, Right, tried};
+use crate::{
+    Wrong, assert_none, at_a_time, not_failed, not_passed, passed, server_cases, until_right,
+    until_said,
+};
 
 /// Every case passes, on servers with the settings that it needs: with keys, and without where it is about that.
 #[test]
@@ -21,9 +27,42 @@ fn both_servers_pass() {
             let verdict = until_right(|| right.judge(case, "", |_| None));
             not_passed(&verdict, binary.name)
         };
-        Some(tried(binary, CALM, cases, |case| case, judge))
+        tried(binary, CALM, cases, |case| case, judge)
     });
-    assert_none(&wrong.concat());
+    assert_none(&wrong);
+}
+
+/// Tries the chosen part of these cases, each on its mutant, and checks the verdicts.
+fn judge(pairs: Vec<(Case, Mutant)>, check: fn(&Verdict, &str) -> Option<Wrong>) {
+    let pairs = slice(pairs, |(case, _)| (case, BRISK.lasts(case)));
+    let judge = |right: &Right, (case, mutant): &(Case, Mutant)| {
+        let proxy = |server| Some(Proxy::start(server, (mutant.entry)(), mutant.hooks));
+        let verdict = until_said(|| right.judge(case, mutant.started, proxy));
+        check(&verdict, &format!("a server that {}", mutant.what))
+    };
+    assert_none(&tried(&STD, BRISK, pairs, |(case, _)| case, judge));
+}
+
+/// Each case fails, and is not merely inconclusive, with each of its mutants.
+#[test]
+fn every_wrong_server_is_noticed() {
+    judge(paired(server_cases(), &mutants::servers()), not_failed);
+}
+
+/// A case is not tried if one fails that it needs. It would not pass if it were: nothing is lost.
+#[test]
+fn what_needs_a_case_does_not_pass_if_that_fails() {
+    let mut mutants = paired(server_cases(), &mutants::servers());
+    // The proxy passes long frames as they are, so that its server delays nobody with the longest.
+    mutants.retain(|(case, _)| !case.name.starts_with("L2.2"));
+    let mut pairs = Vec::new();
+    for case in server_cases() {
+        for needed in needed_by(&case) {
+            let wrong = mutants.iter().filter(|(other, _)| other.name == needed);
+            pairs.extend(wrong.map(|(_, mutant)| (case.clone(), *mutant)));
+        }
+    }
+    judge(pairs, passed);
 }
 
 /// The program says so too, as anybody would run it, with keys and without: of some cases, or of all that it tries on a
@@ -42,16 +81,12 @@ fn both_servers_pass_with_the_program() {
         // As Windows saves it.
         tester.files.file("key", "\u{feff}hush\r\n");
         tester.files.file("peer-key", PEER_KEY.1);
+        let everything = format!("{keys} --slow --disruptive");
         match is_deep() {
-            true => is_right(
-                &tester,
-                &format!("{keys} --slow --disruptive"),
-                "",
-                "✓ complete",
-            ),
+            true => is_right(&tester, &everything, "", "✓ complete"),
             false => is_right(&tester, keys, "--only A1 --only J1.1 --only O1.4", "0 fail"),
         }
-        None::<()>
+        None
     });
 }
 
@@ -87,15 +122,9 @@ impl Example {
         files.file("cert", pair.cert.pem());
         files.file("key", pair.signing_key.serialize_pem());
         let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/examples");
-        let mut python =
-            Command::new(std::env::var_os("PYTHON").unwrap_or_else(|| "python3".into()));
-        python.args([
-            "-B",
-            &format!("{examples}/{script}"),
-            args,
-            "--cert=cert",
-            "--key=key",
-        ]);
+        let mut python = Command::new(std::env::var_os("PYTHON").unwrap_or("python3".into()));
+        let script = format!("{examples}/{script}");
+        python.args(["-B", &script, args, "--cert=cert", "--key=key"]);
         python.current_dir(files.path()).stdout(Stdio::piped());
         let mut example = Self(python.spawn().unwrap());
         let mut lines = BufReader::new(example.0.stdout.take().unwrap()).lines();

@@ -6,20 +6,19 @@ use std::net::{SocketAddr, TcpListener};
 use std::thread;
 
 use black_box::{Launch, STD, Server};
-use mles_conformance::Case;
-use mles_conformance::cases::needs::needed_by;
 use mles_conformance::wire::{Frame, Opcode, certificate};
 
 use crate::command::Tester;
-use crate::mutant::{self, is_close, is_data};
-use crate::proxy::{Entry, Hooks, Proxy};
-use crate::{passed, server_cases};
+use crate::hooks::Direction::Down;
+use crate::hooks::{Hooks, is_data, loses, loses_all, on};
+use crate::mutants::messages::echo;
+use crate::proxy::{Entry, Proxy};
 
 /// A tester of a server that is wrong in this way, and what has to live while it runs.
 fn behind(hooks: fn() -> Hooks) -> (Tester, (Proxy, Server)) {
     let server = Launch::new(&STD).start();
     let proxy = Proxy::start(server.address(), Entry::default(), hooks);
-    (Tester::of(proxy.address), (proxy, server))
+    (Tester::of(proxy.addresses()[0]), (proxy, server))
 }
 
 #[test]
@@ -59,18 +58,6 @@ fn who_cannot_be_reached_or_speaks_no_tls_ends_it_before_any_case() {
     ] {
         Tester::of(address).refuses("--insecure", why);
     }
-}
-
-/// A server that sends messages to their sender, too.
-fn echo() -> Hooks {
-    let mut sent = 0;
-    Hooks::default().up(move |frame, wires| {
-        sent += usize::from(is_data(&frame));
-        if is_data(&frame) && sent > 1 {
-            wires.send_client(frame.clone());
-        }
-        wires.send_server(frame);
-    })
 }
 
 #[test]
@@ -123,9 +110,8 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
 
 /// A server that answers close frames with another code, as libraries do.
 fn other_code() -> Hooks {
-    Hooks::default().down(|frame, wires| match is_close(&frame) {
-        true => wires.send_client(Frame::close(1001, "")),
-        false => wires.send_client(frame),
+    on(Down, Opcode::CLOSE, |frame, _| {
+        *frame = Frame::close(1001, "")
     })
 }
 
@@ -161,54 +147,19 @@ fn the_exit_status_follows_the_goal_and_ignores_known_failures() {
 
 #[test]
 fn a_server_that_loses_messages_is_not_interoperable() {
-    let (tester, _server) = behind(|| {
-        Hooks::default().down(|frame, wires| {
-            if !is_data(&frame) {
-                wires.send_client(frame);
-            }
-        })
-    });
+    let (tester, _server) = behind(|| loses(Down, |frame, _| is_data(frame)));
     let said = tester.run("--goal interoperable --only M1.4 --only J1.3");
     said.exits(1).has("✗ not interoperable");
     // Beside the failures, one of the cases that did not get as far is shown in full.
     said.has("  expected  ").has("  unclear   ");
 }
 
-/// A server that never pings anybody.
-fn no_pings() -> Hooks {
-    Hooks::default().down(|frame, wires| {
-        if frame.opcode != Opcode::PING {
-            wires.send_client(frame);
-        }
-    })
-}
-
 #[test]
 fn what_needs_a_case_that_fails_is_unclear_without_a_try() {
-    let (tester, _server) = behind(no_pings);
+    let (tester, _server) = behind(|| loses_all(Down, Opcode::PING));
     // So few connections that one begins when the other is over.
     let said = tester.run("--only J1.2/ping-at-once --only J1.3/newcomer-closed --connections 1");
     said.exits(1)
         .has("1 fail  1 inconclusive")
         .has("did not get as far: J1.2/ping-at-once fails");
-}
-
-/// It would not pass if it were tried: nothing is lost.
-#[test]
-fn what_needs_a_case_does_not_pass_if_that_fails() {
-    let mutants = mutant::pairs();
-    // The proxy passes long frames as they are, so that its server delays nobody with the longest.
-    let is_true_to_life = |needed: &str| !needed.starts_with("L2.2");
-    let of = |needed: &str| {
-        let named = mutants
-            .iter()
-            .filter(|(case, _)| case.name == needed && is_true_to_life(needed));
-        named.map(|(_, nth)| *nth).collect::<Vec<_>>()
-    };
-    let with_mutants = |case: Case| {
-        let wrong = needed_by(&case).flat_map(of).collect::<Vec<_>>();
-        wrong.into_iter().map(move |nth| (case.clone(), nth))
-    };
-    let pairs = server_cases().into_iter().flat_map(with_mutants).collect();
-    mutant::judge(pairs, passed);
 }

@@ -3,20 +3,21 @@
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{Shutdown, TcpStream};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+
+use rustix::event::{PollFd, PollFlags};
+
+use crate::harmless::applied;
 
 /// One end of a connection.
 pub(super) struct Side {
     pub(super) tcp: TcpStream,
     pub(super) tls: Option<rustls::Connection>,
-    pub(super) out: VecDeque<u8>,
-    /// Counts records of a few bytes, as long as there are any.
-    pub(super) records: Option<Arc<AtomicUsize>>,
-    pub(super) sent: usize,
+    out: VecDeque<u8>,
+    pub(super) has_small_records: bool,
+    sent: usize,
     /// No more is to be sent.
     pub(super) finishing: bool,
-    pub(super) finished: bool,
+    finished: bool,
     /// Nothing more comes.
     pub(super) has_ended: bool,
     /// Nothing more goes.
@@ -31,7 +32,7 @@ impl Side {
             tcp,
             tls,
             out: VecDeque::new(),
-            records: None,
+            has_small_records: false,
             sent: 0,
             finishing: false,
             finished: false,
@@ -46,15 +47,24 @@ impl Side {
         }
     }
 
-    pub(super) fn finish(&mut self) {
-        self.finishing = true;
+    /// Whether more may be taken for it from the other end.
+    pub(super) fn has_room(&self) -> bool {
+        self.out.len() < 1 << 18
     }
 
-    /// All that has come.
-    pub(super) fn receive(&mut self) -> Vec<u8> {
+    /// What to wait for. A side without interest would only tell of its end again and again.
+    pub(super) fn interest(&self, reads: bool) -> Option<PollFd<'_>> {
+        let mut flags = PollFlags::empty();
+        flags.set(PollFlags::IN, reads && !self.has_ended);
+        flags.set(PollFlags::OUT, self.wants_write());
+        (!flags.is_empty()).then(|| PollFd::new(&self.tcp, flags))
+    }
+
+    /// All that has come, if it is wanted.
+    pub(super) fn receive(&mut self, is_wanted: bool) -> Vec<u8> {
         let mut received = Vec::new();
         let mut buffer = vec![0; 1 << 16];
-        while !self.has_ended && received.len() < 1 << 18 {
+        while is_wanted && !self.has_ended && received.len() < 1 << 18 {
             let read = match &mut self.tls {
                 None => self.tcp.read(&mut buffer),
                 Some(tls) => match tls.reader().read(&mut buffer) {
@@ -85,13 +95,11 @@ impl Side {
                 Some(tls) if tls.wants_write() => tls.write_tls(&mut self.tcp).map(|_| 0),
                 Some(tls) if !self.out.is_empty() => {
                     let (front, _) = self.out.as_slices();
-                    let most = match &self.records {
-                        Some(records) if self.sent < IN_RECORDS => {
-                            records.fetch_add(1, Ordering::Relaxed);
-                            1 + self.sent % 29
-                        }
-                        _ => 1 << 14,
-                    };
+                    let mut most = 1 << 14;
+                    if self.has_small_records && self.sent < IN_RECORDS {
+                        applied("records");
+                        most = 1 + self.sent % 29;
+                    }
                     tls.writer().write(&front[..front.len().min(most)])
                 }
                 None if !self.out.is_empty() => self.tcp.write(self.out.as_slices().0),

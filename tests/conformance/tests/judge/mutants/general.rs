@@ -1,34 +1,24 @@
 //! Servers that are wrong in what many clauses are about: who is let in, who is closed, and with which code.
 
-use mles_conformance::wire::{Frame, Response};
-
-use crate::header::refuses;
-use crate::mutant::{Mutant, is_close, mutant};
-use crate::proxy::Hooks;
+use super::*;
 
 pub(super) fn mutants() -> Vec<Mutant> {
     vec![
-        mutant("closes no session", || {
-            let hooks = Hooks::default().down(|frame, wires| {
-                if !is_close(&frame) {
-                    wires.send_client(frame);
-                }
-            });
-            hooks.server_ended(|_| {})
+        mutant("closes no session", || never_closes(Down)).noticed_by(CLOSED),
+        mutant("refuses every header", || {
+            closes(4000, "The header is not right.", |frame, _| {
+                is_data(frame) && frame.fin
+            })
         })
-        .noticed_by(CLOSED),
-        mutant("refuses every header", || refuses(4000, |_| true)).noticed_by(ACCEPTED),
+        .noticed_by(ACCEPTED),
         mutant("closes with a code of its own", || {
-            Hooks::default().down(|frame, wires| {
-                wires.send_client(match is_close(&frame) {
-                    true => Frame::close(3999, &frame.as_close().reason),
-                    false => frame,
-                });
+            on(Down, Opcode::CLOSE, |frame, _| {
+                *frame = Frame::close(3999, &frame.as_close().reason)
             })
         })
         .noticed_by(CODED),
         mutant("has one status for every request", || {
-            Hooks::default().response(|response, _| *response = Response::refusal(418, ""))
+            response(|response, _| *response = Response::refusal(418, ""))
         })
         .noticed_by(ANSWERED),
     ]

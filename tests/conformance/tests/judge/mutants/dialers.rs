@@ -1,0 +1,121 @@
+//! Links and the tree that they make, as the server sees to them that dials (peering.md, sections 2, 8 and 9).
+//! What the server says goes up here, to the tester.
+
+use super::*;
+
+pub(crate) fn mutants() -> Vec<Mutant> {
+    [choosing(), opening(), merging(), bridges::mutants()].concat()
+}
+
+/// Each trouble with a peer ends the server, and it is started again.
+const RESTARTS: &str = r#"while :; do
+    (sh -c 'echo $PPID'; RIGHT) 2>&1 | { read server; grep -qE 'link .* closed|WARN peer'; kill $server; }
+done"#;
+
+fn choosing() -> Vec<Mutant> {
+    vec![
+        run_wrong(
+            "goes through its peers from the last to the first",
+            r#"MLES_PEER=$(echo "$MLES_PEER" | tr , '\n' | tac | paste -sd,); export MLES_PEER; RIGHT"#,
+        )
+        .noticed_by("U1.1/in-order"),
+        run_wrong(
+            "dials two peers at a time",
+            r#"(MLES_PEER=${MLES_PEER#*,}; MLES_LISTEN=127.0.0.1:0; export MLES_PEER MLES_LISTEN; RIGHT) & RIGHT"#,
+        )
+        .noticed_by("U1.1/one-at-a-time"),
+        run_wrong(
+            "leaves a peer out",
+            r#"MLES_PEER=${MLES_PEER%%,*},${MLES_PEER##*,}; export MLES_PEER; RIGHT"#,
+        )
+        .noticed_by("U1.2"),
+        run_wrong("begins anew all the time", RESTARTS).noticed_by("U1.3"),
+        run_wrong("begins anew once", "(RIGHT) & sleep 2; kill $!; RIGHT").noticed_by("U1.4"),
+        run_wrong(
+            "probes its peers in another order",
+            r#"IFS=,; set -- $MLES_PEER; unset IFS; MLES_PEER="$1,$3,$2"; export MLES_PEER; RIGHT"#,
+        )
+        .noticed_by("G1.1/in-order"),
+    ]
+}
+
+fn opening() -> Vec<Mutant> {
+    vec![
+        mutant("closes nothing", || never_closes(Up)).noticed_by("O1 G1.3 R1"),
+        mutant("asks for neither a nonce nor a subprotocol", || {
+            request(|request, _| {
+                let without_nonce = request.clone().without("Mles-Nonce");
+                *request = without_nonce.without("Sec-WebSocket-Protocol");
+            })
+        })
+        .noticed_by("O1.1/dialer-nonce O1.1/dialer-is-a-client"),
+        mutant("gives its clock in milliseconds, and no proof", || {
+            link::rewrites(Up, Passing::is_handshake, |head, _| {
+                head["ts"] = json!(number(head, "ts") / 1000);
+                head["auth"] = json!("0");
+            })
+        })
+        .noticed_by("O1.2/dialer-handshake O1.4/dialer-proves"),
+        mutant("waits for the joins of the other end", || {
+            link::loses(Up, |passing| passing.has("have"))
+        })
+        .noticed_by("O1.2/dialer-waits O1.3/dialer-is-the-lower-end R1.7/dialer-63-nodes"),
+        mutant("has clients wait for an upstream before its reply", || {
+            // It takes its own proxy for the upstream, which does not answer its joins.
+            link::learns_nonces().and(link::filter(Up, |passing, wires| {
+                if passing.is_handshake() {
+                    let mut reply = passing.head.clone();
+                    reply["uid"] = json!("00000000000000000000000000000001");
+                    reply["channel"] = json!("mles");
+                    link::prove(&mut reply, mles_conformance::PEER_KEY, wires);
+                    say(Down, wires, &reply);
+                }
+                passing.is_handshake()
+            }))
+        })
+        .noticed_by("W1.1"),
+    ]
+}
+
+fn merging() -> Vec<Mutant> {
+    vec![
+        mutant("dials every peer to stay", || {
+            link::rewrites(Up, Passing::is_handshake, links::no_probe)
+        })
+        .noticed_by("G1.1/begins-soon"),
+        mutant("does not look whether its root has changed", || {
+            link::loses(Down, links::is_path)
+        })
+        .noticed_by("G1.1/anew-with-each-change G1.9"),
+        mutant("merges again and again with the tree that it is in", || {
+            link::rewrites(Down, Passing::is_handshake, |head, _| {
+                head["path"] = json!([])
+            })
+        })
+        .noticed_by("G1.10"),
+        mutant("only probes", || {
+            link::rewrites(Up, Passing::is_handshake, |head, _| {
+                head["probe"] = json!(true)
+            })
+        })
+        .noticed_by("G1.2"),
+        mutant("has two upstreams", || {
+            link::loses(Up, |passing| passing.has("turn"))
+        })
+        .noticed_by("G1.3/turns-the-old-link"),
+        mutant("takes its turn for answered", || {
+            let ignores = link::filter(Down, |passing, wires| {
+                wires.notes.value = passing.head["uid"].clone();
+                !passing.has("turn")
+            });
+            ignores.and(link::changes(Up, |passing, wires| {
+                if passing.has("turn") {
+                    let turn =
+                        json!({"uid": wires.notes.value, "peer": true, "path": [], "turn": true});
+                    say(Down, wires, &turn);
+                }
+            }))
+        })
+        .noticed_by("G1.6"),
+    ]
+}

@@ -25,7 +25,7 @@ fn dialing() -> Vec<Mutant> {
         .noticed_by("B1.10/tried-again"),
         run_wrong(
             "comes again too often",
-            "(sleep 2; while :; do bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_BRIDGE##*:}'; sleep 0.3; done) & RIGHT",
+            "(RIGHT) 2>&1 | { grep -q 'WARN bridge'; while :; do bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_BRIDGE##*:}'; sleep 0.3; done; }",
         )
         .noticed_by("B1.10/not-too-often"),
     ]

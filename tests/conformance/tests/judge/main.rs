@@ -35,6 +35,7 @@ use mles_conformance::{Case, Verdict, cases};
 /// What is wrong with the verdict on a case.
 struct Wrong {
     case: String,
+    status: Status,
     text: String,
 }
 
@@ -109,6 +110,7 @@ fn wrong(verdict: &Verdict, whom: &str) -> Wrong {
     let lines: String = lines.map(|line| format!("    {line}\n")).collect();
     Wrong {
         case: case.name.clone(),
+        status: verdict.status(),
         text: format!("{case:?} with {whom}: {result:?}\n{lines}"),
     }
 }
@@ -128,6 +130,31 @@ fn cases_that(are: impl Fn(&Case) -> bool) -> Vec<Case> {
 /// The cases about servers that run already.
 fn server_cases() -> Vec<Case> {
     cases_that(|case| !case.is_about_clients() && !case.is_about_dialers())
+}
+
+/// As [`at_a_time`], for dozens at a time. On a busy machine, such a crowd can keep a trial from saying anything, or a
+/// mutant from doing its harm in time. A few of those are repeated after the others.
+fn in_a_crowd<T: Sync>(
+    count: usize,
+    all: &[T],
+    work: impl Fn(&T) -> Option<Wrong> + Sync,
+) -> Vec<Wrong> {
+    const REPEATED_MAX: usize = 16;
+    let repeated = Mutex::new(Vec::new());
+    let all: Vec<&T> = all.iter().collect();
+    let mut wrong = at_a_time(count, &all, |one| {
+        let wrong = work(one)?;
+        let mut repeated = repeated.lock().unwrap();
+        if wrong.status == Status::Fail || repeated.len() == REPEATED_MAX {
+            return Some(wrong);
+        }
+        eprintln!("tried again: {}: {:?}", wrong.case, wrong.status);
+        repeated.push(*one);
+        None
+    });
+    let repeated = repeated.into_inner().unwrap();
+    wrong.extend(at_a_time(2, &repeated, |one| work(one)));
+    wrong
 }
 
 /// Does this to all of them, so many at a time, and gives what is wrong.

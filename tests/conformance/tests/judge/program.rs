@@ -13,7 +13,7 @@ use crate::mutants::{Mutant, clients, dialers, mutant, paired, run_wrong};
 use crate::proxy::{Entry, Proxy};
 use crate::turn::turn;
 use crate::{
-    Wrong, assert_none, at_a_time, cases_that, not_failed, not_passed, passed, until_right,
+    Wrong, assert_none, cases_that, in_a_crowd, not_failed, not_passed, passed, until_right,
     until_said,
 };
 
@@ -100,7 +100,7 @@ impl Kind {
         // What lasts longest begins first.
         trials.sort_by_cached_key(|(case, _)| Reverse(lasts(case)));
         let _turn = turn();
-        let wrong = at_a_time(TOGETHER, &trials, |(case, whom)| self.wrong(case, *whom));
+        let wrong = in_a_crowd(TOGETHER, &trials, |(case, whom)| self.wrong(case, *whom));
         assert_none(&wrong);
     }
 

@@ -13,7 +13,7 @@ use mles_conformance::{Case, Isolation, Limits, Subject, Target, Verdict, run_on
 
 use crate::proxy::Proxy;
 use crate::turn::turn;
-use crate::{Wrong, at_a_time};
+use crate::{Wrong, in_a_crowd};
 
 /// The times that a server is set to, and the tester's patience with it.
 #[derive(Clone, Copy)]
@@ -212,8 +212,8 @@ pub(crate) fn tried<T: Sync>(
     let (crowd, others): (Vec<_>, Vec<_>) = all.into_iter().partition(shares);
     let work = |one: &T| work(&right, one);
     thread::scope(|scope| {
-        let apart = scope.spawn(|| at_a_time(APART, &others, work));
-        let mut wrong = at_a_time(TOGETHER, &crowd, work);
+        let apart = scope.spawn(|| in_a_crowd(APART, &others, work));
+        let mut wrong = in_a_crowd(TOGETHER, &crowd, work);
         wrong.extend(apart.join().unwrap());
         wrong
     })

@@ -124,7 +124,7 @@ pub use api::{
 pub(crate) use queue::cost;
 
 use queue::Queue;
-use recent_frames::RecentFrames;
+use recent_frames::Seen;
 use reconnect::RETRY_AFTER_MOST;
 use session::Session;
 
@@ -159,10 +159,7 @@ pub struct Client {
     was_member: bool,
     /// When the last session ended that the server may take for alive.
     session_ended: Option<Instant>,
-    /// Frames of other members.
-    received_frames: RecentFrames,
-    /// Own messages that were handed to the runtime, with the numbers of the queue.
-    sent_frames: RecentFrames,
+    seen: Seen,
     queue: Queue,
     /// Own messages before this number are confirmed, or counted in `assumed_accepted`.
     proved_until: u64,
@@ -226,8 +223,7 @@ impl Client {
             has_joined: false,
             was_member: false,
             session_ended: None,
-            received_frames: RecentFrames::default(),
-            sent_frames: RecentFrames::default(),
+            seen: Seen::default(),
             queue: Queue::default(),
             proved_until: 0,
             assumed_accepted: 0,
@@ -308,7 +304,7 @@ impl Client {
         match &self.state {
             State::AwaitRetry { at } => Some(*at),
             State::Dialing { deadline, .. } => Some(*deadline),
-            State::Open(session) => session.next_timeout(&self.config, &self.received_frames),
+            State::Open(session) => session.next_timeout(&self.config, &self.seen.received),
             State::Ended => None,
         }
     }
@@ -348,7 +344,7 @@ impl Client {
 
     /// Length of the longest payload that was handed to the runtime and is not confirmed.
     pub(crate) fn longest_unconfirmed(&self) -> Option<usize> {
-        let in_doubt = self.queue.first()..self.sent_frames.end();
+        let in_doubt = self.queue.first()..self.seen.sent.end();
         let frames = in_doubt.filter_map(|number| self.queue.get(number));
         let lengths = frames.map(|frame| frame.payload.len());
         lengths

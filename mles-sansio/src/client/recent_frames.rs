@@ -10,6 +10,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use crate::api::Frame;
 
@@ -43,6 +44,15 @@ impl RecentFrame {
 /// Size in bytes above which a history may lose a message before older ones. It depends on the
 /// server (M3.12).
 const LARGE: usize = 512;
+
+/// The frames that a client can recognise in a replay.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Seen {
+    /// Frames of other members.
+    pub(crate) received: RecentFrames,
+    /// Own messages that were handed to the runtime, with the numbers of the queue.
+    pub(crate) sent: RecentFrames,
+}
 
 /// The newest frames of a stream, numbered from its beginning.
 #[derive(Clone, Debug, Default)]
@@ -94,6 +104,12 @@ impl RecentFrames {
     /// The number of the next frame.
     pub(crate) fn end(&self) -> u64 {
         self.first + self.items.len() as u64
+    }
+
+    /// The remembered frames with these numbers, oldest first.
+    pub(crate) fn range(&self, numbers: Range<u64>) -> impl Iterator<Item = (u64, &RecentFrame)> {
+        let numbers = numbers.start.max(self.first)..numbers.end;
+        numbers.map_while(|number| Some((number, self.get(number)?)))
     }
 
     /// Numbers and digests of the remembered messages, oldest first.
@@ -189,8 +205,7 @@ impl ReplayCursor {
     /// Whether all known frames have matched, except those that may be missing. Then the next frame
     /// may be new.
     pub(crate) fn is_past_known(&self, frames: &RecentFrames) -> bool {
-        let fleeting = |n| frames.get(n).is_none_or(|item| item.may_be_missing);
-        let over = |&next: &u64| (next..self.end).all(fleeting);
+        let over = |&next: &u64| frames.range(next..self.end).all(|it| it.1.may_be_missing);
         self.candidates.last().is_some_and(over)
     }
 
@@ -250,26 +265,18 @@ impl ReplayCursor {
         if !frames.contains(digest) {
             return false;
         }
-        let from = self
-            .candidates
-            .first()
-            .copied()
-            .unwrap_or(0)
-            .max(frames.first);
-        let is_it = |n: &u64| {
-            frames
-                .get(*n)
-                .is_some_and(|i| i.digest == digest && fits(i))
-        };
-        let next: Vec<u64> = (from..self.end).filter(is_it).map(|n| n + 1).collect();
+        let from = self.candidates.first().copied().unwrap_or(0);
+        let ahead = frames.range(from..self.end);
+        let found = ahead.filter(|(_, item)| item.digest == digest && fits(item));
+        let next: Vec<u64> = found.map(|(number, _)| number + 1).collect();
         if next.is_empty() {
             return false;
         }
         self.record_match(frames, &next);
         if self.has_match() {
-            let between = from..next[0] - 1;
-            let stays = |n: &u64| frames.get(*n).is_some_and(|item| !item.may_be_missing);
-            self.skipped.extend(between.filter(stays));
+            let between = frames.range(from..next[0] - 1);
+            let staying = between.filter(|(_, item)| !item.may_be_missing);
+            self.skipped.extend(staying.map(|(number, _)| number));
         }
         self.candidates = next;
         self.run_length = 1;

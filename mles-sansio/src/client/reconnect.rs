@@ -37,7 +37,7 @@ impl Client {
         let (opened, closing) = (session.opened, session.close_deadline.is_some());
         let (given, handed) = (session.first_written, session.next_to_write);
         if how != Goodbye::Close(4002) {
-            self.was_member |= session.replay.is_none() || self.received_frames.end() > 0;
+            self.was_member |= session.replay.is_none() || self.seen.received.end() > 0;
         }
         if closing && how == Goodbye::Close(1000) {
             self.queue.confirm(handed);
@@ -104,7 +104,8 @@ impl Client {
         if replay.is_none_or(|replay| replay.last_frame_at.is_some()) {
             return;
         }
-        self.sent_frames
+        self.seen
+            .sent
             .truncate(session.first_new.max(self.queue.first()));
         self.has_joined = session.joined_before;
     }

@@ -6,7 +6,7 @@ use core::ops::Range;
 use core::time::Duration;
 
 use super::queue::cost;
-use super::recent_frames::{RecentFrames, ReplayCursor};
+use super::recent_frames::{RecentFrames, ReplayCursor, Seen};
 use super::replay_match;
 use crate::api::{Frame, Instant, Name};
 
@@ -50,19 +50,13 @@ pub(crate) struct ReplayedFrame {
 impl Replay {
     /// `again`: frames are known from earlier connections. `marked`: the server marks the end of
     /// the replay. `first_unconfirmed`: the number of an own message.
-    pub(crate) fn new(
-        again: bool,
-        marked: bool,
-        first_unconfirmed: u64,
-        received: &RecentFrames,
-        sent: &RecentFrames,
-    ) -> Self {
+    pub(crate) fn new(again: bool, marked: bool, first_unconfirmed: u64, seen: &Seen) -> Self {
         Self {
             held_frames: (again && marked).then(Vec::new),
             held_bytes: 0,
             is_rejoin: again,
-            received_cursor: ReplayCursor::new(received),
-            sent_cursor: ReplayCursor::new(sent),
+            received_cursor: ReplayCursor::new(&seen.received),
+            sent_cursor: ReplayCursor::new(&seen.sent),
             sent_runs: Vec::new(),
             first_unconfirmed,
             pause: None,
@@ -95,12 +89,8 @@ impl Replay {
 
     /// Matches a complete replay. Returns for each frame whether it was known before this
     /// connection.
-    pub(crate) fn match_whole_replay(
-        &mut self,
-        replay: &[ReplayedFrame],
-        received: &RecentFrames,
-        sent: &RecentFrames,
-    ) -> Vec<bool> {
+    pub(crate) fn match_whole(&mut self, replay: &[ReplayedFrame], seen: &Seen) -> Vec<bool> {
+        let Seen { received, sent } = seen;
         let is_message = |it: &&ReplayedFrame| {
             it.joined.is_none() && (received.contains(it.digest) || !sent.contains(it.digest))
         };
@@ -136,9 +126,9 @@ impl Replay {
         let mut news = false;
         for (at, it) in replay.iter().enumerate() {
             let stood = || {
-                behind
-                    .clone()
-                    .any(|n| received.get(n).is_some_and(|i| i.digest == it.digest))
+                received
+                    .range(behind.clone())
+                    .any(|(_, old)| old.digest == it.digest)
             };
             if it.joined.is_some() {
                 known[at] = received.contains(it.digest) && (at < end || !news && stood());
@@ -152,11 +142,10 @@ impl Replay {
             self.received_cursor =
                 ReplayCursor::starting_at(received, lost.map_or(0, |last| last + 1));
         }
-        let position = self.received_cursor.next().unwrap_or(0);
         let rest = (0..known.len()).filter(|at| replay[*at].joined.is_none() && !known[*at]);
         let rest: Vec<usize> = rest.collect();
         let digests: Vec<u64> = rest.iter().map(|at| replay[*at].digest).collect();
-        let own = self.match_own_messages(&digests, position, sent);
+        let own = self.match_own_messages(&digests, sent);
         for (at, own) in rest.into_iter().zip(own) {
             known[at] = own;
         }
@@ -165,12 +154,8 @@ impl Replay {
 
     /// Matches the beginning of a replay. Every frame that looks known counts as known: if it is new,
     /// the next replay has it again.
-    pub(crate) fn match_interrupted_replay(
-        &mut self,
-        replay: &[ReplayedFrame],
-        received: &RecentFrames,
-        sent: &RecentFrames,
-    ) -> Vec<bool> {
+    pub(crate) fn match_interrupted(&mut self, replay: &[ReplayedFrame], seen: &Seen) -> Vec<bool> {
+        let Seen { received, sent } = seen;
         if replay.iter().any(|it| received.contains(it.digest)) {
             self.received_cursor = ReplayCursor::starting_at(received, 0);
         }
@@ -181,15 +166,8 @@ impl Replay {
 
     /// Matches own messages in what a complete replay has besides known messages of others. In a network of
     /// servers some may be missing or have changed places: those count if their text is unique.
-    fn match_own_messages(
-        &mut self,
-        replay: &[u64],
-        position: u64,
-        sent: &RecentFrames,
-    ) -> Vec<bool> {
-        let in_order = replay
-            .iter()
-            .map(|digest| self.match_own(*digest, position, sent));
+    fn match_own_messages(&mut self, replay: &[u64], sent: &RecentFrames) -> Vec<bool> {
+        let in_order = replay.iter().map(|digest| self.match_own(*digest, sent));
         let mut known: Vec<bool> = in_order.collect();
         let (Some(next), run_length) = (self.sent_cursor.only(), self.sent_cursor.run_length())
         else {
@@ -231,7 +209,8 @@ impl Replay {
 
     /// Matches an own message. One that was accepted long before the current position of the replay
     /// does not count.
-    fn match_own(&mut self, digest: u64, position: u64, sent: &RecentFrames) -> bool {
+    fn match_own(&mut self, digest: u64, sent: &RecentFrames) -> bool {
+        let position = self.received_cursor.next().unwrap_or(0);
         self.sent_cursor.match_next(sent, digest)
             || !self.sent_cursor.has_match()
                 && self
@@ -240,37 +219,19 @@ impl Replay {
     }
 
     /// Matches a single frame. Returns whether it was known before this connection.
-    pub(crate) fn match_frame(
-        &mut self,
-        digest: u64,
-        is_message: bool,
-        received: &RecentFrames,
-        sent: &RecentFrames,
-    ) -> bool {
-        if self.received_cursor.match_next(received, digest)
+    pub(crate) fn match_frame(&mut self, frame: &ReplayedFrame, seen: &Seen) -> bool {
+        let Seen { received, sent } = seen;
+        let (digest, cursor) = (frame.digest, &mut self.received_cursor);
+        let known = cursor.match_next(received, digest)
             || self.sent_cursor.match_next(sent, digest)
-        {
-            return true;
-        }
-        if self.received_cursor.match_skipped(received, digest) {
-            return true;
-        }
-        if !self.received_cursor.is_past_known(received)
-            && self
-                .received_cursor
-                .match_anywhere(received, digest, |_| true)
-        {
-            return true;
-        }
-        let position = self.received_cursor.next().unwrap_or(0);
-        if self.match_own(digest, position, sent) {
-            return true;
-        }
+            || cursor.match_skipped(received, digest)
+            || !cursor.is_past_known(received) && cursor.match_anywhere(received, digest, |_| true)
+            || self.match_own(digest, sent);
         // Announcements of current members may be of any time, so they do not show the position.
-        if is_message || self.received_cursor.has_match() {
+        if !known && (frame.joined.is_none() || self.received_cursor.has_match()) {
             self.received_cursor.skip_new(received);
         }
-        false
+        known
     }
 
     /// The number up to which the server has accepted all own messages, starting at `first`.

@@ -13,7 +13,7 @@ impl Client {
             return;
         };
         // Whether messages of earlier connections may still turn up in the replay.
-        let in_doubt = session.replay.is_some() && session.next_to_write < self.sent_frames.end();
+        let in_doubt = session.replay.is_some() && session.next_to_write < self.seen.sent.end();
         if session.writing || session.close_deadline.is_some() || in_doubt {
             return;
         }
@@ -26,16 +26,16 @@ impl Client {
         {
             let goes = frame.payload.len() < self.rejected_length;
             let frame = frame.clone();
-            if session.next_to_write == self.sent_frames.end() {
+            if session.next_to_write == self.seen.sent.end() {
                 let item = RecentFrame::new(digest(&self.digest_key, &frame), &frame, false);
-                self.sent_frames.push(item, most);
+                self.seen.sent.push(item, most);
             }
             if goes {
                 frames += 1;
                 bytes += cost(&frame);
                 session.writing = true;
                 self.actions.push_back(ClientAction::Send { conn, frame });
-            } else if let Some(item) = self.sent_frames.get_mut(session.next_to_write)
+            } else if let Some(item) = self.seen.sent.get_mut(session.next_to_write)
                 && !core::mem::replace(&mut item.may_be_missing, true)
             {
                 // A replay never contains it.

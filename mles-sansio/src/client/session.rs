@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::liveness::Liveness;
-use super::recent_frames::{RecentFrame, RecentFrames};
+use super::recent_frames::{RecentFrame, RecentFrames, Seen};
 use super::replay::{Replay, ReplayedFrame};
 use super::{
     Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, Goodbye, State, digest,
@@ -147,13 +147,7 @@ impl Client {
             Some(false) | None => None,
         };
         let marked = header.is_some();
-        let mut replay = Replay::new(
-            self.has_joined,
-            marked,
-            self.queue.first(),
-            &self.received_frames,
-            &self.sent_frames,
-        );
+        let mut replay = Replay::new(self.has_joined, marked, self.queue.first(), &self.seen);
         replay.gap_reported = !self.was_member;
         if self.server_marks_replay_end.is_some() && !marked {
             // A dial takes several round trips.
@@ -168,7 +162,7 @@ impl Client {
             liveness_reported: self.liveness_reported,
             opened: now,
             end_is_marked: marked,
-            first_new: self.sent_frames.end(),
+            first_new: self.seen.sent.end(),
             joined_before,
             first_written: self.queue.first(),
             next_to_write: self.queue.first(),
@@ -209,11 +203,8 @@ impl Client {
     /// Matches a single frame of the replay and delivers it if it is new.
     fn deliver_replayed_frame(&mut self, it: ReplayedFrame, age: Age) {
         let own_join = it.joined.as_ref() == Some(&self.config.uid);
-        let (received, sent) = (&self.received_frames, &self.sent_frames);
         let replay = self.state.replay().filter(|replay| replay.is_rejoin);
-        let known = replay.is_some_and(|replay| {
-            own_join || replay.match_frame(it.digest, it.joined.is_none(), received, sent)
-        });
+        let known = replay.is_some_and(|replay| own_join || replay.match_frame(&it, &self.seen));
         self.deliver_if_new(it, age, known);
     }
 
@@ -228,22 +219,22 @@ impl Client {
 
     /// Matches and delivers the complete replay.
     fn end_marked_replay(&mut self) {
-        self.deliver_held_replay(Replay::match_whole_replay);
+        self.deliver_held_replay(Replay::match_whole);
         self.end_replay();
     }
 
     /// Delivers the new frames of a replay whose connection ended before the mark.
     pub(super) fn end_interrupted_replay(&mut self) {
-        self.deliver_held_replay(Replay::match_interrupted_replay);
+        self.deliver_held_replay(Replay::match_interrupted);
     }
 
     fn deliver_held_replay(
         &mut self,
-        match_replay: fn(&mut Replay, &[ReplayedFrame], &RecentFrames, &RecentFrames) -> Vec<bool>,
+        match_replay: fn(&mut Replay, &[ReplayedFrame], &Seen) -> Vec<bool>,
     ) {
         if let Some(replay) = self.state.replay() {
             let held = replay.release();
-            let known = match_replay(replay, &held, &self.received_frames, &self.sent_frames);
+            let known = match_replay(replay, &held, &self.seen);
             for (it, known) in held.into_iter().zip(known) {
                 let own_join = it.joined.as_ref() == Some(&self.config.uid);
                 self.deliver_if_new(it, Age::History, known || own_join);
@@ -271,7 +262,7 @@ impl Client {
     fn deliver(&mut self, it: ReplayedFrame, age: Age) {
         let (frame, joined) = (it.frame, it.joined);
         let item = RecentFrame::new(it.digest, &frame, joined.is_some());
-        self.received_frames.push(item, self.config.remember);
+        self.seen.received.push(item, self.config.remember);
         self.emit(ClientAction::Deliver(Delivery { frame, age, joined }));
     }
 
@@ -281,8 +272,8 @@ impl Client {
             return;
         };
         let first = self.queue.first();
-        if first < self.sent_frames.end() && replay.accepted(first) == self.sent_frames.end() {
-            self.proved_until = self.sent_frames.end();
+        if first < self.seen.sent.end() && replay.accepted(first) == self.seen.sent.end() {
+            self.proved_until = self.seen.sent.end();
             self.confirm(self.proved_until);
         }
     }
@@ -315,10 +306,10 @@ impl Client {
     /// Frames received after the replay were accepted after the messages of earlier connections.
     /// Records that.
     fn record_acceptance_order(&mut self, first_new: u64) {
-        let before = self.received_frames.end();
+        let before = self.seen.received.end();
         let mut number = self.queue.first().min(first_new);
         while let Some(earlier) = number.checked_sub(1)
-            && let Some(item) = self.sent_frames.get_mut(earlier)
+            && let Some(item) = self.seen.sent.get_mut(earlier)
             && item.received_before == u64::MAX
         {
             item.received_before = before;
@@ -348,7 +339,7 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
-        let over = session.replay_ends_at(&self.config, &self.received_frames);
+        let over = session.replay_ends_at(&self.config, &self.seen.received);
         if over.is_some_and(|over| over <= now) {
             self.release_held_replay();
             self.end_replay();
@@ -380,10 +371,10 @@ impl Client {
         }
         let mut resent = 0;
         // While messages of earlier connections are unconfirmed, nothing is written.
-        if next_to_write < self.sent_frames.end() {
+        if next_to_write < self.seen.sent.end() {
             let accepted = replay.accepted(self.queue.first());
             self.confirm(accepted);
-            resent = self.sent_frames.end().saturating_sub(self.queue.first());
+            resent = self.seen.sent.end().saturating_sub(self.queue.first());
         }
         self.settle_unproved(&replay);
         self.record_acceptance_order(first_new);

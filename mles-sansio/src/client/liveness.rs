@@ -57,6 +57,11 @@ impl Liveness {
         }
     }
 
+    /// Whether the server gets pings, and none is under way.
+    fn may_ping(&self) -> bool {
+        self.sends_pings && matches!(self.ping, Ping::None)
+    }
+
     /// When to send a ping, or to close the connection. `unproved` is when the oldest message
     /// without a pong was written.
     pub(super) fn next_timeout(&self, unproved: Option<Instant>) -> Option<Instant> {
@@ -188,7 +193,7 @@ impl Client {
         if due.is_none_or(|due| due > now) {
             return;
         }
-        if session.liveness.sends_pings && matches!(session.liveness.ping, Ping::None) {
+        if session.liveness.may_ping() && session.close_deadline.is_none() {
             session.liveness.ping = Ping::Wanted;
             return;
         }
@@ -204,8 +209,7 @@ impl Client {
             || self.queue.bytes() > self.config.queue_bytes / 4;
         if let State::Open(session) = &mut self.state
             && crowded
-            && session.liveness.sends_pings
-            && matches!(session.liveness.ping, Ping::None)
+            && session.liveness.may_ping()
             && !session.written.is_empty()
         {
             session.liveness.ping = Ping::Wanted;

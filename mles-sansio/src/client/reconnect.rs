@@ -97,17 +97,14 @@ impl Client {
     /// A server that refuses a connection without sending anything has processed nothing after the
     /// header (H2.3), so the messages sent on it are unsent again.
     fn forget_refused_session(&mut self) {
-        let State::Open(session) = &self.state else {
-            return;
-        };
-        let replay = session.replay.as_ref();
-        if replay.is_none_or(|replay| replay.last_frame_at.is_some()) {
-            return;
+        if let State::Open(session) = &self.state
+            && let Some(replay) = &session.replay
+            && replay.last_frame_at.is_none()
+        {
+            let first_unsent = session.first_new.max(self.queue.first());
+            self.seen.sent.truncate(first_unsent);
+            self.has_joined = replay.is_rejoin;
         }
-        self.seen
-            .sent
-            .truncate(session.first_new.max(self.queue.first()));
-        self.has_joined = session.joined_before;
     }
 
     /// Changes to the next variant of the uid, if there is one, and returns its number.

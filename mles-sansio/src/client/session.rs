@@ -8,9 +8,7 @@ use core::time::Duration;
 use super::liveness::Liveness;
 use super::recent_frames::{RecentFrame, RecentFrames, Seen};
 use super::replay::{Replay, ReplayedFrame};
-use super::{
-    Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, Goodbye, State, digest,
-};
+use super::{Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, State, digest};
 use crate::api::{ConnId, Frame, Instant};
 use crate::wire::header;
 
@@ -26,8 +24,6 @@ pub(super) struct Session {
     liveness_reported: bool,
     /// The number of the first message that no earlier connection sent.
     pub(super) first_new: u64,
-    /// Whether an earlier connection may have joined the channel.
-    pub(super) joined_before: bool,
     /// The number of the next message to hand to the runtime.
     pub(super) next_to_write: u64,
     /// The number of the first message handed to the runtime on this connection.
@@ -87,7 +83,7 @@ impl Session {
     ) -> Option<Instant> {
         let settled = self.next_settled(config).map(|(_, at)| at);
         let over = self.replay_ends_at(config, received);
-        [settled, over, self.close_deadline, self.liveness_timeout()]
+        [settled, over, self.liveness_timeout()]
             .into_iter()
             .flatten()
             .min()
@@ -106,10 +102,11 @@ impl Session {
         (heard_since && !pong_comes).then_some((number, at + config.settle))
     }
 
-    /// When a ping or the closing of the connection is due.
+    /// When a ping or the dropping of the connection is due. After a close frame, only its answer
+    /// counts.
     pub(super) fn liveness_timeout(&self) -> Option<Instant> {
         if !self.liveness_reported || self.close_deadline.is_some() {
-            return None;
+            return self.close_deadline;
         }
         let unproved = self.written.front().map(|(_, at)| *at);
         self.liveness.next_timeout(unproved)
@@ -155,7 +152,7 @@ impl Client {
             replay.pause = Some(dialing.max(REPLAY_PAUSE_MIN).min(self.config.quiet));
         }
         self.was_connected = true;
-        let joined_before = core::mem::replace(&mut self.has_joined, true);
+        self.has_joined = true;
         self.state = State::Open(Session {
             conn,
             liveness: Liveness::new(now, marked && self.liveness_reported),
@@ -163,7 +160,6 @@ impl Client {
             opened: now,
             end_is_marked: marked,
             first_new: self.seen.sent.end(),
-            joined_before,
             first_written: self.queue.first(),
             next_to_write: self.queue.first(),
             writing: false,
@@ -343,15 +339,6 @@ impl Client {
         if over.is_some_and(|over| over <= now) {
             self.release_held_replay();
             self.end_replay();
-        }
-        if let State::Open(session) = &self.state
-            && session
-                .close_deadline
-                .is_some_and(|deadline| deadline <= now)
-        {
-            let conn = session.conn;
-            self.emit(ClientAction::Drop { conn });
-            return self.handle_closed(now, Goodbye::Lost);
         }
         self.check_liveness(now);
     }

@@ -256,15 +256,14 @@ impl Channels {
         self.ts_floor = self.ts_floor.max(channel.own_ts); // S2.3
         Some(channel.name)
     }
-}
 
-impl Hash for Channels {
-    /// Leaves out indexes and costs, which follow from the rest. Ids are included, as the runtime
-    /// knows them as groups.
-    fn hash<H: Hasher>(&self, state: &mut H) {
+    /// Hashes the state, with deadlines relative to `now`. Leaves out indexes and costs, which
+    /// follow from the rest. Ids are included, as the runtime knows them as groups.
+    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         self.by_id.len().hash(state);
         for (id, channel) in &self.by_id {
-            (id, &channel.name, &channel.members).hash(state);
+            let wanted_for = channel.wanted_until.map(|until| until.micros_since(now));
+            (id, &channel.name, &channel.members, wanted_for).hash(state);
             (channel.seq, channel.last_ts, channel.own_ts).hash(state);
             (&channel.history, &channel.versions).hash(state);
             (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);

@@ -147,8 +147,7 @@ impl History {
             // J3.6: only the latest announcement of a uid is kept.
             if let Some((list, at)) = self.find_announcement(&entry.uid) {
                 if self.lists[list][at].entry.order() >= entry.order() {
-                    dropped.push(entry);
-                    return dropped;
+                    return entry.into();
                 }
                 if let Some(old) = self.lists[list].remove(at) {
                     dropped.push(self.remove(old));

@@ -21,20 +21,16 @@ impl Node {
         last: Option<StoredAt>,
     ) -> impl Iterator<Item = (StoredAt, &Name, &Entry)> {
         let from = last.map_or(GroupId(0), |last| last.group);
-        self.cx
-            .channels
-            .iter_from(from)
-            .flat_map(move |(group, channel)| {
-                let last = last.filter(|last| last.group == group);
-                let from = last.map_or((0, NodeId(0), 0), |last| last.order);
-                let entries = channel.history.iter_from(from);
-                let entries =
-                    entries.filter(move |entry| last.is_none_or(|it| entry.order() > it.order));
-                entries.map(move |entry| {
-                    let order = entry.order();
-                    (StoredAt { group, order }, &channel.name, entry)
-                })
+        let channels = self.cx.channels.iter_from(from);
+        let entries = channels.flat_map(move |(group, channel)| {
+            let last = last.filter(|last| last.group == group);
+            let from = last.map_or((0, NodeId(0), 0), |last| last.order);
+            channel.history.iter_from(from).map(move |entry| {
+                let order = entry.order();
+                (StoredAt { group, order }, &channel.name, entry)
             })
+        });
+        entries.filter(move |(at, ..)| Some(*at) != last)
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.

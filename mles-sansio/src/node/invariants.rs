@@ -35,13 +35,7 @@ impl Node {
         (self.cx.node_id, self.cx.shutting_down).hash(&mut hasher);
         self.sessions.hash(now.mono, &mut hasher);
         self.bridges.hash(&mut hasher);
-        self.cx.channels.hash(&mut hasher);
-        for (group, channel) in self.cx.channels.iter_from(GroupId(0)) {
-            let until = channel
-                .wanted_until
-                .map(|until| until.micros_since(now.mono));
-            (group, until).hash(&mut hasher);
-        }
+        self.cx.channels.hash(now.mono, &mut hasher);
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
         expiry.hash(&mut hasher);

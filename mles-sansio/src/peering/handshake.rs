@@ -28,9 +28,7 @@ impl Peering {
             Ok(good) => good,
             Err(violation) => return cx.out.close_for_violation(conn, violation),
         };
-        let reply = self.own_handshake(cx, nonces, false);
-        let frames = LinkFrame::Handshake(reply).compose().into();
-        cx.out.emit(Action::Send { conn, frames });
+        self.send_handshake(cx, conn, nonces, false);
         if handshake.probe {
             return cx.out.close(conn, Closing::Unneeded); // O1.10
         }
@@ -101,10 +99,10 @@ impl Peering {
         Ok(handshake)
     }
 
-    fn own_handshake(&self, cx: &Context, nonces: Nonces, probe: bool) -> Handshake {
+    fn send_handshake(&self, cx: &mut Context, conn: ConnId, nonces: Nonces, probe: bool) {
         let uid = format!("{}", cx.node_id);
         let key = cx.config.peering.key.as_ref();
-        Handshake {
+        let handshake = Handshake {
             uid: cx.node_id,
             channel: CHANNEL.into(),
             auth: Some(auth::link_auth(&uid, CHANNEL, key, nonces)),
@@ -112,7 +110,9 @@ impl Peering {
             ts: cx.now.unix,
             max: cx.config.peering.max_payload,
             probe,
-        }
+        };
+        let frames = LinkFrame::Handshake(handshake).compose().into();
+        cx.out.emit(Action::Send { conn, frames });
     }
 
     /// A dial succeeded: sends the handshake.
@@ -138,9 +138,7 @@ impl Peering {
             probe,
             deadline,
         });
-        let handshake = self.own_handshake(cx, nonces, probe);
-        let frames = LinkFrame::Handshake(handshake).compose().into();
-        cx.out.emit(Action::Send { conn, frames });
+        self.send_handshake(cx, conn, nonces, probe);
     }
 
     pub(super) fn handle_handshake_reply(

@@ -113,12 +113,10 @@ pub fn check(
 
 /// 1 to 16 hexadecimal digits of either case (A1.3). Unlike `from_str_radix` it accepts no sign.
 fn parse(digits: &str) -> Option<u64> {
-    if digits.is_empty() || digits.len() > 16 {
+    if digits.len() > 16 || digits.starts_with('+') {
         return None;
     }
-    digits.chars().try_fold(0_u64, |value, digit| {
-        Some(value << 4 | u64::from(digit.to_digit(16)?))
-    })
+    u64::from_str_radix(digits, 16).ok()
 }
 
 #[cfg(test)]

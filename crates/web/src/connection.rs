@@ -1,13 +1,13 @@
 //! A connection that a thread reads and writes, with or without TLS: to a client, or to an upstream of the proxy.
 
-use std::io::{self, Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::os::fd::{AsFd, BorrowedFd};
+use std::os::fd::AsFd;
 use std::time::Duration;
 
 use mles_common::io::socket::retry;
 use mles_connection::transport::Tls;
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::event::{PollFd, Timespec, poll};
 use socket2::{SockRef, Socket, TcpKeepalive};
 
 use crate::buffered::Buffered;
@@ -85,13 +85,11 @@ pub(crate) fn probe(socket: &Socket) {
     let _ = socket.set_tcp_keepalive(&keepalive.with_retries(4));
 }
 
-/// Waits until one of the sockets is ready. Returns the events of each; none are set after a timeout.
-pub(crate) fn wait<const N: usize>(
-    sockets: [(BorrowedFd<'_>, PollFlags); N],
-    timeout: Option<Duration>,
-) -> io::Result<[PollFlags; N]> {
-    let mut polled = sockets.map(|(socket, events)| PollFd::from_borrowed_fd(socket, events));
+/// Waits until one of the sockets is ready. The error is `TimedOut` if none is in time.
+pub(crate) fn wait(sockets: &mut [PollFd<'_>], timeout: Option<Duration>) -> io::Result<()> {
     let timeout = timeout.and_then(|timeout| Timespec::try_from(timeout).ok());
-    retry(|| Ok(poll(&mut polled, timeout.as_ref())?))?;
-    Ok(polled.map(|socket| socket.revents()))
+    match retry(|| Ok(poll(sockets, timeout.as_ref())?))? {
+        0 => Err(ErrorKind::TimedOut.into()),
+        _ => Ok(()),
+    }
 }

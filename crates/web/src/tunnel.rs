@@ -1,10 +1,10 @@
 //! Passes bytes on between a client and an upstream after an upgrade, in both directions at once and without blocking.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::fd::AsFd;
 use std::time::Duration;
 
 use mles_common::io::socket::interest;
+use rustix::event::PollFd;
 
 use crate::buffered::Buffered;
 use crate::connection::{Input, probe, wait};
@@ -82,23 +82,18 @@ pub(crate) fn run(client: &mut Input<'_, '_>, upstream: &mut Buffered<Link>) -> 
         if up.has_ended && !upstream_waits || down.has_ended && !client_waits {
             return client.socket().set_nonblocking(false);
         }
-        let sockets = [
-            (client.socket.as_fd(), interest(up.reads(), client_waits)),
-            (
-                upstream.socket.as_fd(),
-                interest(down.reads(), upstream_waits),
-            ),
-        ];
-        let timeout = (client_waits || upstream_waits).then_some(STALL_MAX);
-        // Without interest, a closed socket would still end the wait, again and again.
-        let events = match sockets {
-            [(_, none), upstream] if none.is_empty() => wait([upstream], timeout)?[0],
-            [client, (_, none)] if none.is_empty() => wait([client], timeout)?[0],
-            both => wait(both, timeout)?.into_iter().collect(),
-        };
-        if events.is_empty() {
-            return Err(ErrorKind::TimedOut.into());
+        // A socket that nothing waits for is left out: if it is closed, it would end the wait again and again.
+        let mut sockets = Vec::new();
+        if up.reads() || client_waits {
+            let events = interest(up.reads(), client_waits);
+            sockets.push(PollFd::new(client.socket, events));
         }
+        if down.reads() || upstream_waits {
+            let events = interest(down.reads(), upstream_waits);
+            sockets.push(PollFd::new(&upstream.socket, events));
+        }
+        let timeout = (client_waits || upstream_waits).then_some(STALL_MAX);
+        wait(&mut sockets, timeout)?;
     }
 }
 

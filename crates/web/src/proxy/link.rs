@@ -2,7 +2,6 @@
 
 use std::io::{self, ErrorKind};
 use std::net::{TcpStream, ToSocketAddrs};
-use std::os::fd::AsFd;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -11,7 +10,7 @@ use mles_common::io::socket::interest;
 use mles_common::io::thread::lock;
 use mles_connection::transport::Tls;
 use mles_server::config::Place;
-use rustix::event::PollFlags;
+use rustix::event::{PollFd, PollFlags};
 use rustls::ClientConnection;
 use rustls::pki_types::ServerName;
 use socket2::{Domain, SockAddr, Socket, Type};
@@ -45,8 +44,9 @@ impl Link {
 
     /// Whether something has arrived, or the upstream has closed the connection.
     pub(super) fn has_input(&self) -> bool {
-        let events = wait([(self.socket.as_fd(), PollFlags::IN)], Some(Duration::ZERO));
-        !events.is_ok_and(|[events]| events.is_empty())
+        let socket = PollFd::new(&self.socket, PollFlags::IN);
+        let waited = wait(&mut [socket], Some(Duration::ZERO));
+        !waited.is_err_and(|error| error.kind() == ErrorKind::TimedOut)
     }
 
     /// Waits until a read returns at once.
@@ -65,16 +65,11 @@ impl Link {
                     return Ok(());
                 }
             }
-            let sockets = [
-                (self.socket.as_fd(), PollFlags::IN),
-                (client.as_fd(), CLOSED),
-            ];
-            let [upstream, client] = wait(sockets, timeout)?;
-            if upstream.is_empty() {
-                return Err(match client.is_empty() {
-                    true => ErrorKind::TimedOut.into(),
-                    false => ErrorKind::ConnectionAborted.into(),
-                });
+            let upstream = PollFd::new(&self.socket, PollFlags::IN);
+            let mut sockets = [upstream, PollFd::new(client, CLOSED)];
+            wait(&mut sockets, timeout)?;
+            if sockets[0].revents().is_empty() {
+                return Err(ErrorKind::ConnectionAborted.into());
             }
             let Tls::Dialed(tls) = &mut self.tls else {
                 return Ok(());
@@ -87,11 +82,8 @@ impl Link {
 
     /// Waits until a write has room, or until there is something to read if `reads` is set.
     pub(super) fn wait_writable(&self, reads: bool) -> io::Result<()> {
-        let [events] = wait([(self.socket.as_fd(), interest(reads, true))], self.timeout)?;
-        match events.is_empty() {
-            true => Err(ErrorKind::TimedOut.into()),
-            false => Ok(()),
-        }
+        let socket = PollFd::new(&self.socket, interest(reads, true));
+        wait(&mut [socket], self.timeout)
     }
 }
 

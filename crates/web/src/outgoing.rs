@@ -28,13 +28,9 @@ impl Outgoing {
         }
     }
 
-    pub(crate) fn bytes(&self) -> &[u8] {
-        &self.buffer[..self.end]
-    }
-
-    /// Call it after the bytes were sent.
-    pub(crate) fn clear(&mut self) {
-        self.end = 0;
+    /// Returns the bytes to send, and makes room for the next ones.
+    pub(crate) fn take(&mut self) -> &[u8] {
+        &self.buffer[..std::mem::take(&mut self.end)]
     }
 
     /// Whether the bytes must be sent before others are added.
@@ -92,11 +88,10 @@ mod tests {
             let (mut rest, mut sent) = (&body[..], Vec::new());
             while out.read(&mut rest).unwrap() > 0 {
                 if out.is_full() {
-                    sent.extend_from_slice(out.bytes());
-                    out.clear();
+                    sent.extend_from_slice(out.take());
                 }
             }
-            sent.extend_from_slice(out.bytes());
+            sent.extend_from_slice(out.take());
             let mut chunks = &sent[head..];
             let mut decoded = 0;
             while decoded < body.len() {

@@ -53,10 +53,9 @@ pub(crate) fn write(
             let mut out = Outgoing::new(out, Some(*length), false);
             let mut file = file.take(*length);
             while out.read(&mut file)? > 0 {
-                connection.write_all(out.bytes())?;
-                out.clear();
+                connection.write_all(out.take())?;
             }
-            connection.write_all(out.bytes())?;
+            connection.write_all(out.take())?;
             if file.limit() > 0 {
                 // The length was announced: the client must see that the rest is missing.
                 return Err(ErrorKind::UnexpectedEof.into());
@@ -80,9 +79,8 @@ fn send_stream(
     loop {
         let is_ready = body.is_ready();
         if !is_ready || out.is_full() {
-            connection.write_all(out.bytes())?;
+            connection.write_all(out.take())?;
             connection.flush()?;
-            out.clear();
         }
         if !is_ready {
             body.wait(&connection.socket())?;
@@ -90,7 +88,7 @@ fn send_stream(
         let read = out.read(body);
         if !matches!(read, Ok(1..)) {
             // If the body breaks off, the client gets what there is, and no end.
-            connection.write_all(out.bytes())?;
+            connection.write_all(out.take())?;
             connection.flush()?;
             return read.map(drop);
         }

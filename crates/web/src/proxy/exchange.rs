@@ -90,6 +90,7 @@ pub(super) fn exchange(
         let mut exchange = Exchange {
             upstream,
             head,
+            is_upgrade,
             link,
         };
         // An upstream that has closed the connection may have answered before.
@@ -99,7 +100,7 @@ pub(super) fn exchange(
         };
         match exchange.receive() {
             Err(Failure::Closed) if is_reused && is_repeatable => {}
-            response => return exchange.respond(response?, sent, is_upgrade),
+            response => return exchange.respond(response?, sent),
         }
     }
 }
@@ -108,6 +109,7 @@ pub(super) fn exchange(
 struct Exchange<'e> {
     upstream: &'e Proxy,
     head: &'e Head<'e>,
+    is_upgrade: bool,
     link: Buffered<Link>,
 }
 
@@ -135,7 +137,7 @@ impl Exchange<'_> {
         let mut status = None;
         loop {
             let count = out.read(body).map_err(Failure::Client)?;
-            let mut left = out.bytes();
+            let mut left = out.take();
             while !left.is_empty() {
                 // An upstream that answers early may read on, or not. If it refuses the request, it does not.
                 if status.is_none() {
@@ -152,7 +154,6 @@ impl Exchange<'_> {
                     Err(error) => return Err(error.into()),
                 }
             }
-            out.clear();
             if count == 0 {
                 return Ok(true);
             }
@@ -166,16 +167,16 @@ impl Exchange<'_> {
             Ok(0) => return Err(Failure::Closed),
             read => drop(read?),
         }
-        Ok(self.final_head()?.map(|(head, _)| head.status))
+        Ok(self.final_head()?.map(|head| head.response.status))
     }
 
-    /// The head of the final response with its length, if it has arrived. Interim responses are dropped.
-    fn final_head(&mut self) -> Result<Option<(ResponseHead, usize)>, Failure> {
+    /// The head of the final response, if it has arrived. Interim responses are dropped.
+    fn final_head(&mut self) -> Result<Option<ResponseHead>, Failure> {
         loop {
             let head = ResponseHead::parse(self.upstream, self.head, self.link.rest());
             match head.map_err(Failure::Upstream)? {
-                Some((head, used)) if matches!(head.status, 100 | 102..=199) => {
-                    self.link.consume(used);
+                Some(head) if matches!(head.response.status, 100 | 102..=199) => {
+                    self.link.consume(head.size);
                 }
                 head => return Ok(head),
             }
@@ -185,8 +186,8 @@ impl Exchange<'_> {
     /// Receives the head of the final response.
     fn receive(&mut self) -> Result<ResponseHead, Failure> {
         loop {
-            if let Some((head, used)) = self.final_head()? {
-                self.link.consume(used);
+            if let Some(head) = self.final_head()? {
+                self.link.consume(head.size);
                 return Ok(head);
             }
             match self.link.read_more()? {
@@ -198,16 +199,10 @@ impl Exchange<'_> {
     }
 
     /// Makes a response for the client. The request was sent whole if `sent`.
-    fn respond(
-        self,
-        head: ResponseHead,
-        sent: bool,
-        is_upgrade: bool,
-    ) -> Result<Response, Failure> {
-        let mut response = Response::new(head.status);
-        response.lines = head.lines;
-        if head.status == 101 {
-            if !is_upgrade {
+    fn respond(self, head: ResponseHead, sent: bool) -> Result<Response, Failure> {
+        let mut response = head.response;
+        if response.status == 101 {
+            if !self.is_upgrade {
                 let cause = "it switches protocols, which nobody asked for";
                 return Err(Failure::Upstream(cause.to_owned()));
             }

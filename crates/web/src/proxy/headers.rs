@@ -7,7 +7,7 @@ use mles_connection::http::{self, Framing, Head, push_line};
 use mles_server::config::ProxyRule;
 
 use super::Proxy;
-use crate::message::Request;
+use crate::message::{Request, Response};
 
 /// The head of a request for the upstream. `path` includes the query.
 pub(super) fn request(
@@ -67,42 +67,39 @@ pub(super) fn request(
 /// Interfaces such as CGI and WSGI make one variable of `X_Real_IP` and `X-Real-IP`, so that they are the same here.
 fn is_replaced(name: &str) -> bool {
     let name = name.to_ascii_lowercase().replace('_', "-");
-    is_hop_by_hop(&name)
-        || name.starts_with("x-forwarded-")
-        || matches!(
-            &*name,
-            "content-length"
-                | "expect"
-                | "forwarded"
-                | "host"
-                | "http2-settings"
-                | "proxy"
-                | "x-real-ip"
-        )
+    HOP_BY_HOP.contains(&&*name) || REPLACED.contains(&&*name) || name.starts_with("x-forwarded-")
 }
 
-/// Whether a header is about one connection. `name` is in lower case.
-fn is_hop_by_hop(name: &str) -> bool {
-    matches!(
-        name,
-        "connection"
-            | "keep-alive"
-            | "proxy-authenticate"
-            | "proxy-authorization"
-            | "proxy-connection"
-            | "te"
-            | "trailer"
-            | "transfer-encoding"
-            | "upgrade"
-    )
-}
+/// Headers of a request that the proxy writes itself, or that an upstream must not take from a client.
+const REPLACED: [&str; 7] = [
+    "content-length",
+    "expect",
+    "forwarded",
+    "host",
+    "http2-settings",
+    "proxy",
+    "x-real-ip",
+];
+
+/// Headers that are about one connection.
+const HOP_BY_HOP: [&str; 9] = [
+    "connection",
+    "keep-alive",
+    "proxy-authenticate",
+    "proxy-authorization",
+    "proxy-connection",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+];
 
 /// The head of a response.
-#[derive(Debug)]
 pub(super) struct ResponseHead {
-    pub(super) status: u16,
-    /// The header lines for the client.
-    pub(super) lines: Vec<u8>,
+    /// Status and header lines for the client.
+    pub(super) response: Response,
+    /// Bytes of the head as the upstream sent it.
+    pub(super) size: usize,
     pub(super) framing: Framing,
     /// The announced length of the body. A response to HEAD has one, but no body.
     pub(super) length: Option<u64>,
@@ -110,7 +107,7 @@ pub(super) struct ResponseHead {
 }
 
 impl ResponseHead {
-    /// Parses a response at the start of `received`. Returns it with its length, or `None` if it is incomplete.
+    /// Parses a response at the start of `received`. Returns `None` if it is incomplete.
     ///
     /// # Errors
     /// A clause for the log.
@@ -118,19 +115,19 @@ impl ResponseHead {
         upstream: &Proxy,
         request: &Head<'_>,
         received: &[u8],
-    ) -> Result<Option<(Self, usize)>, String> {
+    ) -> Result<Option<Self>, String> {
         let mut fields = vec![httparse::EMPTY_HEADER; HEADERS_MAX];
-        let mut response = httparse::Response::new(&mut fields);
-        let used = match response.parse(received) {
-            Ok(Status::Complete(used)) => used,
+        let mut parsed = httparse::Response::new(&mut fields);
+        let size = match parsed.parse(received) {
+            Ok(Status::Complete(size)) => size,
             Ok(Status::Partial) if received.len() < HEAD_MAX => return Ok(None),
             Ok(Status::Partial) => {
                 return Err(format!("its response head exceeds {HEAD_MAX} bytes"));
             }
             Err(error) => return Err(format!("it does not speak HTTP/1.1 ({error})")),
         };
-        let (status, minor) = (response.code.unwrap_or(0), response.version.unwrap_or(0));
-        let fields = &*response.headers;
+        let (status, minor) = (parsed.code.unwrap_or(0), parsed.version.unwrap_or(0));
+        let fields = &*parsed.headers;
         let length = http::response_length(fields)?;
         let is_empty = matches!(status, 204 | 304);
         let length = if is_empty { Some(0) } else { length };
@@ -140,10 +137,10 @@ impl ResponseHead {
         };
         let host = request.values("host").next().unwrap_or_default();
         let host = String::from_utf8_lossy(host);
-        let mut lines = Vec::with_capacity(used);
+        let mut response = Response::new(status);
         for Header { name, value } in fields {
             let lower = name.to_ascii_lowercase();
-            if is_hop_by_hop(&lower)
+            if HOP_BY_HOP.contains(&&*lower)
                 || lower == "content-length"
                 || http::lists(fields, "connection", name)
             {
@@ -156,16 +153,15 @@ impl ResponseHead {
                 _ => None,
             });
             let value = local.as_ref().map_or(*value, String::as_bytes);
-            push_line(&mut lines, name, value);
+            response = response.with(name, value);
         }
-        let head = Self {
-            status,
-            lines,
+        Ok(Some(Self {
+            response,
+            size,
             framing,
             length,
             keeps_alive: minor > 0 && !http::lists(fields, "connection", "close"),
-        };
-        Ok(Some((head, used)))
+        }))
     }
 }
 

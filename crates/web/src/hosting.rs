@@ -1,6 +1,5 @@
 //! What a server on the Internet needs beside the channels: its certificates, the web server and the redirect.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::SystemTime;
@@ -76,6 +75,8 @@ impl Hosting {
 fn open(config: &AcmeConfig) -> Result<Acme, String> {
     let trust = config.ca.as_ref().map(tls::trusted_certificates);
     let contacts = config.contacts.iter().map(|it| format!("mailto:{it}"));
+    // Beside the certificate that the server makes itself.
+    let usual_cache = || Some(data_directory(&|name| std::env::var_os(name))?.join("acme"));
     let settings = Settings {
         domains: config.domains.clone(),
         contacts: contacts.collect(),
@@ -86,12 +87,6 @@ fn open(config: &AcmeConfig) -> Result<Acme, String> {
         external_account: config.read_account()?,
     };
     Acme::open(settings, SystemTime::now()).map_err(|error| format!("--domains: {error}"))
-}
-
-/// Beside the certificate that the server makes itself.
-fn usual_cache() -> Option<PathBuf> {
-    let directory = data_directory(&|name| std::env::var_os(name));
-    directory.map(|directory| directory.join("acme"))
 }
 
 /// Serves the kept certificates after the `own` ones, and orders others on a thread.

@@ -30,7 +30,7 @@ use mles_connection::http::Head;
 use mles_server::config::WebConfig;
 use root::{Folder, Located, Root, is_missing};
 use rustix::io::Errno;
-use target::Target;
+use target::{Rejected, Target};
 
 use crate::message::{Request, Response, is_read, redirect_to_folder};
 
@@ -93,7 +93,7 @@ impl Sites {
         without.retain(|site| site.to_string_lossy().contains('.'));
         without.sort_unstable();
         if with.is_empty() && without.is_empty() && !folder.has_index {
-            let root = self.root.path().display();
+            let root = self.root.path.display();
             return vec![format!(
                 "'{root}' has neither an index.html nor a folder for a name, such as example.org: / shows the chat page"
             )];
@@ -110,10 +110,13 @@ impl Sites {
     pub fn respond(&self, request: &Request<'_, '_>) -> Option<Response> {
         let folder = self.root.folder();
         let site = folder.site(host(request)?)?;
-        let target = Target::parse(request.head.path());
-        let response = self
-            .answer(request.head, &folder, site, &target)
-            .unwrap_or_else(|error| self.refuse(&error, &site.join(target.path())))?;
+        let response = match Target::parse(request.head.path()) {
+            Ok(target) => self
+                .answer(request.head, &folder, site, &target)
+                .unwrap_or_else(|error| self.refuse(&error, &site.join(&target.path)))?,
+            Err(Rejected::Hidden) => return None,
+            Err(Rejected::Malformed) => Response::text(400, MALFORMED),
+        };
         Some(self.headers.complete(response, request.encrypted))
     }
 
@@ -124,12 +127,8 @@ impl Sites {
         site: &Path,
         target: &Target,
     ) -> io::Result<Option<Response>> {
-        if *target == Target::Malformed {
-            let sentence = "The path is not valid. Encode '%' as '%25'.";
-            return Ok(Some(Response::text(400, sentence)));
-        }
         let found = match find(folder, site, target)? {
-            None if !target.path().as_os_str().is_ascii() => {
+            None if !target.path.as_os_str().is_ascii() => {
                 let stored = target.stored(|path| exists(folder, &site.join(path)));
                 find(folder, site, &stored)?
             }
@@ -143,7 +142,7 @@ impl Sites {
         if is_program(&file.path) {
             self.log_once(format!(
                 "not served: '{}' is a program, which this server does not run; its text may have passwords",
-                self.root.path().join(file.path).display()
+                self.root.path.join(file.path).display()
             ));
             return Ok(None);
         }
@@ -179,7 +178,7 @@ impl Sites {
 
     /// The response if a file can't be read. `None`: there is none.
     fn refuse(&self, error: &io::Error, path: &Path) -> Option<Response> {
-        let path = self.root.path().join(path);
+        let path = self.root.path.join(path);
         let path = path.display();
         let (line, response) = match Errno::from_io_error(error) {
             Some(Errno::XDEV) => {
@@ -222,11 +221,9 @@ fn host<'h>(request: &Request<'h, '_>) -> Option<&'h str> {
 
 /// Finds the file or folder that a target names. It may still be outside of the sites, through a link.
 fn find<'f>(folder: &'f Folder, site: &Path, target: &Target) -> io::Result<Option<Resource<'f>>> {
-    let path = site.join(target.path());
-    match target {
-        Target::File(_) => {}
-        Target::Folder(_) => return Ok(folder.start_page(&path)?.map(Resource::File)),
-        Target::Hidden | Target::Malformed => return Ok(None),
+    let path = site.join(&target.path);
+    if target.is_folder {
+        return Ok(folder.start_page(&path)?.map(Resource::File));
     }
     if let Some(file) = folder.locate(["", ".html"].map(|end| with_suffix(&path, end)))? {
         return Ok(Some(Resource::File(file)));
@@ -255,6 +252,9 @@ fn is_program(path: &Path) -> bool {
         .unwrap_or(&name);
     PROGRAMS.iter().any(|end| name.ends_with(end))
 }
+
+/// The response to [`Rejected::Malformed`].
+const MALFORMED: &str = "The path is not valid. Encode '%' as '%25'.";
 
 /// Ends of the names of programs.
 const PROGRAMS: [&str; 8] = [

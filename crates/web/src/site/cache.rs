@@ -34,7 +34,7 @@ struct Generations {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Key {
     /// A `PathBuf` would take twice as long to find.
-    path: OsString,
+    pub(super) path: OsString,
     pub(super) version: Version,
     pub(super) form: Form,
 }
@@ -58,10 +58,6 @@ impl Key {
             version,
             form,
         }
-    }
-
-    pub(super) fn path(&self) -> &Path {
-        Path::new(&self.path)
     }
 }
 

@@ -99,7 +99,7 @@ impl Files {
         };
         let turn; // Until the result is in the cache.
         let bytes = if key.form == Form::Packed {
-            turn = self.packer.turn(key.path());
+            turn = self.packer.turn(key.path.as_ref());
             if turn.is_none() {
                 return Ok(None);
             }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::fs::{self, File, Metadata};
 use std::io;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use super::version::Version;
 /// The folder of `--wwwroot`. A folder that replaces it is found after [`CHECK_INTERVAL`].
 #[derive(Debug)]
 pub(super) struct Root {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     current: Mutex<(Instant, Arc<Folder>)>,
 }
 
@@ -26,10 +26,6 @@ impl Root {
         let folder = Folder::read(&path)?;
         let current = Mutex::new((Instant::now(), Arc::new(folder)));
         Ok(Self { path, current })
-    }
-
-    pub(super) fn path(&self) -> &Path {
-        &self.path
     }
 
     /// The folder as it is now. If it can't be read any more, the last one that could.
@@ -171,14 +167,10 @@ impl Folder {
     /// As [`Folder::open`], with all links resolved first. A link that is exchanged meanwhile is an error.
     pub(super) fn open_resolved(&self, path: &Path) -> io::Result<File> {
         let resolved = fs::canonicalize(self.path.join(path))?;
-        let Ok(inside) = resolved.strip_prefix(&self.path) else {
-            return Err(Errno::XDEV.into());
-        };
+        let inside = resolved.strip_prefix(&self.path).map_err(|_| Errno::XDEV)?;
         let mut file = self.handle.try_clone()?;
-        for component in inside.components() {
-            let Component::Normal(name) = component else {
-                return Err(Errno::XDEV.into());
-            };
+        // A canonical path has only plain names.
+        for name in inside {
             let flags = FLAGS | OFlags::NOFOLLOW;
             file = rustix::fs::openat(&file, name, flags, Mode::empty())?.into();
         }

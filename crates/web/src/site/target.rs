@@ -9,11 +9,16 @@ use unicode_normalization::UnicodeNormalization;
 
 /// What the path of a request names inside a site.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Target {
-    /// A file, or a folder without the slash at its end. Never empty.
-    File(PathBuf),
-    /// A folder, with the slash. Empty for the top one.
-    Folder(PathBuf),
+pub(super) struct Target {
+    /// Empty only for the top folder.
+    pub(super) path: PathBuf,
+    /// Whether the request ends with a slash. Otherwise it names a file, or a folder without its slash.
+    pub(super) is_folder: bool,
+}
+
+/// Why the path of a request names nothing.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Rejected {
     /// Nothing that a site may serve.
     Hidden,
     /// Not a path: an invalid escape, or a NUL.
@@ -22,53 +27,34 @@ pub(super) enum Target {
 
 impl Target {
     /// Decodes a path without its query. The result has plain names only: no `..`, no root, no separators in a name.
-    pub(super) fn parse(path: &str) -> Self {
-        let Some(path) = path.strip_prefix('/') else {
-            return Self::Hidden;
-        };
-        let mut file = PathBuf::new();
+    pub(super) fn parse(request: &str) -> Result<Self, Rejected> {
+        let rest = request.strip_prefix('/').ok_or(Rejected::Hidden)?;
+        let is_folder = rest.is_empty() || rest.ends_with('/');
+        let mut path = PathBuf::new();
         let mut is_hidden = false;
-        for segment in path.split('/').filter(|segment| !segment.is_empty()) {
-            let Some(name) = decode(segment) else {
-                return Self::Malformed;
-            };
+        for segment in rest.split('/').filter(|segment| !segment.is_empty()) {
+            let name = decode(segment).ok_or(Rejected::Malformed)?;
             // `/.well-known/` holds files for everybody (RFC 8615).
-            let is_well_known = file.as_os_str().is_empty() && name == b".well-known";
+            let is_well_known = path.as_os_str().is_empty() && name == b".well-known";
             is_hidden |= name.starts_with(b".") && !is_well_known;
             is_hidden |= name.iter().any(|byte| b"/\\".contains(byte));
-            if !is_hidden {
-                file.push(OsStr::from_bytes(&name));
-            }
+            path.push(OsStr::from_bytes(&name));
         }
-        match path.is_empty() || path.ends_with('/') {
-            _ if is_hidden => Self::Hidden,
-            true => Self::Folder(file),
-            false => Self::File(file),
+        match is_hidden {
+            true => Err(Rejected::Hidden),
+            false => Ok(Self { path, is_folder }),
         }
     }
 
     /// The same target with each name in the form that the disk has: a Mac stores `ü` as two characters, and old programs
     /// as one byte. `exists` tells whether something is at a path.
     pub(super) fn stored(&self, exists: impl Fn(&Path) -> bool) -> Self {
-        let path = self.path().iter().fold(PathBuf::new(), |folder, name| {
+        let path = self.path.iter().fold(PathBuf::new(), |folder, name| {
             let mut paths = forms(name).into_iter().map(|form| folder.join(form));
             let found = paths.find(|path| exists(path));
             found.unwrap_or_else(|| folder.join(name))
         });
-        match self {
-            Self::File(_) => Self::File(path),
-            Self::Folder(_) => Self::Folder(path),
-            Self::Hidden => Self::Hidden,
-            Self::Malformed => Self::Malformed,
-        }
-    }
-
-    /// The path inside the site.
-    pub(super) fn path(&self) -> &Path {
-        match self {
-            Self::File(path) | Self::Folder(path) => path,
-            Self::Hidden | Self::Malformed => Path::new(""),
-        }
+        Self { path, ..*self }
     }
 }
 
@@ -101,12 +87,14 @@ fn decode(segment: &str) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    fn file(path: &str) -> Target {
-        Target::File(path.into())
+    fn file(path: &str) -> Result<Target, Rejected> {
+        let (path, is_folder) = (path.into(), false);
+        Ok(Target { path, is_folder })
     }
 
-    fn folder(path: &str) -> Target {
-        Target::Folder(path.into())
+    fn folder(path: &str) -> Result<Target, Rejected> {
+        let (path, is_folder) = (path.into(), true);
+        Ok(Target { path, is_folder })
     }
 
     #[test]
@@ -147,10 +135,10 @@ mod tests {
             "/%2ewell-known/..",
         ];
         for path in hidden {
-            assert_eq!(Target::parse(path), Target::Hidden, "{path}");
+            assert_eq!(Target::parse(path), Err(Rejected::Hidden), "{path}");
         }
         for path in ["/%", "/%4", "/%zz", "/%+1", "/a%00", "/../%g0"] {
-            assert_eq!(Target::parse(path), Target::Malformed, "{path}");
+            assert_eq!(Target::parse(path), Err(Rejected::Malformed), "{path}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! The account at the authority.
 
 use data_encoding::BASE64URL_NOPAD;
-use instant_acme::{Account, Error, ExternalAccountKey, Key, NewAccount};
+use instant_acme::{Account, AccountCredentials, Error, ExternalAccountKey, Key, NewAccount};
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 
 use crate::Settings;
@@ -9,6 +9,9 @@ use crate::failure::Failure;
 use crate::http::{Http, block_on};
 use crate::legacy;
 use crate::store::{KeptAccount, Store, VERSION};
+
+/// An account with its key.
+type Opened = (Account, AccountCredentials);
 
 /// Opens the account that is kept, or one of the public server, or creates one.
 pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Account, Failure> {
@@ -30,42 +33,38 @@ pub(crate) fn open(settings: &Settings, store: &Store, http: &Http) -> Result<Ac
         }
         return Ok(account);
     }
-    let (account, key, contacts) = match take_over(settings, http)? {
+    let ((account, credentials), contacts) = match take_over(settings, http)? {
         // Which contacts it has is unknown.
-        Some((account, key)) => (account, key, Vec::new()),
-        None => {
-            let (account, key) = create(settings, http)?;
-            tracing::info!("created an account at {}", settings.directory);
-            (account, key, settings.contacts.clone())
-        }
+        Some(found) => (found, Vec::new()),
+        None => (create(settings, http)?, settings.contacts.clone()),
     };
     let kept = KeptAccount {
         version: VERSION,
         directory: settings.directory.clone(),
         account: account.id().to_owned(),
-        key: BASE64URL_NOPAD.encode(&key),
+        key: BASE64URL_NOPAD.encode(credentials.private_key().secret_pkcs8_der()),
         contacts,
     };
     store.save_account(&kept).map_err(Failure::authority)?;
     Ok(account)
 }
 
-fn take_over(settings: &Settings, http: &Http) -> Result<Option<(Account, Vec<u8>)>, Failure> {
+fn take_over(settings: &Settings, http: &Http) -> Result<Option<Opened>, Failure> {
     let Some(cache) = &settings.cache else {
         return Ok(None);
     };
     for der in legacy::accounts(cache, &contacts(settings), &settings.directory) {
-        let key = PrivatePkcs8KeyDer::from(der.clone());
+        let key = PrivatePkcs8KeyDer::from(der);
         let found = Key::from_pkcs8_der(key.clone_key()).and_then(|signer| {
             let pair = (signer, PrivateKeyDer::Pkcs8(key));
             block_on(builder(http).from_key(pair, settings.directory.clone()))
         });
         match found {
-            Ok((account, _)) => {
+            Ok(found) => {
                 tracing::info!(
                     "continuing with the account that another server program left in --cache"
                 );
-                return Ok(Some((account, der)));
+                return Ok(Some(found));
             }
             // The key is damaged, or has no account there.
             Err(Error::KeyRejected | Error::Crypto | Error::Api(_)) => {}
@@ -75,7 +74,7 @@ fn take_over(settings: &Settings, http: &Http) -> Result<Option<(Account, Vec<u8
     Ok(None)
 }
 
-fn create(settings: &Settings, http: &Http) -> Result<(Account, Vec<u8>), Failure> {
+fn create(settings: &Settings, http: &Http) -> Result<Opened, Failure> {
     let contacts = contacts(settings);
     let new = NewAccount {
         contact: &contacts,
@@ -85,9 +84,9 @@ fn create(settings: &Settings, http: &Http) -> Result<(Account, Vec<u8>), Failur
     let external = settings.external_account.as_ref();
     let external = external.map(|(id, key)| ExternalAccountKey::new(id.clone(), key));
     let created = builder(http).create(&new, settings.directory.clone(), external.as_ref());
-    let (account, credentials) = block_on(created)?;
-    let key = credentials.private_key().secret_pkcs8_der().to_vec();
-    Ok((account, key))
+    let created = block_on(created)?;
+    tracing::info!("created an account at {}", settings.directory);
+    Ok(created)
 }
 
 fn contacts(settings: &Settings) -> Vec<&str> {

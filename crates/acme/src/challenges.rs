@@ -16,14 +16,11 @@ use rustls::sign::CertifiedKey;
 /// The current answers. The server on port 443 uses [`Challenges::server_config`], that on port 80
 /// [`Challenges::http_answer`].
 #[derive(Debug, Default)]
-pub struct Challenges(Mutex<Answers>);
-
-#[derive(Debug, Default)]
-struct Answers {
+pub struct Challenges {
     /// Text by token.
-    http: HashMap<String, String>,
+    http: Mutex<HashMap<String, String>>,
     /// Certificate by name.
-    tls: HashMap<String, Arc<CertifiedKey>>,
+    tls: Mutex<HashMap<String, Arc<CertifiedKey>>>,
 }
 
 impl Challenges {
@@ -31,7 +28,7 @@ impl Challenges {
     /// the path is not that of a current challenge. `path` is the request's, without a query.
     pub fn http_answer(&self, path: &str) -> Option<String> {
         let token = path.strip_prefix("/.well-known/acme-challenge/")?;
-        lock(&self.0).http.get(token).cloned()
+        lock(&self.http).get(token).cloned()
     }
 
     /// A configuration that also answers TLS-ALPN-01 (RFC 8737). All other handshakes are as with `config`.
@@ -49,7 +46,7 @@ impl Challenges {
 
     /// Answers HTTP-01 until the result is dropped.
     pub(crate) fn serve_http(&self, token: &str, text: &str) -> Served<'_> {
-        lock(&self.0).http.insert(token.to_owned(), text.to_owned());
+        lock(&self.http).insert(token.to_owned(), text.to_owned());
         Served(self, token.to_owned())
     }
 
@@ -57,9 +54,7 @@ impl Challenges {
     pub(crate) fn serve_tls(&self, name: &str, digest: &[u8]) -> Result<Served<'_>, String> {
         let certificate = certificate(name, digest)
             .map_err(|error| format!("can't make the certificate of the challenge: {error}"))?;
-        lock(&self.0)
-            .tls
-            .insert(name.to_owned(), Arc::new(certificate));
+        lock(&self.tls).insert(name.to_owned(), Arc::new(certificate));
         Ok(Served(self, name.to_owned()))
     }
 }
@@ -69,9 +64,8 @@ pub(crate) struct Served<'a>(&'a Challenges, String);
 
 impl Drop for Served<'_> {
     fn drop(&mut self) {
-        let mut answers = lock(&self.0.0);
-        answers.http.remove(&self.1);
-        answers.tls.remove(&self.1);
+        lock(&self.0.http).remove(&self.1);
+        lock(&self.0.tls).remove(&self.1);
     }
 }
 
@@ -92,7 +86,7 @@ impl ResolvesServerCert for Resolver {
             return self.others.resolve(hello);
         }
         let name = hello.server_name()?.to_ascii_lowercase();
-        lock(&self.challenges.0).tls.get(&name).cloned()
+        lock(&self.challenges.tls).get(&name).cloned()
     }
 }
 

@@ -25,14 +25,8 @@ use crate::failure::{Failure, detail};
 pub(crate) struct Http {
     /// `None` if no certificate could be trusted.
     agent: Option<Agent>,
-    last: Arc<Mutex<Last>>,
-}
-
-/// What is remembered of the last response.
-#[derive(Default)]
-struct Last {
-    status: StatusCode,
-    retry_after: Option<HeaderValue>,
+    /// The head of the last response; 200 without headers if there was none.
+    last: Arc<Mutex<Response<()>>>,
 }
 
 impl Http {
@@ -68,14 +62,14 @@ impl Http {
     /// The time until the next order, if the last response was an error that asks to wait. In other responses
     /// `Retry-After` is the time until the next look at the same thing (RFC 8555, section 7.5.1).
     pub(crate) fn order_after(&self, now: SystemTime) -> Option<Duration> {
-        let is_error = !lock(&self.last).status.is_success();
+        let is_error = !lock(&self.last).status().is_success();
         self.retry_after(now).filter(|_| is_error)
     }
 
     /// The time that the last response asked to wait.
     pub(crate) fn retry_after(&self, now: SystemTime) -> Option<Duration> {
         let last = lock(&self.last);
-        let text = last.retry_after.as_ref()?.to_str().ok()?.trim();
+        let text = last.headers().get(RETRY_AFTER)?.to_str().ok()?.trim();
         match text.parse() {
             Ok(seconds) => Some(Duration::from_secs(seconds)),
             Err(_) => {
@@ -91,7 +85,7 @@ impl Http {
         let program = concat!("mles/", env!("CARGO_PKG_VERSION"), " instant-acme");
         let headers = request.headers_mut();
         headers.insert(USER_AGENT, HeaderValue::from_static(program));
-        *lock(&self.last) = Last::default();
+        *lock(&self.last) = Response::default();
         let is_post = request.method() == Method::POST;
         let host = request.uri().host().unwrap_or_default().to_owned();
         let fail = |error: &dyn fmt::Display| format!("can't reach {host}: {error}");
@@ -108,10 +102,7 @@ impl Http {
             .take(MAX_BODY)
             .read_to_end(&mut bytes)
             .map_err(|error| fail(&error))?;
-        *lock(&self.last) = Last {
-            status: parts.status,
-            retry_after: parts.headers.get(RETRY_AFTER).cloned(),
-        };
+        *lock(&self.last) = Response::from_parts(parts.clone(), ());
         if let Some(why) = fault(is_post, parts.status, &bytes) {
             return Err(format!("{host} answered {why}"));
         }

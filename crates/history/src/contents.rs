@@ -13,7 +13,7 @@ use mles_sansio::Entry;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::database::{Trouble, connect, has_tables};
+use crate::database::{Trouble, checkpoint, connect, has_tables};
 use crate::lock::Lock;
 use crate::read::{entry, open_to_read};
 
@@ -44,7 +44,7 @@ pub struct Forgotten {
 /// # Errors
 /// The file can't be read.
 pub fn channels(path: &Path) -> Result<Vec<ChannelSummary>, String> {
-    let list = || {
+    with_path(path, || {
         let connection = open_to_read(path)?;
         let mut select = connection.prepare(
             "SELECT name, count(*), sum(octet_length(payload)), max(ts) \
@@ -60,8 +60,7 @@ pub fn channels(path: &Path) -> Result<Vec<ChannelSummary>, String> {
             })
         })?;
         Ok(rows.collect::<Result<_, _>>()?)
-    };
-    list().map_err(|trouble: Trouble| wrong(path, &trouble))
+    })
 }
 
 /// Passes the messages of a channel to `show`, in their order, until it returns false.
@@ -73,9 +72,9 @@ pub fn export(
     channel: &str,
     mut show: impl FnMut(&Entry) -> bool,
 ) -> Result<(), String> {
-    let connection = open_to_read(path).map_err(|trouble| wrong(path, &trouble))?;
+    let connection = with_path(path, || open_to_read(path))?;
     let channel = find(&connection, path, channel)?;
-    let mut export = || {
+    with_path(path, || {
         let ids = "SELECT id FROM entry WHERE channel = ? ORDER BY ts, origin, seq";
         let mut select = connection.prepare(ids)?;
         let ids = select.query_map([channel], |row| row.get(0))?;
@@ -93,8 +92,7 @@ pub fn export(
             }
         }
         Ok(())
-    };
-    export().map_err(|trouble: Trouble| wrong(path, &trouble))
+    })
 }
 
 /// Copies all that the file has into a new one, which only this user can read.
@@ -102,25 +100,22 @@ pub fn export(
 /// # Errors
 /// The file can't be read, or the copy can't be written, for example because it exists.
 pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
-    let connection = open_to_read(path).map_err(|trouble| wrong(path, &trouble))?;
+    let connection = with_path(path, || open_to_read(path))?;
     let mut options = File::options();
     let file = options.write(true).create_new(true).mode(0o600).open(copy);
     let file = file.map_err(|error| match error.kind() == ErrorKind::AlreadyExists {
         true => format!("'{}' exists: give another name", copy.display()),
-        false => wrong(copy, &error.into()),
+        false => format!("'{}': {error}", copy.display()),
     })?;
-    let write = || {
+    let written = with_path(copy, || {
         // An absolute path is no URI.
         let to = std::fs::canonicalize(copy)?;
         let to = ToSqlOutput::Borrowed(ValueRef::Text(to.as_os_str().as_bytes()));
         connection.execute("VACUUM INTO ?", [to])?;
         Ok(file.sync_all()?)
-    };
-    write().map_err(|trouble: Trouble| {
-        // It is not complete.
-        let _ = std::fs::remove_file(copy);
-        wrong(copy, &trouble)
-    })
+    });
+    // After an error the copy is not complete.
+    written.inspect_err(|_| _ = std::fs::remove_file(copy))
 }
 
 /// Deletes a channel, and overwrites its messages in the file.
@@ -129,15 +124,14 @@ pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
 /// The file can't be written, or does not have the channel.
 pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
     let server_runs = Lock::is_taken(path);
-    let open = || {
+    let mut connection = with_path(path, || {
         let connection = connect(path)?;
         connection.busy_timeout(BUSY_TIMEOUT)?;
         has_tables(&connection)?;
         Ok(connection)
-    };
-    let mut connection = open().map_err(|trouble| wrong(path, &trouble))?;
+    })?;
     let id = find(&connection, path, channel)?;
-    let mut forget = || {
+    with_path(path, || {
         let transaction = connection.transaction()?;
         let latest = "SELECT max(ts) FROM entry WHERE channel = ?";
         let latest: Option<i64> = transaction.query_row(latest, [id], |row| row.get(0))?;
@@ -154,28 +148,28 @@ pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
         transaction.commit()?;
         // Deleted rows stay in the file until their place is used again, and in its write-ahead log.
         connection.execute_batch("VACUUM")?;
-        connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))?;
+        checkpoint(&connection, "TRUNCATE")?;
         Ok(Forgotten {
             messages: messages as u64,
             server_runs,
         })
-    };
-    forget().map_err(|trouble: Trouble| wrong(path, &trouble))
+    })
 }
 
 /// The id of a channel.
 fn find(connection: &Connection, path: &Path, channel: &str) -> Result<i64, String> {
     let select = "SELECT id FROM channel WHERE name = ?";
     let id = connection.query_row(select, [channel], |row| row.get(0));
-    let id = id.optional().map_err(|error| wrong(path, &error.into()))?;
+    let id = with_path(path, || Ok(id.optional()?))?;
     let path = path.display();
     id.ok_or_else(|| {
         format!("'{path}' has no channel '{channel}': mles history '{path}' lists them")
     })
 }
 
-fn wrong(path: &Path, trouble: &Trouble) -> String {
-    format!("'{}': {trouble}", path.display())
+/// Runs `work`, and names the file in its error.
+fn with_path<T>(path: &Path, work: impl FnOnce() -> Result<T, Trouble>) -> Result<T, String> {
+    work().map_err(|trouble| format!("'{}': {trouble}", path.display()))
 }
 
 /// How long a server may keep the file busy.

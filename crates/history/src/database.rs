@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::fs::Metadata;
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -122,7 +123,7 @@ impl Database {
             connection,
             lock,
             path: path.to_owned(),
-            log: identity(&with_suffix(path, "-wal")),
+            log: identity(with_suffix(path, "-wal").metadata()),
             channels: HashMap::new(),
             forgotten: HashMap::new(),
             last_id,
@@ -139,16 +140,15 @@ impl Database {
 
     /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
     pub(crate) fn is_in_place(&self) -> bool {
-        identity(&self.path) == self.lock.identity()
-            && identity(&with_suffix(&self.path, "-wal")) == self.log
+        identity(self.path.metadata()) == identity(self.lock.database.metadata())
+            && identity(with_suffix(&self.path, "-wal").metadata()) == self.log
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
     /// that is in its place now.
     pub(crate) fn leave(self) {
-        let empty = "PRAGMA wal_checkpoint(TRUNCATE)";
         // It fails if the disk is gone, and the log with it.
-        let _ = self.connection.query_row(empty, [], |_| Ok(()));
+        let _ = checkpoint(&self.connection, "TRUNCATE");
     }
 
     /// Bytes of the file, and of its write-ahead log.
@@ -329,10 +329,15 @@ impl Database {
     }
 }
 
-/// Device and number of the file at this path.
-fn identity(path: &Path) -> Option<(u64, u64)> {
-    let file = std::fs::metadata(path).ok()?;
-    Some((file.dev(), file.ino()))
+/// Device and number of a file.
+fn identity(file: std::io::Result<Metadata>) -> Option<(u64, u64)> {
+    file.ok().map(|file| (file.dev(), file.ino()))
+}
+
+/// Copies the write-ahead log into the database, as far as `mode` says. Returns the number of pages in the log.
+pub(crate) fn checkpoint(connection: &Connection, mode: &str) -> rusqlite::Result<i64> {
+    let pragma = format!("PRAGMA wal_checkpoint({mode})");
+    connection.query_row(&pragma, [], |row| row.get(1))
 }
 
 /// The result of a query for one number.

@@ -9,7 +9,7 @@ use mles_common::io::file::with_suffix;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use rusqlite::Connection;
 
-use crate::database::{PAGE_SIZE, Trouble, connect};
+use crate::database::{PAGE_SIZE, Trouble, checkpoint, connect};
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]
@@ -60,12 +60,8 @@ impl Drop for Flusher {
 
 fn flush(connection: &Connection, log: &Path, copies: bool) -> Result<(), Trouble> {
     File::open(log)?.sync_data()?;
-    let checkpoint = |mode| {
-        let pragma = format!("PRAGMA wal_checkpoint({mode})");
-        connection.query_row(&pragma, [], |row| row.get::<_, i64>(1))
-    };
-    if copies || checkpoint("NOOP")? * i64::from(PAGE_SIZE) >= COPY_BYTES {
-        checkpoint("PASSIVE")?;
+    if copies || checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE) >= COPY_BYTES {
+        checkpoint(connection, "PASSIVE")?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! One server at a time writes to a file.
 
 use std::fs::File;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use mles_common::io::file::with_suffix;
@@ -15,7 +15,7 @@ use crate::database::Trouble;
 pub(crate) struct Lock {
     /// `…-lock`, beside the database.
     _own: File,
-    database: File,
+    pub(crate) database: File,
     /// The error if the disk does not support locks.
     pub(crate) unsupported: Option<Errno>,
 }
@@ -48,12 +48,6 @@ impl Lock {
             let lock = file.and_then(|file| lock(&file, FlockOperation::NonBlockingLockShared));
             matches!(lock, Err(Trouble::InUse))
         })
-    }
-
-    /// Device and number of the database.
-    pub(crate) fn identity(&self) -> Option<(u64, u64)> {
-        let file = self.database.metadata().ok()?;
-        Some((file.dev(), file.ino()))
     }
 }
 

@@ -1,6 +1,5 @@
 //! The side of the node's thread.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::thread::JoinHandle;
@@ -8,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::{DateCorrection, Entry, Event, Name};
 use mles_server::Node;
-use mles_server::observe::metrics::HistoryFile;
 use mles_server::program::startup::Startup;
 
 use crate::queue::{Queue, Stored};
@@ -17,10 +15,7 @@ use crate::queue::{Queue, Stored};
 #[derive(Debug, Default)]
 pub struct Recorder {
     /// `None` without `--history-file`.
-    writer: Option<WriterHandle>,
-    /// New entries of this iteration of the node's loop.
-    new: Vec<Stored>,
-    no_warning_before: Option<Instant>,
+    pub(crate) writer: Option<WriterHandle>,
 }
 
 #[derive(Debug)]
@@ -29,6 +24,9 @@ pub(crate) struct WriterHandle {
     /// Entries of a file that could not be opened at the start of the server.
     pub(crate) restored: Receiver<Vec<Stored>>,
     pub(crate) thread: JoinHandle<()>,
+    /// New entries of this iteration of the node's loop.
+    pub(crate) new: Vec<Stored>,
+    pub(crate) no_warning_before: Option<Instant>,
 }
 
 impl Recorder {
@@ -39,36 +37,17 @@ impl Recorder {
     ///
     /// # Errors
     /// One line that says what to do: this program can't have such a file.
+    #[cfg_attr(
+        not(feature = "sqlite"),
+        expect(unused_variables, reason = "no writer")
+    )]
     pub fn start(ready: &mut Startup, wake: impl Fn() + Send + 'static) -> Result<Self, String> {
-        match ready.config.history_file.clone() {
-            Some(path) => {
-                let counters = ready.meter.history_file().clone();
-                Self::open(path, &mut ready.node, counters, Box::new(wake))
-            }
-            None => Ok(Self::default()),
-        }
-    }
-
-    #[cfg(feature = "sqlite")]
-    pub(crate) fn open(
-        path: PathBuf,
-        node: &mut Node,
-        counters: Arc<HistoryFile>,
-        wake: Box<dyn Fn() + Send>,
-    ) -> Result<Self, String> {
-        Ok(Self {
-            writer: crate::writer::start(path, node, counters, wake)?,
-            ..Self::default()
-        })
-    }
-
-    #[cfg(not(feature = "sqlite"))]
-    fn open(
-        path: PathBuf,
-        _: &mut Node,
-        _: Arc<HistoryFile>,
-        _: Box<dyn Fn() + Send>,
-    ) -> Result<Self, String> {
+        let Some(path) = ready.config.history_file.clone() else {
+            return Ok(Self::default());
+        };
+        #[cfg(feature = "sqlite")]
+        return crate::writer::start(path, &mut ready.node, ready.meter.history_file(), wake);
+        #[cfg(not(feature = "sqlite"))]
         Err(format!(
             "--history-file '{}': this program was built without SQLite; leave the option out, or build it with the \
              feature history",
@@ -78,8 +57,8 @@ impl Recorder {
 
     /// Takes an entry that the node has emitted with [`StoreHistory`](mles_sansio::Action::StoreHistory).
     pub fn store(&mut self, channel: Name, entry: Entry) {
-        if self.writer.is_some() {
-            self.new.push((channel, entry));
+        if let Some(writer) = &mut self.writer {
+            writer.new.push((channel, entry));
         }
     }
 
@@ -96,8 +75,8 @@ impl Recorder {
             );
             tracing::debug!("corrected dates in {:?}", correction.channel);
         }
-        if let Some(writer) = &self.writer {
-            writer.queue.put(&mut self.new);
+        if let Some(writer) = &mut self.writer {
+            writer.queue.put(&mut writer.new);
             writer.queue.correct(corrections);
         }
     }
@@ -114,12 +93,12 @@ impl Recorder {
     pub fn iterate(&mut self, node: &Node) {
         // It ends early if the file must not be used.
         self.writer.take_if(|writer| writer.thread.is_finished());
-        let Some(writer) = &self.writer else {
+        let Some(writer) = &mut self.writer else {
             return;
         };
-        if !self.new.is_empty() {
-            let oldest = writer.queue.put(&mut self.new);
-            if is_late(oldest, &mut self.no_warning_before) {
+        if !writer.new.is_empty() {
+            let oldest = writer.queue.put(&mut writer.new);
+            if is_late(oldest, &mut writer.no_warning_before) {
                 tracing::warn!(
                     "--history-file: the disk is slow: messages wait for more than 5 s, and a crash would lose them"
                 );

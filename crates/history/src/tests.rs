@@ -39,11 +39,9 @@ impl Host {
         };
         let mut node = Node::new(config, &Seed(seed));
         let (wake, woken) = channel();
-        let wake = Box::new(move || {
-            let _ = wake.send(());
-        });
+        let wake = move || _ = wake.send(());
         let counters = Arc::new(HistoryFile::default());
-        let recorder = Recorder::open(path.to_owned(), &mut node, counters, wake).unwrap();
+        let recorder = crate::writer::start(path.to_owned(), &mut node, &counters, wake).unwrap();
         Self {
             node,
             recorder,

@@ -13,16 +13,16 @@ use mles_server::observe::metrics::HistoryFile;
 
 use crate::database::{Database, LOG_KEPT, Trouble};
 use crate::queue::{Queue, Stored};
-use crate::recorder::{HOUR, WriterHandle};
+use crate::recorder::{HOUR, Recorder, WriterHandle};
 use crate::restore::{open, open_first, replace};
 
-/// Restores the history and starts the thread; `None` if the file must not be used.
+/// Restores the history and starts the thread, unless the file must not be used.
 pub(crate) fn start(
     path: PathBuf,
     node: &mut Node,
-    counters: Arc<HistoryFile>,
-    wake: Box<dyn Fn() + Send>,
-) -> Result<Option<WriterHandle>, String> {
+    counters: &Arc<HistoryFile>,
+    wake: impl Fn() + Send + 'static,
+) -> Result<Recorder, String> {
     let opened = open_first(&path, node);
     let queue = Arc::new(Queue::default());
     let (sender, restored) = sync_channel(1);
@@ -33,8 +33,8 @@ pub(crate) fn start(
         is_complete: true,
         queue: queue.clone(),
         restored: sender,
-        wake,
-        counters,
+        wake: Box::new(wake),
+        counters: counters.clone(),
         missed: 0,
         corrections: Vec::new(),
         next_commit: now,
@@ -53,17 +53,20 @@ pub(crate) fn start(
         }
         Err(Trouble::Foreign(why)) => {
             writer.refuse(&why);
-            return Ok(None);
+            return Ok(Recorder::default());
         }
         Err(trouble) => writer.fail(trouble),
     }
     let thread = spawn("history", SERVICE, move || writer.run());
     let thread = thread.map_err(|error| format!("cannot start a thread: {error}"))?;
-    Ok(Some(WriterHandle {
+    let writer = Some(WriterHandle {
         queue,
         restored,
         thread,
-    }))
+        new: Vec::new(),
+        no_warning_before: None,
+    });
+    Ok(Recorder { writer })
 }
 
 struct Writer {

@@ -116,7 +116,7 @@ impl Backbone {
             acceptor: random::nonce().map_err(failed)?,
         };
         let (stream, upper) = UnixStream::pair().map_err(failed)?;
-        let (address, clock) = (self.address.clone(), greeting.clock);
+        let address = self.address.clone();
         let max_payload = usize::try_from(self.max_payload).unwrap_or(usize::MAX);
         let link = Link {
             adapter: Adapter::new(Opening {
@@ -131,15 +131,13 @@ impl Backbone {
             node: Connection::new(upper.into(), None).map_err(failed)?,
             reader: Reader::new(max_payload.max(LINK_HEADER_MAX)),
             ping: ControlPayload::EMPTY,
-            clock,
             opened: Instant::now(),
             ahead: BTreeSet::new(),
             heard: Instant::now(),
             warn: Box::new(move |why| tracing::warn!("backbone {address}: {why}")),
         };
-        let run = move || link.run();
         let thread = std::thread::Builder::new().name("backbone".to_owned());
-        thread.spawn(run).map_err(failed)?;
+        thread.spawn(move || link.run()).map_err(failed)?;
         Ok((stream, nonces))
     }
 
@@ -150,6 +148,11 @@ impl Backbone {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Connection, DialFailure> {
         let failed = |error: io::Error| unreachable(error.to_string());
+        let tcp = |address| {
+            let socket = connect(address, deadline, is_cancelled).map_err(unreachable)?;
+            prepare_for_server(SockRef::from(&socket)).map_err(failed)?;
+            Ok::<_, DialFailure>(socket)
+        };
         let (socket, tls) = match &self.address.place {
             Place::Unix(path) => {
                 let socket = Socket::new(Domain::UNIX, Type::STREAM, None).map_err(failed)?;
@@ -161,20 +164,14 @@ impl Backbone {
                 connected.map_err(|error| unreachable(format!("no connection ({error}): check the path, and whether this server may write to it")))?;
                 (socket, None)
             }
-            Place::Loopback(address) | Place::Tls(address) => {
-                let socket = connect(address, deadline, is_cancelled).map_err(unreachable)?;
-                prepare_for_server(SockRef::from(&socket)).map_err(failed)?;
-                let session = match &self.address.place {
-                    Place::Tls(_) => {
-                        let mut config = ClientConfig::clone(&*tls().map_err(untrusted)?);
-                        config.alpn_protocols.clear(); // It is not HTTP.
-                        let (config, hints) = (Arc::new(config), TrustHints::PEERS);
-                        let session = connect_tls(&socket, address, config, hints, deadline);
-                        Some(session.map_err(untrusted)?)
-                    }
-                    Place::Loopback(_) | Place::Unix(_) => None,
-                };
-                (socket.into(), session)
+            Place::Loopback(address) => (tcp(address)?.into(), None),
+            Place::Tls(address) => {
+                let socket = tcp(address)?;
+                let mut config = ClientConfig::clone(&*tls().map_err(untrusted)?);
+                config.alpn_protocols.clear(); // It is not HTTP.
+                let (config, hints) = (Arc::new(config), TrustHints::PEERS);
+                let session = connect_tls(&socket, address, config, hints, deadline);
+                (socket.into(), Some(session.map_err(untrusted)?))
             }
         };
         Connection::new(socket, tls).map_err(failed)

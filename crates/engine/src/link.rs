@@ -29,8 +29,6 @@ pub(crate) struct Link {
     pub(crate) reader: Reader,
     /// The payload of the node's last ping. Pongs for earlier ones have it, too.
     pub(crate) ping: ControlPayload,
-    /// The engine's clock when the link opened, in microseconds since 1970.
-    pub(crate) clock: u64,
     pub(crate) opened: Instant,
     /// Logs a warning for the operator.
     pub(crate) warn: Box<dyn Fn(&str) + Send>,
@@ -116,7 +114,7 @@ impl Link {
 
     /// The engine's clock, in microseconds since 1970.
     fn now(&self) -> u64 {
-        self.clock + self.opened.elapsed().as_micros() as u64
+        self.requests.greeting.clock + self.opened.elapsed().as_micros() as u64
     }
 
     /// Corrects dates once the clocks have agreed for long enough: a machine without a battery learns the time late

@@ -39,7 +39,7 @@ pub(crate) type Limits = [u64; 4];
 /// The requests of one connection that are not answered yet.
 #[derive(Debug)]
 pub(crate) struct Requests {
-    greeting: Greeting,
+    pub(crate) greeting: Greeting,
     limits: [Vec<u8>; 4],
     topic_end: String,
     /// Entries that [`Requests::finish_batch`] will request to add.

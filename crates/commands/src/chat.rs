@@ -31,6 +31,7 @@ pub(crate) fn run(
     loop {
         let program_event = program.next(None);
         let name = client.name();
+        chat.time = jiff::Zoned::now().strftime("%H:%M").to_string();
         let mut step = Continue(());
         match program_event {
             Some(ProgramEvent::Client(event)) => step = chat.event(event, &name),
@@ -76,13 +77,14 @@ enum TypedCommand {
 }
 
 /// The conversation on a channel.
+#[derive(Default)]
 struct Chat {
     channel: String,
     /// Whether messages have names.
     named: bool,
     colours: bool,
-    /// Returns the time for a live message.
-    clock: fn() -> String,
+    /// The time of the current event, for a live message.
+    time: String,
     history: HeldHistory,
     /// Members that have joined and not written since.
     silent: BTreeSet<Name>,
@@ -104,14 +106,7 @@ impl Chat {
             channel: channel.to_owned(),
             named,
             colours,
-            clock: || jiff::Zoned::now().strftime("%H:%M").to_string(),
-            history: HeldHistory::default(),
-            silent: BTreeSet::new(),
-            met: Vec::new(),
-            joined: false,
-            sent: 0,
-            down: None,
-            lines: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -164,8 +159,10 @@ impl Chat {
 
     fn print(&mut self, delivery: &Delivery) {
         let live = delivery.age == Age::Live;
-        let time = if live { (self.clock)() } else { String::new() };
-        let time = if live { self.dim(&time) + " " } else { time };
+        let time = match live {
+            true => self.dim(&self.time) + " ",
+            false => String::new(),
+        };
         if let Some(name) = &delivery.joined {
             self.meet(name);
             // Names with @ belong to programs. A reconnect is not printed either.
@@ -269,19 +266,20 @@ impl Chat {
     }
 
     fn dim(&self, text: &str) -> String {
-        match self.colours {
-            true => format!("\x1b[2m{text}\x1b[0m"),
-            false => text.to_owned(),
-        }
+        self.styled("2", text)
     }
 
     /// Each name has its colour.
     fn coloured(&self, name: &str) -> String {
-        let shown = show::one_line(name);
         let sum: usize = name.bytes().map(usize::from).sum();
+        self.styled(COLOURS[sum % COLOURS.len()], &show::one_line(name))
+    }
+
+    /// `style` has the parameters of an SGR escape sequence.
+    fn styled(&self, style: &str, text: &str) -> String {
         match self.colours {
-            true => format!("\x1b[1;{}m{shown}\x1b[0m", COLOURS[sum % COLOURS.len()]),
-            false => shown,
+            true => format!("\x1b[{style}m{text}\x1b[0m"),
+            false => text.to_owned(),
         }
     }
 }
@@ -300,8 +298,8 @@ const HELP: &str = "\
 //text      send a text that begins with a slash
 Arrow up    what you have written before";
 
-/// Red, green, yellow, blue, magenta, cyan.
-const COLOURS: [u8; 6] = [31, 32, 33, 34, 35, 36];
+/// Bold red, green, yellow, blue, magenta, cyan.
+const COLOURS: [&str; 6] = ["1;31", "1;32", "1;33", "1;34", "1;35", "1;36"];
 
 /// Number of names for `/who`.
 const MET_MAX: usize = 50;

@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal, Read};
 use std::os::unix::ffi::OsStrExt;
+use std::string::FromUtf8Error;
 
 use mles_common::client::{Options, chat};
 use mles_common::io::text::first_line;
@@ -72,14 +73,11 @@ impl MessageFormat {
     /// Creates a message.
     ///
     /// # Errors
-    /// The bytes, if they are not UTF-8.
-    fn frame(&self, payload: Vec<u8>) -> Result<Frame, Vec<u8>> {
+    /// The message is text, and the bytes are not UTF-8.
+    fn frame(&self, payload: Vec<u8>) -> Result<Frame, FromUtf8Error> {
         match self {
             Self::Binary => Ok(Frame::binary(payload)),
-            Self::Text | Self::Named(_) => match String::from_utf8(payload) {
-                Ok(text) => Ok(self.text(text)),
-                Err(error) => Err(error.into_bytes()),
-            },
+            Self::Text | Self::Named(_) => Ok(self.text(String::from_utf8(payload)?)),
         }
     }
 
@@ -151,13 +149,13 @@ impl MessageSource {
         if number == 1 && self.form != MessageFormat::Binary {
             bytes = first_line(bytes).map_err(|error| format!("stdin: {error}"))?;
         }
-        let frame = self.form.frame(bytes).unwrap_or_else(|bytes| {
+        let frame = self.form.frame(bytes).unwrap_or_else(|error| {
             self.changed += 1;
             self.tell(
                 number,
                 "is not UTF-8, and is sent with \u{fffd} for invalid bytes: --binary sends it unchanged",
             );
-            self.form.text(String::from_utf8_lossy(&bytes).into_owned())
+            self.form.text(String::from_utf8_lossy(error.as_bytes()).into())
         });
         self.given += 1;
         Ok(Some(frame))

@@ -12,12 +12,10 @@ pub(crate) fn escape_controls(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
         let turns = matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{61c}');
-        match c {
-            '\n' | '\t' => shown.push(c),
-            _ if c.is_control() || turns || matches!(c, '\u{2028}' | '\u{2029}') => {
-                shown.extend(c.escape_unicode());
-            }
-            _ => shown.push(c),
+        let is_control = c.is_control() && !matches!(c, '\n' | '\t');
+        match is_control || turns || matches!(c, '\u{2028}' | '\u{2029}') {
+            true => shown.extend(c.escape_unicode()),
+            false => shown.push(c),
         }
     }
     shown

@@ -11,7 +11,7 @@ struct Person {
 impl Person {
     fn new(named: bool) -> Self {
         let mut chat = Chat::new("lobby", named, false);
-        chat.clock = || "12:00".to_owned();
+        chat.time = "12:00".to_owned();
         Self {
             chat,
             name: "alice".into(),

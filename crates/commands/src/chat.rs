@@ -127,8 +127,8 @@ impl Chat {
             }
             Event::Waiting { why } => {
                 let cause = why.split("; trying again").next().unwrap_or_default();
-                if self.down.as_deref() != Some(cause) {
-                    let cause = show::one_line(cause);
+                let cause = show::one_line(cause);
+                if self.down.as_ref() != Some(&cause) {
                     self.note(&format!("Not connected: {cause}. Trying again …"));
                     self.down = Some(cause);
                 }

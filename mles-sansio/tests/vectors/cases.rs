@@ -14,8 +14,9 @@ use super::same;
 use crate::common::START;
 
 /// The verbs that reach the core. The others are about WebSocket, HTTP or dialing.
-const EVENTS: &str = "members join opened set frame ping pong closes leave lost connects said told";
-const ACTIONS: &str = "send quiet hears accepted ping silent close refused said told probed";
+const EVENTS: &str =
+    "members join opened set frame ping pong closes leave lost passes connects said told";
+const ACTIONS: &str = "send quiet hears accepted ping silent stays close refused said told probed";
 
 type Checked<T = ()> = Result<T, String>;
 
@@ -61,6 +62,13 @@ impl Play<'_> {
             .iter()
             .try_for_each(|action| self.expect(action))?;
         let took = self.player.world.now.mono.since(self.started);
+        if step
+            .options
+            .millis("earliest")
+            .is_some_and(|earliest| took < earliest)
+        {
+            return Err(format!("the node acts after {took:?} already"));
+        }
         after.map_or(Ok(()), |after| same("time", &took, &after))
     }
 
@@ -72,6 +80,10 @@ impl Play<'_> {
         let channel = event.text("channel").unwrap_or(&server.channel);
         match &*event.verb {
             "members" => return self.members(&event.texts("members"), channel),
+            "passes" => {
+                self.player.wait(event.millis("passes").unwrap());
+                return Ok(());
+            }
             "join" => self.join(who, event.text("uid").unwrap_or(who), channel),
             "opened" => self.open(who, channel),
             "lost" => self.lose(who),
@@ -115,7 +127,7 @@ impl Play<'_> {
                 while !matches!(self.next(who)?, Output::Ping) {}
                 Ok(())
             }
-            "silent" => {
+            "silent" | "stays" => {
                 self.player.wait(action.millis("for").unwrap());
                 let outputs: Vec<_> = std::iter::from_fn(|| self.next(who).ok()).collect();
                 check_skipped(action, &outputs)
@@ -278,7 +290,7 @@ fn announces(frame: &Frame, channel: &str) -> bool {
 
 /// Checks what came before the awaited message.
 fn check_skipped(action: &Item, skipped: &[Output]) -> Checked {
-    let may_skip = action.verb == "hears" || action.is("eventually");
+    let may_skip = ["hears", "stays"].contains(&&*action.verb) || action.is("eventually");
     let is_allowed = |output: &Output| match output {
         Output::Frame(frame) => may_skip && action.forbidden_in(&frame.payload).is_none(),
         Output::Ping => action.flag("pings") != Some(false),

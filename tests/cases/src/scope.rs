@@ -178,6 +178,7 @@ impl<'a> Scope<'a> {
                 "*" => result.checked_mul(operand),
                 "/" => result.checked_div(operand),
                 "min" => Some(result.min(operand)),
+                "max" => Some(result.max(operand)),
                 _ => None,
             };
             result = next.ok_or_else(wrong)?;
@@ -199,6 +200,8 @@ impl<'a> Scope<'a> {
             "names" => names(&first, &second),
             "auth" => self.server.auth(&first, &second),
             "hash" => self.server.hash(&first, &second),
+            "digits" => self.server.digits(&first, &second),
+            "zeros" => self.server.uid_with_zeros(&first)?,
             "repeat" => {
                 let count = second.parse().map_err(|_| "repeat needs a count")?;
                 self.spend(first.len().saturating_mul(count))?;

@@ -41,6 +41,8 @@ impl Default for Server {
                 ("header-timeout", 10_000),
                 ("ping-interval", 24_000),
                 ("probe-timeout", 5000),
+                ("handshake-timeout", 10_000),
+                ("history-channel-bytes", 8 << 20),
             ]),
         }
     }
@@ -66,6 +68,34 @@ impl Server {
     pub(crate) fn hash(&self, uid: &str, channel: &str) -> String {
         let input = [uid, channel, self.key.as_deref().unwrap_or_default()].concat();
         format!("{:016x}", SipHasher24::new().hash(input.as_bytes()))
+    }
+
+    /// The hash of a uid in a form: `#` is its next digit, `^` that in upper case, and `~` leaves one out.
+    pub(crate) fn digits(&self, uid: &str, form: &str) -> String {
+        let hash = self.hash(uid, &self.channel);
+        let mut digits = hash.chars();
+        let written = form.chars().filter_map(|sign| match sign {
+            '#' => digits.next(),
+            '^' => digits.next().map(|digit| digit.to_ascii_uppercase()),
+            '~' => digits.next().and(None),
+            other => Some(other),
+        });
+        written.collect()
+    }
+
+    /// A uid whose hash begins with exactly so many zeros. Its letters at an even and an odd place show whether case counts.
+    pub(crate) fn uid_with_zeros(&self, count: &str) -> Result<String, String> {
+        let zeros = count.parse().ok().filter(|zeros| *zeros <= 4);
+        let zeros = zeros.ok_or("zeros needs a count from 0 to 4")?;
+        let fits = |uid: &String| {
+            let hash = self.hash(uid, &self.channel);
+            let has_letter = |from| hash.bytes().skip(from).step_by(2).any(|digit| digit > b'9');
+            hash.find(|digit| digit != '0') == Some(zeros) && has_letter(0) && has_letter(1)
+        };
+        let found = (0..1 << 22)
+            .map(|number| format!("alice {number}"))
+            .find(fits);
+        found.ok_or_else(|| "no hash with so many leading zeros was found".into())
     }
 
     pub(crate) fn unmet(&self, name: &str, needs: &Value) -> Option<String> {

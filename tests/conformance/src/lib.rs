@@ -12,6 +12,7 @@ mod known;
 mod limits;
 mod link;
 mod player;
+mod process;
 pub mod report;
 mod runner;
 mod server_test;

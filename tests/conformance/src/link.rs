@@ -3,12 +3,12 @@
 mod frames;
 mod server_test;
 
-pub(crate) use frames::frames;
 pub use frames::{Handshake, Heard, MINUTE, NUMBER_MOST, Name, Said, clock, random_uid};
 pub use mles_cases::links::Kind;
 
+use crate::case::holds;
 use crate::server_test::random_digits;
-use crate::session::{Event, Message, Session};
+use crate::session::{Event, Message, Session, listed};
 use crate::wire::{Close, Frame};
 use crate::{Judged, Stop, hash};
 use serde_json::{Value, json};
@@ -26,7 +26,6 @@ pub struct Link {
     pub nonces: [String; 2],
     /// The path in the handshake that is sent.
     pub path: Vec<String>,
-
     key: String,
     /// The server's handshake.
     pub hello: Value,
@@ -62,7 +61,6 @@ impl Link {
             uid: random_uid(),
             nonces,
             path: Vec::new(),
-
             key,
             hello: Value::Null,
             ahead: 0,
@@ -85,17 +83,14 @@ impl Link {
         }
     }
 
-    /// The hash for this end's uid and a channel (O1.4).
+    /// The hash for these names on this connection (O1.4).
     #[must_use]
-    pub fn auth(&self, channel: &str) -> String {
-        self.auth_of(&self.uid, channel, &self.key)
-    }
-
-    /// The hash for these on this connection.
-    #[must_use]
-    pub fn auth_of(&self, uid: &str, channel: &str, key: &str) -> String {
+    pub fn auth_of(&self, uid: &str, channel: &str) -> String {
         let [dialer, acceptor] = &self.nonces;
-        format!("{:016x}", hash(&[uid, channel, key, dialer, acceptor]))
+        format!(
+            "{:016x}",
+            hash(&[uid, channel, &self.key, dialer, acceptor])
+        )
     }
 
     /// The right handshake.
@@ -104,7 +99,7 @@ impl Link {
         let channel = "conformance".to_owned();
         Handshake {
             uid: self.uid.clone(),
-            auth: Some(self.auth(&channel)),
+            auth: self.auth_of(&self.uid, &channel),
             channel,
             path: self.path.clone(),
             ts: self.now(),
@@ -141,20 +136,19 @@ impl Link {
     /// The same with this handshake.
     pub fn shake_with(&mut self, handshake: &Handshake) -> Judged {
         self.say(handshake)?;
-        let reply = self.hear("a handshake in reply")?;
-        if reply.kind != Kind::Handshake || reply.head["peer"] != true {
-            return Err(Stop::fail("a handshake in reply", reply.to_string()));
-        }
-        self.take_hello(reply.head);
-        Ok(())
+        self.greeted("a handshake in reply").map(drop)
     }
 
-    /// Takes this for the server's handshake.
-    pub(crate) fn take_hello(&mut self, hello: Value) {
-        if let Some(ts) = hello["ts"].as_u64() {
-            self.ahead = i64::try_from(i128::from(ts) - i128::from(clock())).unwrap_or_default();
+    /// Takes the server's handshake.
+    pub(crate) fn greeted(&mut self, expected: &str) -> Judged<Heard> {
+        let heard = self.hear(expected)?;
+        let is_handshake = heard.kind == Kind::Handshake && heard.head["peer"] == true;
+        holds(is_handshake, expected, heard.to_string())?;
+        if let Some(ts) = heard.head["ts"].as_u64() {
+            self.ahead = ts.wrapping_sub(clock()).cast_signed();
         }
-        self.hello = hello;
+        self.hello = heard.head.clone();
+        Ok(heard)
     }
 
     /// Replies to the handshake of a server that has dialed: this is the upper end then.
@@ -182,23 +176,6 @@ impl Link {
         format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
     }
 
-    /// That a channel is synchronised.
-    #[must_use]
-    pub fn done_of(&self, channel: &str) -> String {
-        let (uid, channel) = (&self.uid, json!(channel));
-        format!(r#"{{"uid":"{uid}","channel":{channel},"peer":true,"done":true}}"#)
-    }
-
-    /// A path.
-    #[must_use]
-    pub fn path_of(&self, path: &[String]) -> String {
-        format!(
-            r#"{{"uid":"{}","peer":true,"path":{}}}"#,
-            self.uid,
-            json!(path)
-        )
-    }
-
     /// A turn.
     #[must_use]
     pub fn turn_of(&self, path: &[String]) -> String {
@@ -215,6 +192,15 @@ impl Link {
             node: self.uid.clone(),
             seq: self.latest.0,
             ts: self.latest.1,
+        }
+    }
+
+    /// The same for a message of a node that has said nothing before.
+    pub fn name_of_a_new_node(&mut self) -> Name {
+        let node = random_uid();
+        Name {
+            node,
+            ..self.name()
         }
     }
 
@@ -271,17 +257,13 @@ impl Link {
             };
             return Ok((!passed && self.is_minded(&heard)).then_some(heard));
         }
-        let no_frame = |came: &Message| {
-            let expected = "a text frame with one JSON object, as on a link";
-            Stop::fail(expected, came.to_string())
-        };
-        let head: Value = match message.text {
-            true => serde_json::from_slice(&message.payload).unwrap_or_default(),
-            false => Value::Null,
-        };
-        if !head.is_object() {
-            return Err(no_frame(&message));
-        }
+        let head: Value = serde_json::from_slice(&message.payload).unwrap_or_default();
+        let expected = "a text frame with one JSON object, as on a link";
+        holds(
+            message.text && head.is_object(),
+            expected,
+            message.to_string(),
+        )?;
         let text = String::from_utf8_lossy(&message.payload).into_owned();
         let kind = Kind::of(&head);
         if kind == Kind::Message {
@@ -321,36 +303,15 @@ impl Link {
     }
 
     /// The next frame.
-    ///
-    /// # Errors
-    /// What comes instead, or that nothing comes in time.
     pub fn hear(&mut self, expected: &str) -> Judged<Heard> {
-        self.hear_within(self.session.patience(), expected)
-    }
-
-    /// The next frame, in this time.
-    pub fn hear_within(&mut self, within: Duration, expected: &str) -> Judged<Heard> {
-        let expected = format!("{} receives {expected}", self.session.who());
-        match self.next(within)? {
-            Some(Said::Frame(heard)) => Ok(heard),
-            Some(other) => Err(Stop::fail(expected, other.to_string())),
-            None => {
-                let came = format!("nothing within {:.1} s", within.as_secs_f32());
-                Err(Stop::fail(expected, came))
-            }
-        }
+        Ok(self.until(expected, |_| true)?.1)
     }
 
     /// The next frame is this about this channel.
     pub fn hears(&mut self, kind: Kind, channel: &str, expected: &str) -> Judged<Heard> {
         let heard = self.hear(expected)?;
-        match heard.is(kind, channel) {
-            true => Ok(heard),
-            false => {
-                let expected = format!("{} receives {expected}", self.session.who());
-                Err(Stop::fail(expected, heard.to_string()))
-            }
-        }
+        let expected = format!("{} receives {expected}", self.session.who());
+        holds(heard.is(kind, channel), expected, heard.to_string()).map(|()| heard)
     }
 
     /// The frames up to the first for which this holds, which is the last of them.
@@ -359,21 +320,23 @@ impl Link {
         expected: &str,
         is_it: impl Fn(&Heard) -> bool,
     ) -> Judged<(Vec<Heard>, Heard)> {
-        let deadline = Instant::now() + self.session.patience();
+        let patience = self.session.patience();
+        let deadline = Instant::now() + patience;
         let mut before = Vec::new();
         loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let heard = match self.hear_within(left, expected) {
-                Err(Stop::Fail { expected, came }) if !before.is_empty() => {
-                    let came = format!("{}, then {came}", frames(&before));
-                    return Err(Stop::Fail { expected, came });
+            match self.next(deadline.saturating_duration_since(Instant::now()))? {
+                Some(Said::Frame(heard)) if is_it(&heard) => return Ok((before, heard)),
+                Some(Said::Frame(heard)) => before.push(heard),
+                other => {
+                    let nothing = format!("nothing within {:.1} s", patience.as_secs_f32());
+                    let mut came = other.map_or(nothing, |end| end.to_string());
+                    if !before.is_empty() {
+                        came = format!("{}, then {came}", listed(&before));
+                    }
+                    let expected = format!("{} receives {expected}", self.session.who());
+                    return Err(Stop::fail(expected, came));
                 }
-                heard => heard?,
-            };
-            if is_it(&heard) {
-                return Ok((before, heard));
             }
-            before.push(heard);
         }
     }
 
@@ -395,36 +358,22 @@ impl Link {
     }
 
     /// As the upper end: waits for the join of a channel.
-    pub fn joined(&mut self, channel: &str) -> Judged<Heard> {
-        let (_, join) = self.until("the join of the channel", |heard| {
-            heard.is(Kind::Join, channel)
-        })?;
-        Ok(join)
+    pub fn joined(&mut self, channel: &str) -> Judged {
+        let is_join = |heard: &Heard| heard.is(Kind::Join, channel);
+        self.until("the join of the channel", is_join).map(drop)
     }
 
     /// As the upper end: answers a join with this `have`, and with `done`.
     pub fn serve(&mut self, channel: &str, have: &Value) -> Judged {
-        let answers = [self.join_of(channel, have), self.done_of(channel)];
+        let (uid, name) = (&self.uid, json!(channel));
+        let done = format!(r#"{{"uid":"{uid}","channel":{name},"peer":true,"done":true}}"#);
+        let answers = [self.join_of(channel, have), done];
         self.session.send_together(&answers.map(Frame::text))
     }
 
     /// The server closes the connection with this code, whatever it says before.
     pub fn closed(&mut self, code: u16) -> Judged<Close> {
         self.session.closed(code)
-    }
-
-    /// Turns the link, having this path: this is its upper end then, and the server's upstream.
-    pub fn turn(&mut self, path: &[String]) -> Judged<Heard> {
-        self.say(self.turn_of(path))?;
-        let (_, turn) = self.until("the answer to its turn", |heard| heard.kind == Kind::Turn)?;
-        self.is_upper = true;
-        Ok(turn)
-    }
-
-    /// As the lower end: answers a turn, having this path.
-    pub fn answer_turn(&mut self, path: &[String]) -> Judged {
-        self.is_upper = false;
-        self.say(self.turn_of(path))
     }
 
     /// Whether the link is still one: a channel that nobody is on can be joined. (It stays joined.)
@@ -447,21 +396,14 @@ impl Link {
         Ok(())
     }
 
-    /// Ends the connection as a process that is killed does.
-    ///
-    /// # Errors
-    /// None: it is one of the ways in which a link ends.
-    pub fn cut(self) -> Judged {
-        self.session.vanish();
-        Ok(())
-    }
-
-    /// As the upper end: gives the server a moment to take the reply.
-    pub fn still_taken(&mut self) -> Judged {
-        match self.next(Duration::from_millis(50))? {
-            None | Some(Said::Frame(_)) => Ok(()),
-            Some(end) => Err(Stop::fail("the server takes the reply", end.to_string())),
+    /// The link is not closed in this time.
+    pub fn stays(&mut self, time: Duration) -> Judged {
+        let deadline = Instant::now() + time;
+        while let Some(said) = self.next(deadline.saturating_duration_since(Instant::now()))? {
+            let is_frame = matches!(said, Said::Frame(_));
+            holds(is_frame, "the link is kept", said.to_string())?;
         }
+        Ok(())
     }
 
     /// Closes the link with 1000.

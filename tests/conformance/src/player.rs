@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use mles_cases::links::Links;
 use mles_cases::{Item, Script, Server, Step};
 
+use crate::case::holds;
 use crate::wire::Request;
 use crate::{
     Connection, DialerTest, Judged, Limits, Link, ServerTest, Session, Stop, lasted, random_digits,
@@ -33,6 +34,8 @@ struct Player<'a> {
     patience: Duration,
     /// When the latest step with `start` began.
     started: Instant,
+    /// The `after` of the step.
+    after: Option<Duration>,
 }
 
 #[derive(Clone, Default)]
@@ -54,6 +57,8 @@ pub(crate) fn server_with(limits: &Limits) -> Server {
             ("header-timeout", millis(limits.header_timeout)),
             ("ping-interval", millis(limits.ping_interval)),
             ("probe-timeout", millis(limits.probe_timeout)),
+            ("handshake-timeout", millis(limits.handshake_timeout)),
+            ("history-channel-bytes", limits.history_channel_bytes),
         ]),
         ..Server::default()
     }
@@ -80,7 +85,7 @@ pub(crate) fn play(test: &mut ServerTest, script: &Script) -> Judged {
 pub(crate) fn play_dialer(dialer: &mut DialerTest, script: &Script) -> Judged {
     let lists = Item::new("", script.head.members["lists"].clone());
     let count = |name| lists.small::<u8>(name).map_or(0, usize::from);
-    let mut test = dialer.launch(count("peers"), count("bridges"))?;
+    let mut test = dialer.start(count("peers"), count("bridges"))?;
     play_once(&mut test, Some(dialer), script)
 }
 
@@ -111,6 +116,7 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
         repeated: None,
         patience: test.patience(),
         started: Instant::now(),
+        after: None,
         test,
     };
     let result = player.steps(&script.steps(&server).map_err(Stop::Inconclusive)?);
@@ -135,7 +141,8 @@ impl Player<'_> {
 
     fn step(&mut self, step: &Step) -> Judged {
         let millis = |name| step.options.millis(name);
-        let longer = millis("after").or(millis("within")).unwrap_or_default();
+        self.after = millis("after");
+        let longer = self.after.or(millis("within")).unwrap_or_default();
         self.patience = self.test.patience() + longer * 5 / 4;
         if step.options.is("start") {
             self.started = Instant::now();
@@ -147,24 +154,28 @@ impl Player<'_> {
             .iter()
             .try_for_each(|action| self.expect(action))?;
         let took = self.started.elapsed();
-        if millis("deadline").is_some_and(|time| took >= time) {
-            return Err(Stop::fail(
-                "the server acts at once",
-                format!("after {:.1} s", took.as_secs_f32()),
-            ));
+        let came = format!("after {:.2} s", took.as_secs_f32());
+        if let Some(time) = millis("deadline") {
+            holds(
+                took < time,
+                format!("the server acts within {time:?}"),
+                &came,
+            )?;
+        }
+        if let Some(time) = millis("earliest") {
+            holds(
+                took >= time,
+                format!("the server waits at least {time:?}"),
+                &came,
+            )?;
         }
         if millis("before").is_some_and(|time| took >= time) {
             let why = "it took so long that a timeout of the server may have been the cause";
             return Err(Stop::Inconclusive(why.into()));
         }
-        millis("after").map_or(Ok(()), |time| {
-            lasted(
-                self.started,
-                Instant::now(),
-                time,
-                self.test.patience(),
-                "the server acts",
-            )
+        let (now, patience) = (Instant::now(), self.test.patience());
+        self.after.map_or(Ok(()), |time| {
+            lasted(self.started, now, time, patience, "the server acts")
         })
     }
 
@@ -198,12 +209,9 @@ impl Player<'_> {
             "leave" => self.take(who)?.leave(),
             "lost" if event.is("orderly") => self.take(who)?.connection().stream.finish(),
             "lost" => self.take(who)?.vanish(),
+            "passes" => std::thread::sleep(event.millis("passes").unwrap_or_default()),
             "request" => self.request(event)?,
-            verb => {
-                return Err(Stop::Inconclusive(format!(
-                    "no player for the event {verb}"
-                )));
-            }
+            verb => return Err(no_player(verb)),
         }
         Ok(())
     }
@@ -328,4 +336,8 @@ fn not_open(who: &str) -> Stop {
     Stop::Inconclusive(format!(
         "the case is wrong: {who:?} is not open for this step"
     ))
+}
+
+fn no_player(verb: &str) -> Stop {
+    Stop::Inconclusive(format!("no player for the verb {verb}"))
 }

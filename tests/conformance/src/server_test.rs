@@ -2,10 +2,11 @@
 
 mod conditions;
 
-pub(crate) use conditions::NO_PEERS;
+pub(crate) use conditions::{NO_PEERS, skip_if};
 
 use std::net::TcpStream;
 use std::sync::Arc;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use ring::rand::{SecureRandom as _, SystemRandom};
@@ -15,9 +16,9 @@ use socket2::SockRef;
 
 use crate::case::{Case, Isolation, Judged, Stop, holds};
 use crate::connection::Connection;
-use crate::session::{Message, Session};
+use crate::session::{Message, Session, listed};
 use crate::transcript::{Transcript, Way};
-use crate::wire::{End, Frame, Request, Response, Stream};
+use crate::wire::{End, Request, Response, Stream};
 use crate::{Limits, Target};
 
 /// The connections and the channel of one test case for a server.
@@ -94,14 +95,12 @@ impl ServerTest {
     /// The header of this uid on this channel, with `auth` if the server has a key.
     #[must_use]
     pub fn header_on(&self, uid: &str, channel: &str) -> String {
-        let names = format!(r#"{{"uid":{},"channel":{}"#, json!(uid), json!(channel));
-        match &self.target.key {
-            None => format!("{names}}}"),
-            Some(_) => format!(
-                r#"{names},"auth":"{:016x}"}}"#,
-                self.target.hash(uid, channel)
-            ),
-        }
+        let auth = self
+            .target
+            .key
+            .as_ref()
+            .map(|_| format!("{:016x}", self.target.hash(uid, channel)));
+        header(uid, channel, auth.as_deref())
     }
 
     /// A TCP connection.
@@ -132,11 +131,11 @@ impl ServerTest {
     }
 
     /// A connection with TLS.
-    ///
-    /// # Errors
-    /// There is none, or TLS does not come about.
     pub fn tls(&self, who: &str) -> Judged<Connection> {
-        let connection = self.tcp(who)?;
+        self.secured(self.tcp(who)?)
+    }
+
+    fn secured(&self, connection: Connection) -> Judged<Connection> {
         let shaken = self.shake(connection, self.target.tls.clone())?;
         shaken.map_err(|end| Stop::Inconclusive(format!("TLS: {end}")))
     }
@@ -176,34 +175,17 @@ impl ServerTest {
         Request::plain(&self.target.host)
     }
 
-    /// Sends this request for an upgrade: a session and the answer, or the answer that refuses it.
-    ///
-    /// # Errors
-    /// There is no answer, or it says that the connection is upgraded and is wrong.
+    /// Sends a request for an upgrade, which has to be answered with 101. Gives the session and the response.
     pub fn upgrade(
-        &self,
-        who: &str,
-        request: &Request,
-    ) -> Judged<Result<(Session, Response), Response>> {
-        let connection = self.tls(who)?;
-        self.upgrade_on(connection, request)
-    }
-
-    /// The same on this connection.
-    pub fn upgrade_on(
         &self,
         mut connection: Connection,
         request: &Request,
-    ) -> Judged<Result<(Session, Response), Response>> {
+    ) -> Judged<(Session, Response)> {
         let response = connection.request(request)?;
         self.has_room(&response)?;
-        if response.status != 101 {
-            return Ok(Err(response));
-        }
-        Ok(Ok((
-            self.session(connection, request, &response)?,
-            response,
-        )))
+        let came = format!("{} {}", response.status, response.text().trim());
+        holds(response.status == 101, "an upgrade: 101", came)?;
+        Ok((self.session(connection, request, &response)?, response))
     }
 
     /// The session on a connection whose request was answered with 101.
@@ -224,40 +206,27 @@ impl ServerTest {
 
     /// A session that has sent no header.
     pub fn open(&self, who: &str) -> Judged<Session> {
-        self.upgraded(self.tls(who)?)
+        self.open_on(self.tcp(who)?)
     }
 
-    /// A session that has sent no header, with a receive buffer of 256 KiB: so what it does not read soon waits on the
-    /// server, and what it does read comes in reasonable time.
-    pub fn open_slim(&self, who: &str) -> Judged<Session> {
-        let connection = self.tcp(who)?;
-        let socket = SockRef::from(connection.stream.tcp());
-        let narrowed = socket.set_recv_buffer_size(1 << 18);
+    fn open_on(&self, connection: Connection) -> Judged<Session> {
+        let upgraded = self.upgrade(self.secured(connection)?, &self.upgrade_request());
+        Ok(upgraded.map_err(Stop::on_the_way)?.0)
+    }
+
+    /// Like [`Self::join`], with a receive buffer of 256 KiB: so what it does not read soon waits on the server, and what
+    /// it does read comes in reasonable time.
+    pub fn join_slim(&self, uid: &str) -> Judged<Session> {
+        let connection = self.tcp(uid)?;
+        let narrowed = SockRef::from(connection.stream.tcp()).set_recv_buffer_size(1 << 18);
         narrowed.map_err(|error| Stop::Inconclusive(error.to_string()))?;
-        let shaken = self.shake(connection, self.target.tls.clone())?;
-        let connection = shaken.map_err(|end| Stop::Inconclusive(format!("TLS: {end}")))?;
-        self.upgraded(connection)
+        self.join_over(connection, uid, &self.channel)
     }
 
-    /// A session that has sent no header, whose end here takes little that nobody reads.
-    pub fn open_narrow(&self, who: &str) -> Judged<Session> {
+    /// Like [`Self::join`], with a socket that takes little that nobody reads.
+    pub fn join_narrow(&self, uid: &str) -> Judged<Session> {
         let tcp = self.target.connect_narrow().map_err(Stop::Inconclusive)?;
-        let shaken = self.shake(self.on(who, tcp)?, self.target.tls.clone())?;
-        let connection = shaken.map_err(|end| Stop::Inconclusive(format!("TLS: {end}")))?;
-        self.upgraded(connection)
-    }
-
-    /// The session on a connection with TLS.
-    fn upgraded(&self, connection: Connection) -> Judged<Session> {
-        match self.upgrade_on(connection, &self.upgrade_request()) {
-            Ok(Ok((session, _))) => Ok(session),
-            Ok(Err(response)) => {
-                let text = response.text();
-                let why = format!("no upgrade: {} {}", response.status, text.trim());
-                Err(Stop::Inconclusive(why))
-            }
-            Err(stop) => Err(stop.on_the_way()),
-        }
+        self.join_over(self.on(uid, tcp)?, uid, &self.channel)
     }
 
     /// How long so many bytes may take.
@@ -269,36 +238,48 @@ impl ServerTest {
 
     /// A session that has sent its header on the case's channel. Whether it has joined is not known yet.
     pub fn join(&self, uid: &str) -> Judged<Session> {
-        self.members_live()?;
-        let mut session = self.open(uid)?;
-        session.say(&self.header(uid))?;
-        Ok(session)
+        self.join_on(uid, &self.channel)
     }
 
     /// The same on another channel.
     pub fn join_on(&self, uid: &str, channel: &str) -> Judged<Session> {
-        self.members_live()?;
-        let mut session = self.open(uid)?;
-        session.is_on(channel);
-        session.say(&self.header_on(uid, channel))?;
-        Ok(session)
+        self.join_over(self.tcp(uid)?, uid, channel)
     }
 
     /// The same under this name in the transcript.
     pub fn join_as(&self, who: &str, uid: &str) -> Judged<Session> {
+        self.join_over(self.tcp(who)?, uid, &self.channel)
+    }
+
+    /// The same over this TCP connection.
+    pub(crate) fn join_over(
+        &self,
+        connection: Connection,
+        uid: &str,
+        channel: &str,
+    ) -> Judged<Session> {
         self.members_live()?;
-        let mut session = self.open(who)?;
-        session.say(&self.header(uid))?;
+        let mut session = self.open_on(connection)?;
+        session.is_on(channel);
+        session.say(&self.header_on(uid, channel))?;
         Ok(session)
     }
 
     /// Two members of the case's channel, `alice` and `bob`, that have heard all that there is to hear. One message of
     /// alice's, [`Self::HELLO`], is in the history.
     pub fn pair(&mut self) -> Judged<(Session, Session)> {
-        let mut alice = self.join("alice")?;
-        let mut bob = self.join("bob")?;
-        self.meet(&mut alice, &mut bob)?;
-        Ok((alice, bob))
+        self.pair_on(["alice", "bob"], &self.channel.clone())
+    }
+
+    /// The same with these uids on this channel.
+    pub fn pair_on(
+        &mut self,
+        [one, other]: [&str; 2],
+        channel: &str,
+    ) -> Judged<(Session, Session)> {
+        let (mut one, mut other) = (self.join_on(one, channel)?, self.join_on(other, channel)?);
+        self.meet(&mut one, &mut other)?;
+        Ok((one, other))
     }
 
     /// Waits until both are members by texts that were not said before: what one of them says is not taken for something
@@ -362,13 +343,6 @@ impl ServerTest {
         Ok(())
     }
 
-    /// A further member of the case's channel, that has heard all that there is to hear, and this one too.
-    pub fn joined(&mut self, uid: &str, other: &mut Session) -> Judged<Session> {
-        let mut session = self.join(uid)?;
-        self.acquaint(&mut session, other)?;
-        Ok(session)
-    }
-
     /// What bob says before a case begins: he has heard alice.
     pub const HERE: &str = "here";
 
@@ -390,22 +364,16 @@ impl ServerTest {
         self.told(from, to, &marker)
     }
 
-    /// The other hears nothing but what the one says now.
-    ///
-    /// # Errors
-    /// It hears something else, or not that.
-    pub fn nothing_but_fence(
-        &mut self,
-        from: &mut Session,
-        to: &mut Session,
-        instead: &str,
-    ) -> Judged {
-        let heard = self.fence(from, to)?;
-        holds(
-            heard.is_empty(),
-            format!("{} does not receive {instead}", to.who()),
-            crate::session::listed(&heard),
-        )
+    /// Each of two members hears nothing but what the other says now.
+    pub fn undisturbed(&mut self, one: &mut Session, other: &mut Session) -> Judged {
+        let mut heard = self.fence(one, other)?;
+        heard.extend(self.fence(other, one)?);
+        let expected = format!(
+            "{} and {} receive only what the other says",
+            one.who(),
+            other.who()
+        );
+        holds(heard.is_empty(), expected, listed(&heard))
     }
 
     /// What a new session of this uid is replayed, up to a marker that `speaker` says once it is there. The session stays.
@@ -416,13 +384,38 @@ impl ServerTest {
         let heard = self.told(speaker, &mut joiner, &marker)?;
         Ok((heard, joiner))
     }
+}
 
-    /// Sends a frame and waits until the server has closed the session with this code for it.
-    pub fn refused(&self, session: &mut Session, frame: &Frame, code: u16) -> Judged {
-        session.send(frame)?;
-        session.closed(code)?;
-        Ok(())
-    }
+/// A header of these names with this auth.
+pub(crate) fn header(uid: &str, channel: &str, auth: Option<&str>) -> String {
+    let auth = auth
+        .map(|auth| format!(r#","auth":{}"#, json!(auth)))
+        .unwrap_or_default();
+    format!(
+        r#"{{"uid":{},"channel":{}{auth}}}"#,
+        json!(uid),
+        json!(channel)
+    )
+}
+
+/// Does this to all of them at the same time, each in a thread.
+pub(crate) fn at_once<T: Send, R: Send>(
+    all: impl IntoIterator<Item = T>,
+    work: impl Fn(T) -> Judged<R> + Sync,
+) -> Judged<Vec<R>> {
+    let results: Vec<_> = thread::scope(|scope| {
+        let threads = Vec::from_iter(all.into_iter().map(|one| scope.spawn(|| work(one))));
+        threads.into_iter().map(|thread| thread.join()).collect()
+    });
+    let panicked = |_| {
+        Err(Stop::Inconclusive(
+            "a thread of the tester has panicked".into(),
+        ))
+    };
+    results
+        .into_iter()
+        .map(|result| result.unwrap_or_else(panicked))
+        .collect()
 }
 
 /// Sixteen hexadecimal digits that nobody else has drawn.
@@ -449,12 +442,10 @@ pub fn lasted(
         .saturating_sub(time / 10)
         .saturating_sub(Duration::from_millis(20));
     let most = time + time / 4 + patience;
-    if took >= least && took <= most {
-        return Ok(());
-    }
     let expected = format!("{what} after {:.1} s", time.as_secs_f32());
-    Err(Stop::fail(
+    holds(
+        (least..=most).contains(&took),
         expected,
         format!("after {:.1} s", took.as_secs_f32()),
-    ))
+    )
 }

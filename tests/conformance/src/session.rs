@@ -5,6 +5,7 @@ mod message;
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use crate::case::holds;
 use crate::connection::Connection;
 use crate::transcript::{Way, shown, shown_frame};
 use crate::wire::{Close, Decoder, End, Frame, Opcode, Piece, Read};
@@ -25,6 +26,18 @@ pub enum Event {
     Close(Close),
     /// The end of the connection.
     End(End),
+}
+
+impl Event {
+    /// Whether it ends the session: a close frame, or the end of the connection.
+    pub(crate) fn is_last(&self) -> bool {
+        matches!(self, Self::Close(_) | Self::End(_))
+    }
+
+    /// Whether it is neither a ping nor a pong, which may come at any time.
+    pub(crate) fn is_news(&self) -> bool {
+        !matches!(self, Self::Ping(_) | Self::Pong(_))
+    }
 }
 
 impl fmt::Display for Event {
@@ -63,8 +76,6 @@ pub struct Session {
     spoke: Instant,
     /// How long nothing was sent at most.
     silence: Duration,
-    /// When the latest frame was read.
-    heard: Instant,
     /// The payload of the latest ping.
     pub(crate) pinged_with: Vec<u8>,
 }
@@ -94,7 +105,6 @@ impl Session {
             dead_after: None,
             spoke: Instant::now(),
             silence: Duration::ZERO,
-            heard: Instant::now(),
             pinged_with: Vec::new(),
         }
     }
@@ -112,13 +122,6 @@ impl Session {
         self
     }
 
-    /// The same, and pings are not answered.
-    #[must_use]
-    pub fn silent(mut self) -> Self {
-        self.answers_pings = false;
-        self
-    }
-
     /// Takes the session for one on another channel, as to what reads as an announcement.
     pub fn is_on(&mut self, channel: &str) {
         self.channel = channel.to_owned();
@@ -128,12 +131,6 @@ impl Session {
     #[must_use]
     pub fn patience(&self) -> Duration {
         self.connection.patience
-    }
-
-    /// When the latest frame was read.
-    #[must_use]
-    pub fn heard_at(&self) -> Instant {
-        self.heard
     }
 
     /// What has to happen at once may take as long as this from now on.
@@ -167,26 +164,23 @@ impl Session {
 
     /// Sends a frame; masked if this is the client's end, and the frame says nothing else.
     pub fn send(&mut self, frame: &Frame) -> Judged {
-        let mut bytes = frame.clone();
-        bytes.masked &= self.is_client;
-        let told = shown_frame(frame);
-        self.speaks();
-        self.connection.send(&bytes.encode(), &told)
+        self.send_bytes(&self.encoded(frame), &shown_frame(frame))
     }
 
     /// Sends frames in one write.
     pub fn send_together(&mut self, frames: &[Frame]) -> Judged {
-        let mut bytes = Vec::new();
-        let mut told = Vec::new();
-        self.speaks();
-        for frame in frames {
-            let mut sent = frame.clone();
-            sent.masked &= self.is_client;
-            bytes.extend(sent.encode());
-            told.push(shown_frame(frame));
-        }
-        self.connection
-            .send(&bytes, &format!("{} (in one write)", told.join(", ")))
+        let bytes: Vec<_> = frames.iter().map(|frame| self.encoded(frame)).collect();
+        let told: Vec<_> = frames.iter().map(shown_frame).collect();
+        self.send_bytes(
+            &bytes.concat(),
+            &format!("{} (in one write)", told.join(", ")),
+        )
+    }
+
+    fn encoded(&self, frame: &Frame) -> Vec<u8> {
+        let mut frame = frame.clone();
+        frame.masked &= self.is_client;
+        frame.encode()
     }
 
     /// Sends a text message.
@@ -196,17 +190,9 @@ impl Session {
 
     /// Sends these bytes, whatever they are.
     pub fn send_bytes(&mut self, bytes: &[u8], what: &str) -> Judged {
-        self.speaks();
+        self.silence = self.silence.max(self.spoke.elapsed());
+        self.spoke = Instant::now();
         self.connection.send(bytes, what)
-    }
-
-    /// The same in this time.
-    ///
-    /// # Errors
-    /// The other end does not read all of it in this time.
-    pub fn send_bytes_within(&mut self, bytes: &[u8], what: &str, within: Duration) -> Judged {
-        self.speaks();
-        self.connection.send_within(bytes, what, within)
     }
 
     /// What comes next, or nothing in this time.
@@ -220,7 +206,6 @@ impl Session {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.decoder.next_piece() {
                 Ok(Some(Piece::Frame(frame))) => {
-                    self.heard = Instant::now();
                     if let Some(event) = self.take(frame)? {
                         return Ok(Some(event));
                     }
@@ -245,21 +230,19 @@ impl Session {
         }
     }
 
-    /// What comes next but pings, or nothing in this time.
-    pub fn next_but_pings(&mut self, within: Duration) -> Judged<Option<Event>> {
+    /// The next event for which this holds, or nothing in this time. Others are passed over.
+    pub(crate) fn next_that(
+        &mut self,
+        within: Duration,
+        mut is_it: impl FnMut(&Event) -> bool,
+    ) -> Judged<Option<Event>> {
         let deadline = Instant::now() + within;
         loop {
             match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::Ping(_)) => {}
+                Some(event) if !is_it(&event) => {}
                 other => return Ok(other),
             }
         }
-    }
-
-    /// Something is sent.
-    fn speaks(&mut self) {
-        self.silence = self.silence.max(self.spoke.elapsed());
-        self.spoke = Instant::now();
     }
 
     /// Goes on only if a session that means to answer pings was not closed because the tester did not get to it.
@@ -347,19 +330,12 @@ impl Session {
     }
 
     /// The next message. Pings and pongs are passed over.
-    ///
-    /// # Errors
-    /// What comes instead, or that nothing comes in time.
     pub fn message(&mut self, expected: &str) -> Judged<Message> {
-        let deadline = Instant::now() + self.patience();
-        let expected = || format!("{} receives {expected}", self.connection.who);
-        let expected = expected();
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::Message(message)) => return Ok(message),
-                Some(Event::Ping(_) | Event::Pong(_)) => {}
-                Some(other) => return Err(Stop::fail(expected, other.to_string())),
-                None => return Err(Stop::fail(expected, self.nothing())),
+        match self.next_that(self.patience(), Event::is_news)? {
+            Some(Event::Message(message)) => Ok(message),
+            other => {
+                let expected = format!("{} receives {expected}", self.who());
+                Err(missed(expected, other, self.patience()))
             }
         }
     }
@@ -371,21 +347,19 @@ impl Session {
 
     /// The next message is this one.
     pub fn hears_message(&mut self, message: &Message) -> Judged {
-        let expected = message.to_string();
-        let came = self.message(&expected)?;
-        if came.equals(message) {
-            return Ok(());
-        }
-        let expected = format!("{} receives {expected}", self.who());
-        Err(Stop::fail(expected, came.to_string()))
+        let came = self.message(&message.to_string())?;
+        holds(
+            came.equals(message),
+            format!("{} receives {message}", self.who()),
+            came.to_string(),
+        )
     }
 
     /// The next messages are these.
     pub fn hears_all(&mut self, messages: &[Message]) -> Judged {
-        for message in messages {
-            self.hears_message(message)?;
-        }
-        Ok(())
+        messages
+            .iter()
+            .try_for_each(|message| self.hears_message(message))
     }
 
     /// What comes before this text.
@@ -405,129 +379,80 @@ impl Session {
 
     /// Waits for a pong with this payload, and gives the messages that came before.
     pub fn pong(&mut self, payload: &[u8]) -> Judged<Vec<Message>> {
-        let deadline = Instant::now() + self.patience();
         let expected = format!("{} receives pong {}", self.who(), shown(payload));
         let (mut before, mut another) = (Vec::new(), None);
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::Pong(came)) if came == payload => return Ok(before),
+        let came = self.next_that(self.patience(), |event| {
+            match event {
+                Event::Pong(came) if came == payload => return true,
                 // Anybody may send one that nothing has asked for (RFC 6455, 5.5.3).
-                Some(Event::Pong(came)) => another = Some(came),
-                Some(Event::Message(message)) => before.push(message),
-                Some(Event::Ping(_)) => {}
-                Some(other) => return Err(Stop::fail(expected, other.to_string())),
-                None => {
-                    let came = match another {
-                        Some(other) => format!("pong {}, and no other", shown(&other)),
-                        None => self.nothing(),
-                    };
-                    return Err(Stop::fail(expected, came));
-                }
+                Event::Pong(_) => another = Some(event.clone()),
+                Event::Message(message) => before.push(message.clone()),
+                Event::Ping(_) | Event::Close(_) | Event::End(_) => {}
             }
+            event.is_last()
+        })?;
+        match (came, another) {
+            (Some(Event::Pong(_)), _) => Ok(before),
+            (None, Some(other)) => Err(Stop::fail(expected, format!("{other}, and no other"))),
+            (other, _) => Err(missed(expected, other, self.patience())),
         }
     }
 
     /// Waits for a ping.
-    pub fn ping(&mut self, within: Duration) -> Judged {
-        let deadline = Instant::now() + within;
-        let expected = format!("{} receives a ping", self.who());
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::Ping(_)) => return Ok(()),
-                Some(Event::Message(_) | Event::Pong(_)) => {}
-                Some(other) => return Err(Stop::fail(expected, other.to_string())),
-                None => {
-                    let came = format!("none within {:.1} s", within.as_secs_f32());
-                    return Err(Stop::fail(expected, came));
-                }
-            }
+    pub fn ping(&mut self) -> Judged {
+        let is_it = |event: &Event| matches!(event, Event::Ping(_)) || event.is_last();
+        match self.next_that(self.patience(), is_it)? {
+            Some(Event::Ping(_)) => Ok(()),
+            other => Err(missed(
+                format!("{} receives a ping", self.who()),
+                other,
+                self.patience(),
+            )),
         }
     }
 
     /// Waits for a close frame with this code. What else comes before is passed over.
-    ///
-    /// # Errors
-    /// Another code, the end of the connection without one, or nothing in time.
     pub fn closed(&mut self, code: u16) -> Judged<Close> {
-        self.closed_within(code, self.patience())
-    }
-
-    /// The same in this time.
-    pub fn closed_within(&mut self, code: u16, within: Duration) -> Judged<Close> {
         let expected = format!("{} is closed with {code}", self.who());
-        let close = self.close_frame(within, &expected)?;
-        match close.code == Some(code) {
-            true => Ok(close),
-            false => Err(Stop::fail(expected, close.to_string())),
-        }
+        let close = self.close_frame(&expected)?;
+        holds(close.code == Some(code), expected, close.to_string()).map(|()| close)
     }
 
     /// Waits for a close frame of any code.
-    ///
-    /// # Errors
-    /// The connection ends without one, or nothing comes in time.
-    pub fn close_frame(&mut self, within: Duration, expected: &str) -> Judged<Close> {
-        let deadline = Instant::now() + within;
-        let mut messages = 0_usize;
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::Close(close)) => return Ok(close),
-                Some(Event::Message(_)) => messages += 1,
-                Some(Event::Ping(_) | Event::Pong(_)) => {}
-                Some(Event::End(end)) => {
-                    return Err(Stop::fail(
-                        expected,
-                        format!("{end}, without a close frame"),
-                    ));
-                }
-                None => {
-                    let came = match messages {
-                        0 => format!("nothing within {:.1} s", within.as_secs_f32()),
-                        count => format!(
-                            "{count} messages and no close frame within {:.1} s",
-                            within.as_secs_f32()
-                        ),
-                    };
-                    return Err(Stop::fail(expected, came));
-                }
-            }
+    pub fn close_frame(&mut self, expected: &str) -> Judged<Close> {
+        match self.next_that(self.patience(), Event::is_last)? {
+            Some(Event::Close(close)) => Ok(close),
+            Some(end) => Err(Stop::fail(
+                expected,
+                format!("{end}, without a close frame"),
+            )),
+            None => Err(missed(expected, None::<Event>, self.patience())),
         }
     }
 
     /// Waits for the end of the connection. A close frame before it is passed over, a message is not.
-    ///
-    /// # Errors
-    /// A message comes, or no end in this time.
     pub fn ends(&mut self, within: Duration) -> Judged<End> {
-        let deadline = Instant::now() + within;
-        let expected = format!("{}'s connection ends", self.who());
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                Some(Event::End(end)) => return Ok(end),
-                Some(Event::Message(message)) => {
-                    return Err(Stop::fail(expected, message.to_string()));
-                }
-                Some(Event::Close(_) | Event::Ping(_) | Event::Pong(_)) => {}
-                None => {
-                    let came = format!("it is open after {:.1} s", within.as_secs_f32());
-                    return Err(Stop::fail(expected, came));
-                }
-            }
-        }
+        let is_it = |event: &Event| matches!(event, Event::End(_) | Event::Message(_));
+        let came = match self.next_that(within, is_it)? {
+            Some(Event::End(end)) => return Ok(end),
+            Some(message) => message.to_string(),
+            None => format!("it is open after {:.1} s", within.as_secs_f32()),
+        };
+        Err(Stop::fail(
+            format!("{}'s connection ends", self.who()),
+            came,
+        ))
     }
 
     /// For this time, nothing comes but pings, and pongs that nothing has asked for.
     pub fn hears_nothing(&mut self, time: Duration) -> Judged {
-        let deadline = Instant::now() + time;
-        loop {
-            match self.next(deadline.saturating_duration_since(Instant::now()))? {
-                None => return Ok(()),
-                Some(Event::Ping(_) | Event::Pong(_)) => {}
-                Some(other) => {
-                    let expected = format!("{} receives nothing", self.who());
-                    return Err(Stop::fail(expected, other.to_string()));
-                }
-            }
+        match self.next_that(time, Event::is_news)? {
+            None => Ok(()),
+            came => Err(missed(
+                format!("{} receives nothing", self.who()),
+                came,
+                time,
+            )),
         }
     }
 
@@ -535,7 +460,7 @@ impl Session {
     /// of no interest.
     pub fn leave(mut self) {
         if self.send(&Frame::close(1000, "")).is_ok() {
-            let _ = self.close_frame(self.patience(), "");
+            let _ = self.close_frame("");
         }
         self.connection.stream.finish();
     }
@@ -553,14 +478,7 @@ impl Session {
 
     /// Adds a line to the transcript.
     pub fn note(&self, what: &str) {
-        let Connection {
-            who, transcript, ..
-        } = &self.connection;
-        transcript.add(who, Way::Note, what);
-    }
-
-    fn nothing(&self) -> String {
-        format!("nothing within {:.1} s", self.patience().as_secs_f32())
+        self.connection.transcript.add(self.who(), Way::Note, what);
     }
 }
 
@@ -576,6 +494,16 @@ impl Stop {
             (stop, _) => stop,
         }
     }
+}
+
+/// The failure that something else has come than was expected, or nothing in this time.
+pub(crate) fn missed(
+    expected: impl Into<String>,
+    came: Option<impl fmt::Display>,
+    within: Duration,
+) -> Stop {
+    let nothing = format!("nothing within {:.1} s", within.as_secs_f32());
+    Stop::fail(expected, came.map_or(nothing, |came| came.to_string()))
 }
 
 fn not_rfc6455(what: &str) -> Stop {

@@ -67,6 +67,11 @@ impl Play<'_> {
             if is_skipped || is_announcement && !action.is("announcements") {
                 continue;
             }
+            let bytes = payload.as_ref().map_or(&[][..], |it| &it.payload);
+            if let Some(part) = action.forbidden_in(&[head.to_string().as_bytes(), bytes].concat())
+            {
+                return Err(format!("{who} receives {part:?} in {head} {payload:?}"));
+            }
             if pattern.matches(&head) && (!action.has_payload() || payload == Some(message(action)))
             {
                 self.links

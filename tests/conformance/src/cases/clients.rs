@@ -1,17 +1,17 @@
 //! Clients: the tester plays the server.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use data_encoding::BASE64;
-use serde_json::Value;
 
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::{ClientTest, header_of};
+use crate::process::broken;
 use crate::server_test::random_digits;
 use crate::session::{Event, Message, Session};
 use crate::target::hash;
 use crate::transcript::shown;
-use crate::wire::{Frame, Read};
+use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
     let mut cases = vec![
@@ -27,7 +27,7 @@ pub(super) fn cases() -> Vec<Case> {
         case("H1.8/client-repeated", repeated).title("no member of the header occurs twice"),
         case("H2.1/client-length", length)
             .title("a header with long names is at most 4096 bytes long"),
-        case("H3.1/client-at-once", at_once)
+        case("H3.1/client-at-once", |client| header(client).map(drop))
             .title("the header comes without anything else being said first"),
         case("H4.1/client-reserved", reserved).title("a client uses no reserved member"),
         case("A1.1/client-hash", auth).title("with a key, auth is the hash of the pair under it"),
@@ -49,33 +49,24 @@ pub(super) fn cases() -> Vec<Case> {
         case("K2.1/client-pong", pongs).title("a client answers pings while its user does nothing"),
         case("X2.1/client-answer", answers_close)
             .title("a client answers a close frame and sends nothing behind it"),
-        case("X2.2/client-lost", |client: &mut ClientTest| {
-            again_after(client, None)
-        })
-        .title("a client connects again when its connection is lost"),
+        case("X2.2/client-lost", |client| again_after(client, None))
+            .title("a client connects again when its connection is lost"),
         case("X2.2/client-unavailable", again_after_503).title("a client connects again after 503"),
         case("X2.3/client-waits", waits)
             .title("a client that is closed again and again waits longer and longer")
             .lasts(|_| Duration::from_secs(10)),
     ];
     for code in [1012, 4004, 4005, 4008] {
-        cases.push(
-            case(format!("X2.2/client-{code}"), move |client| {
-                again_after(client, Some(code))
-            })
-            .title(format!("a client connects again after {code}")),
-        );
+        let run = move |client: &mut _| again_after(client, Some(code));
+        let title = format!("a client connects again after {code}");
+        cases.push(case(format!("X2.2/client-{code}"), run).title(title));
     }
     for code in [1002, 1007, 1009, 4000, 4001, 4002, 4011] {
-        cases.push(
-            case(format!("X2.4/client-{code}"), move |client| {
-                stays_away(client, code)
-            })
-            .title(format!(
-                "a client does not connect again by itself after {code}"
-            ))
-            .lasts(|_| AWAY),
-        );
+        let case = case(format!("X2.4/client-{code}"), move |it| {
+            stays_away(it, code)
+        });
+        let title = format!("a client does not connect again by itself after {code}");
+        cases.push(case.title(title).lasts(|_| AWAY));
     }
     cases
 }
@@ -89,112 +80,72 @@ const AGAIN: Duration = Duration::from_secs(15);
 fn tls(client: &mut ClientTest) -> Judged {
     client.start()?;
     let patience = client.patience();
-    let connection = client.connection(patience)?;
-    let mut first = [0];
-    let tcp = connection.stream.tcp();
-    let set = tcp.set_read_timeout(Some(patience));
-    set.map_err(|error| Stop::Inconclusive(error.to_string()))?;
-    if !matches!(tcp.peek(&mut first), Ok(1)) {
-        return Err(Stop::fail("the client speaks TLS", "it says nothing"));
+    let accepted = client.process.connects(patience, "the client connects")?;
+    let (tcp, mut first) = (accepted.connection.stream.tcp(), [0; 64]);
+    tcp.set_read_timeout(Some(patience))
+        .map_err(broken("no timeout"))?;
+    match tcp.peek(&mut first).unwrap_or(0) {
+        0 => Err(Stop::fail("the client speaks TLS", "it says nothing")),
+        // A record of the handshake.
+        _ if first[0] == 0x16 => accepted.shake()?.request().map(drop),
+        count => Err(Stop::fail("the client speaks TLS", shown(&first[..count]))),
     }
-    if first[0] != 0x16 {
-        let mut connection = connection;
-        let mut bytes = [0; 64];
-        let came = match connection.stream.read(&mut bytes, patience) {
-            Read::Bytes(count) => shown(&bytes[..count]),
-            Read::Nothing => "nothing".into(),
-            Read::End(end) => end.to_string(),
-        };
-        return Err(Stop::fail("the client speaks TLS", came));
-    }
-    let mut connection = client.shake(connection)?;
-    client.request(&mut connection)?;
-    Ok(())
 }
 
 fn upgrade(client: &mut ClientTest) -> Judged {
     client.start()?;
-    let (_session, request) = client.session(client.patience())?;
-    let has = |name: &str, value: &str| {
-        request
-            .all(name)
-            .flat_map(|values| values.split(','))
-            .any(|came| came.trim().eq_ignore_ascii_case(value))
-    };
-    let key = request.all("Sec-WebSocket-Key").next().unwrap_or_default();
-    let is_key = BASE64
-        .decode(key.trim().as_bytes())
-        .is_ok_and(|bytes| bytes.len() == 16);
-    for (is_right, expected) in [
-        (request.method == "GET", "a GET"),
-        (request.version == "HTTP/1.1", "HTTP/1.1"),
-        (request.all("Host").count() == 1, "one field Host"),
-        (has("Upgrade", "websocket"), "Upgrade: websocket"),
-        (has("Connection", "upgrade"), "Connection: Upgrade"),
-        (
-            has("Sec-WebSocket-Version", "13"),
-            "Sec-WebSocket-Version: 13",
-        ),
-        (is_key, "Sec-WebSocket-Key with 16 bytes in base64"),
-    ] {
-        if !is_right {
-            let came = format!(
-                "{} {} {:?}",
-                request.method, request.version, request.fields
-            );
-            return Err(Stop::fail(expected, came));
-        }
-    }
-    Ok(())
+    let dial = client.dial(client.patience())?;
+    dial.asks_for_a_websocket()?;
+    let came = &format!("{:?}", dial.request.fields);
+    holds(
+        dial.request.all("Host").count() == 1,
+        "one field Host",
+        came,
+    )?;
+    let key = dial.request.all("Sec-WebSocket-Key").next();
+    let key = BASE64.decode(key.unwrap_or_default().trim().as_bytes());
+    let expected = "Sec-WebSocket-Key with 16 bytes in base64";
+    holds(key.is_ok_and(|key| key.len() == 16), expected, came)
 }
 
 fn offer(client: &mut ClientTest) -> Judged {
     client.start()?;
-    let (_session, request) = client.session(client.patience())?;
-    let offered: Vec<_> = request
-        .all("Sec-WebSocket-Protocol")
-        .flat_map(|value| value.split(','))
-        .map(str::trim)
-        .collect();
+    let request = client.dial(client.patience())?.request;
+    let lines = request.all("Sec-WebSocket-Protocol");
+    let offered = Vec::from_iter(lines.flat_map(|line| line.split(',')).map(str::trim));
+    let expected = "mles-websocket in Sec-WebSocket-Protocol";
     holds(
         offered.contains(&"mles-websocket"),
-        "mles-websocket in Sec-WebSocket-Protocol",
+        expected,
         format!("{offered:?}"),
     )
 }
 
 /// Starts the client, and gives its header as it came.
-fn header(client: &mut ClientTest) -> Judged<(Session, Message)> {
+fn header(client: &mut ClientTest) -> Judged<Message> {
     client.start()?;
-    let within = client.patience();
-    client.joiner(within)
-}
-
-/// The same, read.
-fn members_of(client: &mut ClientTest) -> Judged<(Session, Value)> {
-    let (session, message) = header(client)?;
-    let value = header_of(&message)?;
-    Ok((session, value))
+    Ok(client.joiner(client.patience())?.1)
 }
 
 fn first_is_text(client: &mut ClientTest) -> Judged {
-    let (_session, message) = header(client)?;
+    let message = header(client)?;
     holds(message.text, "a text frame first", message.to_string())
 }
 
 fn members(client: &mut ClientTest) -> Judged {
-    let (_session, value) = members_of(client)?;
-    is_pair(client, &value)
+    let message = header(client)?;
+    is_pair(client, &message)
 }
 
-fn is_pair(client: &ClientTest, value: &Value) -> Judged {
+fn is_pair(client: &ClientTest, header: &Message) -> Judged {
+    let value = header_of(header)?;
     for (name, given) in [("uid", &client.uid), ("channel", &client.channel)] {
-        if value[name] != given.as_str() {
-            return Err(Stop::fail(
-                format!("{name} is {given:?}"),
-                value[name].to_string(),
-            ));
-        }
+        let came = &value[name];
+        holds(
+            came == given,
+            format!("{name} is {given:?}"),
+            came.to_string(),
+        )?;
     }
     Ok(())
 }
@@ -204,12 +155,11 @@ fn names(client: &mut ClientTest) -> Judged {
     // Clients may drop white space and control characters at the ends.
     client.uid = "a\"b\\c/d\te\u{1f}f é 世界 \u{7f}\u{1f30d}".into();
     client.channel = format!("{{\"x\":1}}\n {digits}");
-    let (_session, value) = members_of(client)?;
-    is_pair(client, &value)
+    members(client)
 }
 
 fn repeated(client: &mut ClientTest) -> Judged {
-    let (_session, message) = header(client)?;
+    let message = header(client)?;
     let text = String::from_utf8_lossy(&message.payload);
     for name in ["uid", "channel", "auth"] {
         // The names that are given hold no such text.
@@ -225,28 +175,18 @@ fn length(client: &mut ClientTest) -> Judged {
     // Chat clients may refuse longer names of people.
     client.uid = "u".repeat(64);
     client.channel = format!("{digits}{}", "c".repeat(3736));
-    let (_session, message) = header(client)?;
+    let message = header(client)?;
     match message.payload.len() {
-        0..=4096 => is_pair(client, &header_of(&message)?),
+        0..=4096 => is_pair(client, &message),
         longer => Err(Stop::fail("at most 4096 bytes", format!("{longer} bytes"))),
     }
 }
 
-fn at_once(client: &mut ClientTest) -> Judged {
-    client.start()?;
-    let (mut session, _) = client.session(client.patience())?;
-    session.message("a header, before the client has heard anything")?;
-    Ok(())
-}
-
 fn reserved(client: &mut ClientTest) -> Judged {
-    let (_session, value) = members_of(client)?;
-    for name in [
-        "peer", "path", "have", "done", "turn", "probe", "max", "node", "seq", "ts",
-    ] {
-        if !value[name].is_null() {
-            return Err(Stop::fail(format!("no member {name}"), value.to_string()));
-        }
+    let value = header_of(&header(client)?)?;
+    for name in "peer path have done turn probe max node seq ts".split(' ') {
+        let expected = format!("no member {name}");
+        holds(value[name].is_null(), expected, value.to_string())?;
     }
     Ok(())
 }
@@ -254,23 +194,21 @@ fn reserved(client: &mut ClientTest) -> Judged {
 fn auth(client: &mut ClientTest) -> Judged {
     client.key = Some("the key of the channel's clients".into());
     client.uid = "Zoë".into();
-    let (_session, value) = members_of(client)?;
+    let value = header_of(&header(client)?)?;
     let right = expected_auth(client);
     let came = value["auth"].as_str().unwrap_or_default();
     let is_digits = (1..=16).contains(&came.len()) && came.bytes().all(|c| c.is_ascii_hexdigit());
+    let is_right = is_digits && u64::from_str_radix(came, 16) == Ok(right);
     holds(
-        is_digits && u64::from_str_radix(came, 16) == Ok(right),
+        is_right,
         format!("auth {right:016x}"),
         value["auth"].to_string(),
     )
 }
 
 fn expected_auth(client: &ClientTest) -> u64 {
-    hash(&[
-        &client.uid,
-        &client.channel,
-        client.key.as_deref().unwrap_or_default(),
-    ])
+    let key = client.key.as_deref().unwrap_or_default();
+    hash(&[&client.uid, &client.channel, key])
 }
 
 fn digits(client: &mut ClientTest) -> Judged {
@@ -283,30 +221,28 @@ fn digits(client: &mut ClientTest) -> Judged {
             break;
         }
     }
-    let (_session, value) = members_of(client)?;
+    let value = header_of(&header(client)?)?;
     let right = format!("{:016x}", expected_auth(client));
-    holds(
-        value["auth"] == right.as_str(),
-        format!("auth {right:?}"),
-        value["auth"].to_string(),
-    )
+    let came = &value["auth"];
+    holds(*came == right, format!("auth {right:?}"), came.to_string())
 }
 
 fn without_key(client: &mut ClientTest) -> Judged {
-    let (_session, value) = members_of(client)?;
-    let empty = format!("{:016x}", expected_auth(client));
-    let came = &value["auth"];
-    let is_right = match came.as_str() {
-        Some(text) => u64::from_str_radix(text, 16) == u64::from_str_radix(&empty, 16),
-        None => came.is_null() && value.get("auth").is_none(),
-    };
-    holds(is_right, format!("no auth, or {empty:?}"), came.to_string())
+    let value = header_of(&header(client)?)?;
+    let (empty, came) = (expected_auth(client), &value["auth"]);
+    let number = came.as_str().map(|text| u64::from_str_radix(text, 16));
+    let is_right = value.get("auth").is_none() || number == Some(Ok(empty));
+    holds(
+        is_right,
+        format!("no auth, or \"{empty:016x}\""),
+        came.to_string(),
+    )
 }
 
 fn history(client: &mut ClientTest) -> Judged {
     let mut session = client.member()?;
     session.send_together(&[
-        Frame::text(announcement("bob", &client.channel)),
+        Message::announcement("bob", &client.channel).frame(),
         Frame::text("an old message"),
         Frame::text("Grüße, 世界 \u{1f30d}"),
     ])?;
@@ -316,14 +252,9 @@ fn history(client: &mut ClientTest) -> Judged {
     client.prints("a new one")
 }
 
-/// The canonical form (J3.1) for names without anything to escape.
-fn announcement(uid: &str, channel: &str) -> String {
-    format!(r#"{{"uid":"{uid}","channel":"{channel}"}}"#)
-}
-
 fn recognises(client: &mut ClientTest) -> Judged {
     let mut session = client.member()?;
-    let announced = announcement("alice", &client.channel);
+    let announced = Message::announcement("alice", &client.channel);
     session.send_together(&[Frame::text("first"), Frame::text("second")])?;
     client.prints("first")?;
     client.prints("second")?;
@@ -334,7 +265,7 @@ fn recognises(client: &mut ClientTest) -> Judged {
     session.send_together(&[
         Frame::text("first"),
         Frame::text("second"),
-        Frame::text(announced),
+        announced.frame(),
         Frame::text(own.payload),
         Frame::text("third"),
     ])?;
@@ -374,19 +305,7 @@ fn empty(client: &mut ClientTest) -> Judged {
     session.say("")?;
     session.say("behind")?;
     // Whether it prints an empty line is its own affair.
-    loop {
-        match client.line(client.patience())? {
-            Some(line) if line == "behind" => return Ok(()),
-            Some(line) if line.trim().is_empty() => {}
-            Some(line) => return Err(Stop::fail("the client prints \"behind\"", line)),
-            None => {
-                return Err(Stop::fail(
-                    "the client prints \"behind\"",
-                    "nothing in time",
-                ));
-            }
-        }
-    }
+    client.prints_after("behind", |line| line.trim().is_empty())
 }
 
 fn large(client: &mut ClientTest) -> Judged {
@@ -410,8 +329,7 @@ fn pongs(client: &mut ClientTest) -> Judged {
 fn answers_close(client: &mut ClientTest) -> Judged {
     let mut session = client.member()?;
     session.send(&Frame::close(1012, "the server restarts"))?;
-    let patience = session.patience();
-    session.close_frame(patience, "the client answers the close frame")?;
+    session.close_frame("the client answers the close frame")?;
     match session.next(Duration::from_millis(200))? {
         None | Some(Event::End(_)) => Ok(()),
         Some(other) => Err(Stop::fail(
@@ -424,9 +342,8 @@ fn answers_close(client: &mut ClientTest) -> Judged {
 /// Closes a session as a server does.
 fn close(mut session: Session, code: u16) -> Judged {
     session.send(&Frame::close(code, "the tester closes the session"))?;
-    let patience = session.patience();
     // Whether it answers is the subject of another case.
-    let _ = session.close_frame(patience, "");
+    let _ = session.close_frame("");
     session.connection().stream.finish();
     Ok(())
 }
@@ -438,39 +355,20 @@ fn again_after(client: &mut ClientTest, code: Option<u16>) -> Judged {
         None => session.vanish(),
     }
     let (mut session, header) = client.joiner(AGAIN)?;
-    is_pair(client, &header_of(&header)?)?;
+    is_pair(client, &header)?;
     session.say("there again")?;
     client.prints("there again")
 }
 
 fn again_after_503(client: &mut ClientTest) -> Judged {
-    let session = client.member()?;
-    session.vanish();
-    let connection = client.connection(AGAIN)?;
-    let mut connection = client.shake(connection)?;
-    client.request(&mut connection)?;
-    let refusal =
-        crate::wire::Response::refusal(503, "The server has no room.\n").with("Retry-After", "1");
-    connection.send(&refusal.encode(), "503; Retry-After: 1")?;
-    connection.stream.finish();
-    client.joiner(AGAIN)?;
-    Ok(())
+    client.member()?.vanish();
+    client.dial(AGAIN)?.no_room()?;
+    client.joiner(AGAIN).map(drop)
 }
 
 fn waits(client: &mut ClientTest) -> Judged {
-    let session = client.member()?;
-    close(session, 1012)?;
-    let began = Instant::now();
-    let mut tries = 0;
-    loop {
-        let left = Duration::from_secs(10).saturating_sub(began.elapsed());
-        match client.any_connection(left)? {
-            None => break,
-            Some(_closed_at_once) => tries += 1,
-        }
-    }
-    client.note(format!("{tries} tries in 10 s"));
-    match tries {
+    close(client.member()?, 1012)?;
+    match client.process.tries(Duration::from_secs(10))? {
         0 => Err(Stop::fail("the client connects again", "not within 10 s")),
         1..=10 => Ok(()),
         more => Err(Stop::fail("at most 10 tries in 10 s", format!("{more}"))),
@@ -478,13 +376,8 @@ fn waits(client: &mut ClientTest) -> Judged {
 }
 
 fn stays_away(client: &mut ClientTest, code: u16) -> Judged {
-    let session = client.member()?;
-    close(session, code)?;
-    match client.any_connection(AWAY)? {
-        None => Ok(()),
-        Some(_) => Err(Stop::fail(
-            format!("the client does not connect again by itself after {code}"),
-            "it connects again",
-        )),
-    }
+    close(client.member()?, code)?;
+    let is_away = client.process.accept(AWAY)?.is_none();
+    let expected = format!("the client does not connect again by itself after {code}");
+    holds(is_away, expected, "it connects again")
 }

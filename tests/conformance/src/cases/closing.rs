@@ -3,12 +3,10 @@
 mod causes;
 mod connections;
 mod ends;
-mod http;
-mod order;
+mod sentences;
 mod shutdown;
 
-pub(crate) use causes::has_code_and_reason;
-pub(crate) use http::sentence;
+pub(crate) use sentences::{has_code_and_reason, sentence};
 
 use crate::case::Case;
 
@@ -16,8 +14,6 @@ pub(super) fn cases() -> Vec<Case> {
     [
         causes::cases(),
         ends::cases(),
-        http::cases(),
-        order::cases(),
         connections::cases(),
         shutdown::cases(),
     ]

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use serde_json::Value;
 
-use crate::case::{Case, Judged, Stop};
+use crate::case::{Case, Judged, Stop, holds};
 use crate::server_test::{ServerTest, random_digits};
-use crate::session::{Event, Message, Session};
+use crate::session::{Event, Message, Session, missed};
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -25,10 +25,10 @@ pub(super) fn random_letters(count: usize) -> String {
     letters
 }
 
-/// These frames, the first of a session, are accepted as the header of this uid on this channel.
+/// This frame, the first of a session, is accepted as the header of this uid on this channel.
 pub(super) fn accepted(
     test: &mut ServerTest,
-    frames: &[Frame],
+    frame: &Frame,
     uid: &str,
     channel: &str,
     what: &str,
@@ -36,7 +36,7 @@ pub(super) fn accepted(
     let mut watcher = test.open("watcher")?.hearing_announcements();
     watcher.say(&test.header_on("watcher", channel))?;
     let mut session = test.open("alice")?;
-    session.send_together(frames)?;
+    session.send(frame)?;
     is_accepted(test, &mut watcher, session, uid, channel, what)
 }
 
@@ -116,11 +116,8 @@ fn heard_behind(
             }
         }
         let time = if gone.is_some() { 20 } else { 1 };
-        match session.next(Duration::from_millis(time))? {
-            Some(end @ (Event::Close(_) | Event::End(_))) => {
-                return Err(Stop::fail(expected, end.to_string()));
-            }
-            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) | None => {}
+        if let Some(end) = session.next_that(Duration::from_millis(time), Event::is_last)? {
+            return Err(Stop::fail(expected, end.to_string()));
         }
         // It may have come before the member was one, and a history that keeps nothing does not tell it.
         if Instant::now() > again {
@@ -137,48 +134,21 @@ fn heard_behind(
     }
 }
 
-/// This frame, the first of a session, is refused: with which code is another clause's matter.
-pub(super) fn refused(test: &ServerTest, frame: &Frame, what: &str) -> Judged {
+/// This frame, the first of a session, is refused in whatever way. A code is given where it shows which of several things
+/// was looked at first: then a server that gives no code shows nothing.
+pub(super) fn refused(test: &ServerTest, frame: &Frame, code: Option<u16>, what: &str) -> Judged {
     let mut session = test.open("mallory")?;
     session.send(frame)?;
-    turned_away(&mut session, what)
-}
-
-/// The same where the code only shows which of several things was looked at first: a server that gives no code shows
-/// nothing.
-pub(super) fn refused_for(test: &ServerTest, frame: &Frame, code: u16, what: &str) -> Judged {
-    let mut session = test.open("mallory")?;
-    session.send(frame)?;
-    let expected = format!("{what} is refused: closed with {code}");
-    let deadline = Instant::now() + session.patience();
-    loop {
-        match session.next(deadline.saturating_duration_since(Instant::now()))? {
-            Some(Event::Close(close)) if close.code == Some(code) => return Ok(()),
-            Some(Event::Close(close)) if close.code.is_some() => {
-                return Err(Stop::fail(expected, close.to_string()));
-            }
-            Some(Event::Close(_) | Event::End(_)) => {
-                let why = "it is refused, but no code says for what";
-                return Err(Stop::Inconclusive(why.into()));
-            }
-            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) => {}
-            None => {
-                let came = format!("nothing within {:.1} s", session.patience().as_secs_f32());
-                return Err(Stop::fail(expected, came));
-            }
+    let with = code.map(|code| format!(" with {code}")).unwrap_or_default();
+    let expected = format!("{what} is refused: closed{with}");
+    match session.next_that(test.patience(), Event::is_last)? {
+        None => Err(missed(expected, None::<Event>, test.patience())),
+        Some(_) if code.is_none() => Ok(()),
+        Some(Event::Close(close)) if close.code.is_some() => {
+            holds(close.code == code, expected, close.to_string())
         }
-    }
-}
-
-/// The session is ended for what it has sent, in whatever way.
-pub(super) fn turned_away(session: &mut Session, what: &str) -> Judged {
-    let deadline = Instant::now() + session.patience();
-    let mut came = format!("nothing within {:.1} s", session.patience().as_secs_f32());
-    loop {
-        match session.next(deadline.saturating_duration_since(Instant::now()))? {
-            Some(Event::Close(_) | Event::End(_)) => return Ok(()),
-            Some(event) => came = event.to_string(),
-            None => return Err(Stop::fail(format!("{what} is refused: closed"), came)),
-        }
+        Some(_) => Err(Stop::Inconclusive(
+            "it is refused, but no code says for what".into(),
+        )),
     }
 }

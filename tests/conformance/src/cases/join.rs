@@ -1,6 +1,5 @@
 //! Join (client.md, section 5).
 
-mod announcement;
 mod canonical;
 mod pair;
 mod replay;
@@ -17,7 +16,6 @@ pub(super) fn cases() -> Vec<Case> {
         pair::cases(),
         replay::cases(),
         canonical::cases(),
-        announcement::cases(),
     ]
     .concat()
 }

@@ -1,12 +1,8 @@
 //! Messages (client.md, section 6).
 
-use std::thread;
-use std::time::Instant;
-
-use crate::case::{Case, Judged, Stop, case};
-use crate::server_test::ServerTest;
-use crate::session::{Event, Message, Session, listed};
-use crate::transcript::shown;
+use crate::case::{Case, Judged, Stop, case, holds};
+use crate::server_test::{ServerTest, at_once};
+use crate::session::{Event, Message, listed, missed};
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -35,48 +31,22 @@ fn one_order_for_all(test: &mut ServerTest) -> Judged {
     for member in [&mut alice, &mut carol, &mut dave] {
         member.until(&marker).map_err(Stop::on_the_way)?;
     }
-    let say = |from: &mut Session| -> Judged {
-        let name = from.who().to_owned();
-        (0..EACH).try_for_each(|number| from.say(&format!("{name} {number}")))
-    };
-    let said = thread::scope(|scope| {
-        let (a, b) = (
-            scope.spawn(|| say(&mut alice)),
-            scope.spawn(|| say(&mut bob)),
-        );
-        [
-            say(&mut carol),
-            a.join().unwrap_or(Ok(())),
-            b.join().unwrap_or(Ok(())),
-        ]
-    });
-    said.into_iter().collect::<Judged>()?;
+    at_once([&mut alice, &mut bob, &mut carol], |member| {
+        (0..EACH).try_for_each(|number| member.say(&format!("{} {number}", member.who())))
+    })?;
     // Dave hears them all, and the others hear the same without their own.
     let mut order = Vec::new();
     for _ in 0..EACH * 3 {
         order.push(dave.message("what the others have said")?);
     }
-    for name in ["alice", "bob", "carol"] {
-        let of = |message: &&Message| message.payload.starts_with(name.as_bytes());
-        let came = order.iter().filter(of).cloned().collect::<Vec<_>>();
-        let sent = (0..EACH).map(|number| Message::text(&format!("{name} {number}")));
-        if !came.iter().eq(&sent.collect::<Vec<_>>()) {
-            let expected = format!("dave receives what {name} has sent in its order");
-            return Err(Stop::fail(expected, listed(&came)));
-        }
-    }
     for member in [&mut alice, &mut bob, &mut carol] {
-        let name = member.who().to_owned();
-        let others = order
-            .iter()
-            .filter(|message| !message.payload.starts_with(name.as_bytes()));
-        for message in others {
-            let came = member.message("what the others have said")?;
-            if !came.equals(message) {
-                let expected = format!("{name} receives {message} next, as dave does");
-                return Err(Stop::fail(expected, came.to_string()));
-            }
-        }
+        let name = member.who();
+        let is_own = |message: &Message| message.payload.starts_with(name.as_bytes());
+        let (own, others): (Vec<_>, Vec<_>) = order.iter().cloned().partition(is_own);
+        let sent = (0..EACH).map(|number| Message::text(&format!("{name} {number}")));
+        let expected = format!("dave receives what {name} has sent in its order");
+        holds(own == Vec::from_iter(sent), expected, listed(&own))?;
+        member.hears_all(&others)?;
     }
     Ok(())
 }
@@ -86,26 +56,18 @@ fn several_pings(test: &mut ServerTest) -> Judged {
     let (mut alice, _bob) = test.pair()?;
     let pings: Vec<_> = (1..=COUNT).map(|number| Frame::ping([number])).collect();
     alice.send_together(&pings)?;
-    let expected = "pongs for some of the pings in their order, and for the latest";
-    let deadline = Instant::now() + test.patience();
     let mut latest = 0;
-    loop {
-        let event = alice.next(deadline.saturating_duration_since(Instant::now()))?;
-        let came = match &event {
-            Some(Event::Pong(payload)) => match payload.as_slice() {
-                [COUNT] => return Ok(()),
-                [number] if *number > latest && *number < COUNT => {
-                    latest = *number;
-                    continue;
-                }
-                other => format!("pong {} after that of ping {latest}", shown(other)),
-            },
-            Some(Event::Ping(_)) => continue,
-            Some(other @ (Event::Message(_) | Event::Close(_) | Event::End(_))) => {
-                other.to_string()
+    while latest < COUNT {
+        let came = alice.next_that(test.patience(), |event| !matches!(event, Event::Ping(_)))?;
+        latest = match &came {
+            Some(Event::Pong(it)) if it.len() == 1 && (latest + 1..=COUNT).contains(&it[0]) => {
+                it[0]
             }
-            None => format!("nothing after the pong for ping {latest}"),
+            _ => {
+                let expected = format!("a pong for one of the pings {} to {COUNT}", latest + 1);
+                return Err(missed(expected, came, test.patience()));
+            }
         };
-        return Err(Stop::fail(expected, came));
     }
+    Ok(())
 }

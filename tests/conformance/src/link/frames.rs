@@ -35,8 +35,8 @@ pub struct Handshake {
     pub uid: String,
     /// Any name.
     pub channel: String,
-    /// What is proved by it; left out if there is none.
-    pub auth: Option<String>,
+    /// What is proved by it.
+    pub auth: String,
     /// The nodes above.
     pub path: Vec<String>,
     /// The clock.
@@ -49,15 +49,8 @@ pub struct Handshake {
 
 impl fmt::Display for Handshake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            r#"{{"uid":"{}","channel":{}"#,
-            self.uid,
-            json!(self.channel)
-        )?;
-        if let Some(auth) = &self.auth {
-            write!(f, r#","auth":"{auth}""#)?;
-        }
+        let (uid, channel, auth) = (&self.uid, json!(self.channel), &self.auth);
+        write!(f, r#"{{"uid":"{uid}","channel":{channel},"auth":"{auth}""#)?;
         let (path, ts, max) = (json!(self.path), self.ts, self.max);
         write!(f, r#","peer":true,"path":{path},"ts":{ts},"max":{max}"#)?;
         if self.probe {
@@ -148,19 +141,6 @@ impl Heard {
     #[must_use]
     pub fn ts(&self) -> u64 {
         self.head["ts"].as_u64().unwrap_or_default()
-    }
-}
-
-/// Frames of a link as a person can read them.
-#[must_use]
-pub(crate) fn frames(heard: &[Heard]) -> String {
-    match heard {
-        [] => "nothing".into(),
-        heard => {
-            let shown: Vec<_> = heard.iter().take(8).map(Heard::to_string).collect();
-            let more = if heard.len() > 8 { " …" } else { "" };
-            format!("{}{more}", shown.join(", "))
-        }
     }
 }
 

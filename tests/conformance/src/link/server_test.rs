@@ -1,8 +1,9 @@
 //! Links as a case gets them.
 
-use super::{Link, random_uid};
-use crate::server_test::ServerTest;
+use super::{Kind, Link, random_uid};
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::Session;
+use crate::wire::{Request, Response};
 use crate::{Judged, Stop};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
@@ -14,16 +15,16 @@ impl ServerTest {
     /// The server takes no peers, or there is no connection with nonces.
     pub fn peer(&self, who: &str) -> Judged<Link> {
         let key = self.peer_key()?;
-        self.has_room_for_joins()?;
+        // Else joins are refused (C1.8).
+        let bytes = self.limits().history_bytes;
+        let why = format!(
+            "all histories have {bytes} bytes, which channels without any use up: no peer may join them then"
+        );
+        skip_if(bytes < 64 << 10, why)?;
         let dialer = random_uid();
-        let request = self.upgrade_request().with("Mles-Nonce", &dialer);
-        let (session, response) = match self.upgrade(who, &request).map_err(Stop::on_the_way)? {
-            Ok(upgraded) => upgraded,
-            Err(response) => {
-                let why = format!("no upgrade: {} {}", response.status, response.text().trim());
-                return Err(Stop::Inconclusive(why));
-            }
-        };
+        let (session, response) = self
+            .with_nonces(who, &[&dialer])
+            .map_err(Stop::on_the_way)?;
         let Some(acceptor) = response.field("Mles-Nonce") else {
             let why = "the server gives no nonce, as one that knows no peering";
             return Err(Stop::Inconclusive(why.into()));
@@ -32,16 +33,13 @@ impl ServerTest {
         Ok(Link::new(session, nonces, key, &self.channel))
     }
 
-    /// Goes on only if channels alone do not use up the byte budget: else joins are refused (C1.8).
-    fn has_room_for_joins(&self) -> Judged {
-        const LEAST: u64 = 64 << 10;
-        let bytes = self.limits().history_bytes;
-        match bytes >= LEAST {
-            true => Ok(()),
-            false => Err(Stop::Skip(format!(
-                "all histories have {bytes} bytes, which channels without any use up: no peer may join them then"
-            ))),
-        }
+    /// An upgrade whose request has a field for each of these nonces.
+    pub(crate) fn with_nonces(&self, who: &str, nonces: &[&str]) -> Judged<(Session, Response)> {
+        let with = |request: Request, nonce: &&str| request.with("Mles-Nonce", nonce);
+        self.upgrade(
+            self.tls(who)?,
+            &nonces.iter().fold(self.upgrade_request(), with),
+        )
     }
 
     /// A link, whose lower end the tester is.
@@ -128,19 +126,14 @@ impl ServerTest {
         }
     }
 
-    /// A link whose upper end the tester is, with this path, while the case is about it. Afterwards the server
-    /// is as it was: a root.
-    ///
-    /// # Errors
-    /// The server is no root, or does not let itself be turned; or what the case says.
-    pub fn beneath(
-        &mut self,
-        path: &[String],
-        judge: impl FnOnce(&mut Self, &mut Link) -> Judged,
-    ) -> Judged {
+    /// A link whose upper end the tester is, while the case is about it. Afterwards the server is as it was: a root.
+    pub fn beneath(&mut self, judge: impl FnOnce(&mut Self, &mut Link) -> Judged) -> Judged {
         self.is_root()?;
         let mut upstream = self.link("upstream")?;
-        upstream.turn(path).map_err(Stop::on_the_way)?;
+        upstream.say(upstream.turn_of(&[]))?;
+        let answer = upstream.until("the answer to its turn", |heard| heard.kind == Kind::Turn);
+        answer.map_err(Stop::on_the_way)?;
+        upstream.is_upper = true;
         let judged = judge(self, &mut upstream);
         upstream.leave();
         let restored = self.has_path(&[]).map_err(Stop::on_the_way);

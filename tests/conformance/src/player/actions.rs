@@ -4,9 +4,10 @@ use std::time::{Duration, Instant};
 
 use mles_cases::Item;
 
-use super::Player;
+use super::{Player, frames, no_player};
 use crate::case::holds;
 use crate::cases::{has_code_and_reason, is_accepted, lives};
+use crate::session::missed;
 use crate::wire::End;
 use crate::{Event, Judged, Message, ServerTest, Stop, listed};
 
@@ -15,14 +16,11 @@ impl Player<'_> {
         if let Some(play) = self.for_links(action) {
             return play(self, action);
         }
-        let (who, patience) = (&*action.who, self.patience);
+        let who = &*action.who;
+        let time = action.millis("for").unwrap_or_default();
         let from = action.text("from").unwrap_or_default();
         match &*action.verb {
-            "send" => {
-                let mut message = Message::binary(action.payload());
-                message.text = action.is_text();
-                self.receives(action, &message)
-            }
+            "send" => self.receives(action, &frames::message(action)),
             "quiet" => {
                 let marker = self.test.marker();
                 self.session(from)?.say(&marker)?;
@@ -31,21 +29,30 @@ impl Player<'_> {
             "hears" => check_skipped(action, &self.with_both(from, who, ServerTest::fence)?),
             "accepted" => self.accepted(action),
             "alive" => self.take(who).and_then(|session| lives(self.test, session)),
-            "ping" => self.session(who)?.ping(patience),
+            "ping" => self.pinged(who),
             "pong" => {
                 let before = self.session(who)?.pong(&action.payload())?;
                 let is_right = before.is_empty() || action.is("eventually");
                 holds(is_right, "nothing but the pong", listed(&before))
             }
-            "silent" => self
-                .session(who)?
-                .hears_nothing(action.millis("for").unwrap_or_default()),
+            "silent" => self.session(who)?.hears_nothing(time),
+            "stays" => {
+                let is_forbidden = |event: &Event| {
+                    event.is_last()
+                        || matches!(event, Event::Ping(_)) && action.flag("pings") == Some(false)
+                };
+                let came = self.session(who)?.next_that(time, is_forbidden)?;
+                came.map_or(Ok(()), |came| {
+                    Err(Stop::fail(
+                        format!("{who} stays undisturbed"),
+                        came.to_string(),
+                    ))
+                })
+            }
             "close" | "refused" => self.closed(action),
             "end" => self.ends(action),
             "response" => self.response(action),
-            verb => Err(Stop::Inconclusive(format!(
-                "no player for the action {verb}"
-            ))),
+            verb => Err(no_player(verb)),
         }
     }
 
@@ -61,11 +68,24 @@ impl Player<'_> {
                 return Ok(event);
             }
             if pause == left {
-                let came = format!("nothing within {:.1} s", self.patience.as_secs_f32());
-                return Err(Stop::fail(expected, came));
+                return Err(missed(expected, None::<Event>, self.patience));
             }
             self.unsent = self.repeated.clone().map(|(write, _)| write);
             self.flush()?;
+        }
+    }
+
+    /// A server may ping at other times too (K1.5), so a ping that is too early for the step is passed over.
+    fn pinged(&mut self, who: &str) -> Judged {
+        let expected = format!("{who} receives a ping");
+        let deadline = Instant::now() + self.patience;
+        let earliest = self.after.unwrap_or_default() * 9 / 10;
+        loop {
+            let event = self.next(who, deadline, &expected)?;
+            if matches!(event, Event::Ping(_)) && self.started.elapsed() >= earliest {
+                return Ok(());
+            }
+            holds(!event.is_last(), &*expected, event.to_string())?;
         }
     }
 

@@ -3,7 +3,7 @@
 use mles_cases::Item;
 
 use crate::wire::{Frame, Length, Opcode, head};
-use crate::{Session, shown, shown_frame};
+use crate::{Message, Session, shown, shown_frame};
 
 /// Bytes, and their description for the transcript.
 type Encoded = (Vec<u8>, String);
@@ -39,6 +39,14 @@ pub(super) fn encode(event: &Item, session: Option<&Session>) -> Option<Encoded>
         ),
         _ => return None,
     })
+}
+
+/// The payload of an event or action.
+pub(super) fn message(item: &Item) -> Message {
+    Message {
+        text: item.is_text(),
+        ..Message::binary(item.payload())
+    }
 }
 
 pub(super) fn text(text: &str) -> Encoded {

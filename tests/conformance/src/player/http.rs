@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{Player, not_open};
 use crate::case::holds;
 use crate::cases::sentence;
-use crate::wire::Response;
+use crate::wire::{Request, Response};
 use crate::{Judged, Stop};
 
 impl Player<'_> {
@@ -24,6 +24,9 @@ impl Player<'_> {
             request
                 .fields
                 .extend(lines.into_iter().map(|line| (name.into(), line)));
+        }
+        if let Some(size) = event.small("size") {
+            request = padded(request, size);
         }
         let bytes = match event.text("text") {
             Some(_) => event.payload(),
@@ -65,6 +68,23 @@ impl Player<'_> {
             self.requests.insert(who, (connection, request));
         }
         Ok(())
+    }
+}
+
+/// The request with further fields, so that its head has so many bytes.
+fn padded(mut request: Request, length: usize) -> Request {
+    const FIELD: usize = 1000;
+    // A field costs its name, its value, and four bytes more.
+    let own = "X-Padding".len() + 4;
+    loop {
+        let missing = length.saturating_sub(request.encode().len());
+        let value = match missing {
+            0 => return request,
+            short if short <= FIELD + own => short.saturating_sub(own),
+            // What is left is enough for a field of its own.
+            more => FIELD.min(more - 2 * own),
+        };
+        request = request.with("X-Padding", &"p".repeat(value));
     }
 }
 

@@ -3,10 +3,11 @@
 use mles_cases::Item;
 use serde_json::json;
 
+use super::frames::message;
 use super::{Player, not_open};
 use crate::case::holds;
 use crate::wire::{Frame, Opcode};
-use crate::{Heard, Judged, Kind, Link, Message, Stop, clock, header_of};
+use crate::{Heard, Judged, Kind, Link, Stop, clock};
 
 impl Player<'_> {
     /// The function that plays an item, if that is in this module.
@@ -19,6 +20,9 @@ impl Player<'_> {
             "dial" => Self::dial,
             "undialed" => Self::undialed,
             "hears" if self.links.contains_key(item.text("from")?) => Self::hears_link,
+            "stays" if self.links.contains_key(&item.who) && item.flag("pings").is_none() => {
+                Self::link_stays
+            }
             "frame" | "closes" if self.dialer.is_some() => Self::sends,
             _ => return None,
         })
@@ -87,7 +91,7 @@ impl Player<'_> {
         link.mine.clone_from(&pattern.channels);
         link.hears_paths = pattern.kind == Kind::Path;
         link.hears_announcements = action.is("announcements");
-        let (_, heard) = link.until(&expected, |heard| {
+        let (skipped, heard) = link.until(&expected, |heard| {
             !action.is("eventually") || matches(heard)
         })?;
         holds(
@@ -95,8 +99,21 @@ impl Player<'_> {
             format!("{} receives {expected}", action.who),
             heard.to_string(),
         )?;
+        for frame in skipped.iter().chain([&heard]) {
+            let payload = frame.payload.as_ref().map_or(&[][..], |it| &it.payload);
+            if let Some(part) = action.forbidden_in(&[frame.text.as_bytes(), payload].concat()) {
+                let expected = format!("{} receives nothing with {part:?}", action.who);
+                return Err(Stop::fail(expected, frame.to_string()));
+            }
+        }
         self.peers.received(action, heard.head, clock());
         Ok(())
+    }
+
+    /// Unlike a session, a link answers the joins of other channels meanwhile.
+    fn link_stays(&mut self, action: &Item) -> Judged {
+        self.link(&action.who)?
+            .stays(action.millis("for").unwrap_or_default())
     }
 
     fn probed(&mut self, action: &Item) -> Judged {
@@ -125,21 +142,21 @@ impl Player<'_> {
     }
 
     fn dial(&mut self, action: &Item) -> Judged {
-        let (who, entry) = (&action.who, action.small("entry").unwrap_or(0));
+        let (who, entry) = (&action.who, action.small("entry").unwrap_or(0_usize));
         self.forget(who);
         let dialer = self.dialer.as_mut().ok_or_else(no_lists)?;
-        self.peers.values.set("address", json!(dialer.url(entry)));
+        self.peers
+            .values
+            .set("address", json!(dialer.urls.get(entry)));
         let dial = dialer.dial_to(entry, self.patience)?;
         if action.is("full") {
-            dialer.no_room(dial)?;
-        } else if dialer.is_peer(entry) {
-            let mut link = dialer.upgrade(dial, true)?;
+            dial.no_room()?;
+        } else if entry < dialer.uids.len() {
+            let mut link = dialer.upgrade(dial)?;
             link.is_upper = true;
             self.add_link(who, link);
         } else {
-            let mut session = dialer.session(dial)?;
-            header_of(&session.message("a header")?)?;
-            session.hears_announcements = false;
+            let (session, _) = dialer.bridge(dial)?;
             self.sessions.insert(who.clone(), session);
         }
         Ok(())
@@ -172,11 +189,4 @@ impl Player<'_> {
 
 fn no_lists() -> Stop {
     Stop::Inconclusive("the case is wrong: without \"lists\" the server dials nobody".into())
-}
-
-fn message(item: &Item) -> Message {
-    Message {
-        text: item.is_text(),
-        ..Message::binary(item.payload())
-    }
 }

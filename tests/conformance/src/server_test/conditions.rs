@@ -10,11 +10,16 @@ use crate::wire::Response;
 pub(crate) const NO_PEERS: &str =
     "the server takes no peers, or it was not said that it does (--peer-key-file, --peering)";
 
+/// Skips the case if this is so.
+pub(crate) fn skip_if(is_so: bool, why: impl Into<String>) -> Judged {
+    match is_so {
+        true => Err(Stop::Skip(why.into())),
+        false => Ok(()),
+    }
+}
+
 impl ServerTest {
-    /// The key of the server's clients.
-    ///
-    /// # Errors
-    /// It has none: the case is skipped.
+    /// The key of the server's clients. Without one the case is skipped.
     pub fn key(&self) -> Judged<String> {
         let key = self.target.key.clone();
         key.ok_or_else(|| {
@@ -22,21 +27,7 @@ impl ServerTest {
         })
     }
 
-    /// Goes on only if the server has no key.
-    ///
-    /// # Errors
-    /// It has one: the case is skipped.
-    pub fn no_key(&self) -> Judged {
-        match self.target.key {
-            None => Ok(()),
-            Some(_) => Err(Stop::Skip("the server has a key".into())),
-        }
-    }
-
-    /// The key of the server's peers, or the empty text.
-    ///
-    /// # Errors
-    /// The server takes no peers: the case is skipped.
+    /// The key of the server's peers, or the empty text. If it takes no peers, the case is skipped.
     pub fn peer_key(&self) -> Judged<String> {
         let key = self.target.peer_key.clone();
         key.ok_or_else(|| Stop::Skip(NO_PEERS.into()))
@@ -44,12 +35,9 @@ impl ServerTest {
 
     /// Skips the case if a server that takes few sessions answers that it is full.
     pub(crate) fn has_room(&self, response: &Response) -> Judged {
-        match response.status == 503 && self.limits().takes_few_sessions() {
-            false => Ok(()),
-            true => Err(Stop::Skip(
-                "the server has as many sessions as it takes (max-sessions)".into(),
-            )),
-        }
+        let why = "the server has as many sessions as it takes (max-sessions)";
+        let is_full = response.status == 503 && self.limits().takes_few_sessions();
+        skip_if(is_full, why)
     }
 
     /// The bytes of history that a channel of the case can rely on.
@@ -63,65 +51,45 @@ impl ServerTest {
     }
 
     /// Goes on only if a channel's history keeps so many small messages, and so many bytes.
-    ///
-    /// # Errors
-    /// It keeps less: the case is skipped.
     pub fn keeps(&self, messages: u64, bytes: u64) -> Judged {
         // What an entry costs besides (M3.5).
-        match self.limits().limit >= messages && self.history_bytes() >= bytes + messages * 256 {
-            true => Ok(()),
-            false => Err(Stop::Skip(format!(
-                "the histories of the server keep less than {messages} messages of {bytes} bytes together"
-            ))),
-        }
+        let fits =
+            self.limits().limit >= messages && self.history_bytes() >= bytes + messages * 256;
+        let why = format!(
+            "the histories of the server keep less than {messages} messages of {bytes} bytes together"
+        );
+        skip_if(!fits, why)
     }
 
     /// Goes on only if a member is there for long enough that the tester can attend to several.
-    ///
-    /// # Errors
-    /// It is taken for dead before: the case is skipped.
     pub(crate) fn members_live(&self) -> Judged {
         const LEAST: Duration = Duration::from_millis(250);
         let interval = self.limits().ping_interval;
-        match interval >= LEAST {
-            true => Ok(()),
-            false => Err(Stop::Skip(format!(
-                "members are taken for dead after {} ms (ping-interval), too soon for the tester to attend to several",
-                (interval * 4).as_millis()
-            ))),
-        }
+        let why = format!(
+            "members are taken for dead after {} ms (ping-interval), too soon for the tester to attend to several",
+            (interval * 4).as_millis()
+        );
+        skip_if(interval < LEAST, why)
     }
 
     /// Goes on only if there is time to take a replay of so many bytes, at a rate that is usual.
-    ///
-    /// # Errors
-    /// There is not: the case is skipped.
     pub fn replays_have_time(&self, bytes: u64) -> Judged {
         const A_MILLISECOND: u64 = 8 << 10;
-        let time = self.limits().replay_timeout;
-        match time >= Duration::from_millis(bytes / A_MILLISECOND) {
-            true => Ok(()),
-            false => Err(Stop::Skip(format!(
-                "a replay has to be taken in {} ms (replay-timeout), too little for {bytes} bytes",
-                time.as_millis()
-            ))),
-        }
+        let millis = self.limits().replay_timeout.as_millis();
+        let why = format!(
+            "a replay has to be taken in {millis} ms (replay-timeout), too little for {bytes} bytes"
+        );
+        skip_if(millis < u128::from(bytes / A_MILLISECOND), why)
     }
 
     /// Goes on only if there is time to send a header.
-    ///
-    /// # Errors
-    /// There is not: the case is skipped.
     pub(super) fn headers_have_time(&self) -> Judged {
-        const LEAST: Duration = Duration::from_millis(500);
-        let time = self.limits().header_timeout;
-        match time >= LEAST {
-            true => Ok(()),
-            false => Err(Stop::Skip(format!(
-                "a header has {} ms (header-timeout), too little for the tester to do something else meanwhile",
-                time.as_millis()
-            ))),
-        }
+        const LEAST: u128 = 500;
+        let millis = self.limits().header_timeout.as_millis();
+        let why = format!(
+            "a header has {millis} ms (header-timeout), too little for the tester to do something else meanwhile"
+        );
+        skip_if(millis < LEAST, why)
     }
 
     /// Whether what is said may be gone before somebody who joins meanwhile is a member: so little is kept, or so little

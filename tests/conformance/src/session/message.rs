@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::transcript::shown;
 use crate::wire::{Frame, Opcode};
@@ -39,6 +39,11 @@ impl Message {
         }
     }
 
+    /// A binary message of this length.
+    pub(crate) fn filler(length: u64) -> Self {
+        Self::binary(vec![7; length as usize])
+    }
+
     /// It as one frame.
     #[must_use]
     pub fn frame(&self) -> Frame {
@@ -53,8 +58,12 @@ impl Message {
     /// The announcement of a uid on a channel: the canonical form (J3.1, J3.2).
     #[must_use]
     pub fn announcement(uid: &str, channel: &str) -> Self {
-        let (uid, channel) = (escaped(uid), escaped(channel));
-        Self::text(&format!(r#"{{"uid":"{uid}","channel":"{channel}"}}"#))
+        // A test with the vectors shows that `serde_json` escapes as J3.2 says.
+        Self::text(&format!(
+            r#"{{"uid":{},"channel":{}}}"#,
+            json!(uid),
+            json!(channel)
+        ))
     }
 
     /// Whether type and payload are the same, in however many frames it came.
@@ -83,36 +92,17 @@ impl fmt::Display for Message {
     }
 }
 
-/// Several messages as a person can read them.
+/// Several messages or frames as a person can read them.
 #[must_use]
-pub fn listed(messages: &[Message]) -> String {
+pub fn listed(messages: &[impl fmt::Display]) -> String {
     const MOST: usize = 8;
     if messages.is_empty() {
         return "nothing".into();
     }
-    let shown = messages.iter().take(MOST).map(Message::to_string);
+    let shown = messages.iter().take(MOST).map(ToString::to_string);
     let mut text = shown.collect::<Vec<_>>().join(", ");
     if messages.len() > MOST {
         text.push_str(&format!(" … ({} messages)", messages.len()));
-    }
-    text
-}
-
-/// A name as it stands in the canonical form (J3.2).
-fn escaped(name: &str) -> String {
-    let mut text = String::new();
-    for character in name.chars() {
-        match character {
-            '"' => text.push_str("\\\""),
-            '\\' => text.push_str("\\\\"),
-            '\u{8}' => text.push_str("\\b"),
-            '\u{c}' => text.push_str("\\f"),
-            '\n' => text.push_str("\\n"),
-            '\r' => text.push_str("\\r"),
-            '\t' => text.push_str("\\t"),
-            '\0'..' ' => text.push_str(&format!("\\u{:04x}", u32::from(character))),
-            other => text.push(other),
-        }
     }
     text
 }

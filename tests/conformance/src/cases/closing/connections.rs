@@ -1,13 +1,13 @@
-//! Connections that become no sessions (client.md, X1.10 and X1.12 to X1.14).
+//! Connections that become no sessions (client.md, X1.10, X1.12 to X1.14, and X1.17).
 
 use std::time::{Duration, Instant};
 
-use super::http::is_answered;
+use super::sentence;
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
 use crate::connection::Connection;
-use crate::server_test::{ServerTest, lasted};
+use crate::server_test::{ServerTest, lasted, random_digits, skip_if};
 use crate::transcript::shown;
-use crate::wire::{End, Response, hello};
+use crate::wire::{End, Request, Response, hello};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
@@ -30,49 +30,58 @@ pub(super) fn cases() -> Vec<Case> {
         .title("a connection whose TLS handshake has begun, and is not completed, is just closed")
         .lasts(|limits| limits.handshake_timeout)
         .connections(1),
-        case("X1.14/plain-http", plain_http)
+        case("X1.14/plain-http", |test| plain(test, &test.plain_request()))
             .title("a plain HTTP request is answered with a plain 400 that says that the port speaks TLS"),
-        case("X1.14/plain-upgrade", |test| {
-            let request = test.upgrade_request().encode();
-            plain(test, &request)
-        })
-        .title("an upgrade over plain HTTP is answered with a plain 400 that says that the port speaks TLS"),
-        case("X1.14/neither", neither)
-            .title("what is neither TLS nor HTTP ends the connection, and has no other effect"),
+        case("X1.14/plain-upgrade", |test| plain(test, &test.upgrade_request()))
+            .title("an upgrade over plain HTTP is answered with a plain 400 that says that the port speaks TLS"),
+        case("X1.17/room-last", room_last)
+            .title("a server without room for a session has its other reasons first")
+            .connections(MOST + 2)
+            .isolation(Isolation::Disruptive),
     ]
 }
 
 /// How many connections there may be for a case to fill the server with them.
-pub(super) const MOST: usize = 300;
+const MOST: usize = 300;
 
 /// How many connections that are no sessions a server takes by default, if it limits them.
 const FILELIMIT: u64 = 256;
 
-fn as_many_as_it_takes(test: &mut ServerTest) -> Judged {
-    let (_sessions, mut connection, response) = one_too_many(test)?;
-    is_answered(&mut connection, &response, 503, test.patience())?;
-    let again = response.field("Retry-After").unwrap_or("none");
-    match again.trim().parse::<u64>() {
-        Ok(_) => Ok(()),
-        Err(_) => Err(Stop::fail(
-            "503 with Retry-After in seconds",
-            format!("Retry-After: {again}"),
-        )),
-    }
+fn has_status(response: &Response, status: u16) -> Judged {
+    let came = format!("{} {}", response.status, response.text().trim());
+    holds(response.status == status, format!("status {status}"), came)
 }
 
-/// So many sessions that the server takes no more.
-///
-/// # Errors
-/// It cannot be brought so far.
-pub(super) fn full(test: &ServerTest) -> Judged<Vec<Connection>> {
-    let (sessions, _, response) = one_too_many(test).map_err(Stop::on_the_way)?;
-    match response.status {
-        503 => Ok(sessions),
-        other => Err(Stop::Inconclusive(format!(
-            "a session too many is refused with {other}"
-        ))),
+/// With this status, a sentence, and the end of the connection. Gives the sentence.
+fn is_answered(connection: &mut Connection, response: &Response, status: u16) -> Judged<String> {
+    has_status(response, status)?;
+    let text = sentence(response)?;
+    connection.rest(connection.patience).map(|_| text)
+}
+
+fn as_many_as_it_takes(test: &mut ServerTest) -> Judged {
+    let (_sessions, mut connection, response) = one_too_many(test)?;
+    is_answered(&mut connection, &response, 503)?;
+    let again = response.field("Retry-After").unwrap_or("none");
+    let (is_number, came) = (
+        again.trim().parse::<u64>().is_ok(),
+        format!("Retry-After: {again}"),
+    );
+    holds(is_number, "503 with Retry-After in seconds", came)
+}
+
+fn room_last(test: &mut ServerTest) -> Judged {
+    let (_sessions, _, response) = one_too_many(test).map_err(Stop::on_the_way)?;
+    has_status(&response, 503).map_err(Stop::on_the_way)?;
+    let version = test
+        .upgrade_request()
+        .replace("Sec-WebSocket-Version", "12");
+    let token = test.upgrade_request().without("Sec-WebSocket-Protocol");
+    let nowhere = test.plain_request().at(&format!("/{}", random_digits()));
+    for (request, status) in [(version, 426), (token, 400), (nowhere, 404)] {
+        has_status(&test.tls("client")?.request(&request)?, status)?;
     }
+    Ok(())
 }
 
 /// So many sessions that an upgrade is refused, and its connection and answer.
@@ -84,31 +93,25 @@ fn one_too_many(test: &ServerTest) -> Judged<(Vec<Connection>, Connection, Respo
     };
     let per_source = test.limits().per_ip_limit;
     let is_near = test.target().is_near();
-    if most > MOST as u64 || per_source.is_some_and(|limit| !is_near && most >= limit) {
-        return Err(Stop::Skip(format!(
-            "the server takes {most} sessions, more than can be opened"
-        )));
-    }
+    let why = format!("the server takes {most} sessions, more than can be opened");
+    let are_too_many =
+        most > MOST as u64 || per_source.is_some_and(|limit| !is_near && most >= limit);
+    skip_if(are_too_many, why)?;
     let mut sessions = Vec::new();
     let request = test.upgrade_request();
     loop {
         let mut connection = test.tls(&format!("client {}", sessions.len()))?;
         let response = connection.request(&request).map_err(Stop::on_the_way)?;
-        if response.status == 101 {
-            sessions.push(connection);
-            if sessions.len() as u64 > most {
-                return Err(Stop::fail(
-                    format!("the upgrade is refused while there are {most} sessions"),
-                    "101",
-                ));
+        if response.status != 101 {
+            if sessions.is_empty() {
+                let why = format!("no session: {} {}", response.status, response.text());
+                return Err(Stop::Inconclusive(why));
             }
-            continue;
+            return Ok((sessions, connection, response));
         }
-        if sessions.is_empty() {
-            let why = format!("no session: {} {}", response.status, response.text());
-            return Err(Stop::Inconclusive(why));
-        }
-        return Ok((sessions, connection, response));
+        sessions.push(connection);
+        let expected = format!("the upgrade is refused while there are {most} sessions");
+        holds(sessions.len() as u64 <= most, expected, "101")?;
     }
 }
 
@@ -166,53 +169,21 @@ fn no_handshake(test: &ServerTest, bytes: &[u8]) -> Judged {
         connection.send(bytes, &format!("{} bytes of a hello of TLS", bytes.len()))?;
     }
     let (came, _) = connection.rest(time * 5 / 4 + test.patience())?;
-    lasted(
-        began,
-        Instant::now(),
-        time,
-        test.patience(),
-        "the end of the connection",
-    )?;
-    holds(
-        came.is_empty(),
-        "the connection is just closed",
-        shown(&came),
-    )
+    let (now, patience) = (Instant::now(), test.patience());
+    lasted(began, now, time, patience, "the end of the connection")?;
+    let expected = "the connection is just closed";
+    holds(came.is_empty(), expected, shown(&came))
 }
 
-fn plain_http(test: &mut ServerTest) -> Judged {
-    let request = test.plain_request().encode();
-    plain(test, &request)
-}
-
-fn plain(test: &ServerTest, request: &[u8]) -> Judged {
+fn plain(test: &ServerTest, request: &Request) -> Judged {
     let mut connection = test.tcp("client")?;
-    connection.send(request, &shown(request))?;
-    let response = connection.response(test.patience())?;
-    let text = is_answered(&mut connection, &response, 400, test.patience())?;
-    let lower = text.to_lowercase();
+    let response = connection.request(request)?;
+    let text = is_answered(&mut connection, &response, 400)?;
+    let has = |word| text.to_lowercase().contains(word);
+    let says_so = ["tls", "ssl", "https", "wss"].into_iter().any(has);
     holds(
-        ["tls", "ssl", "https", "wss"]
-            .iter()
-            .any(|word| lower.contains(word)),
+        says_so,
         "a sentence that says that the port speaks TLS",
         text,
     )
-}
-
-fn neither(test: &mut ServerTest) -> Judged {
-    let (mut alice, mut bob) = test.pair()?;
-    let late = test.limits().handshake_timeout * 5 / 4 + test.patience();
-    let some: [&[u8]; 3] = [
-        &[0; 64],
-        &[0xff; 64],
-        b"\x00\x01\x02\x03neither of them, at some length\n",
-    ];
-    for bytes in some {
-        let mut connection = test.tcp("client")?;
-        connection.send(bytes, &shown(bytes))?;
-        connection.rest(late)?;
-    }
-    test.nothing_but_fence(&mut alice, &mut bob, "anything of it")?;
-    test.nothing_but_fence(&mut bob, &mut alice, "anything of it")
 }

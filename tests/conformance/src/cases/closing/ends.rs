@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::case::{Case, Judged, Stop, case};
-use crate::cases::slow::stall::{Stall, certain, giant};
+use crate::cases::slow::stall::{GIANT, Stall};
 use crate::server_test::ServerTest;
 use crate::session::Event;
 use crate::wire::Frame;
@@ -26,12 +26,7 @@ pub(super) fn cases() -> Vec<Case> {
 const ANSWER: Duration = Duration::from_secs(5);
 
 fn ahead_of_the_outbox(test: &mut ServerTest) -> Judged {
-    let giant = giant(test)?;
-    let mut stall = Stall::open(test)?;
-    let waits = (test.limits().outbox / 8).clamp(100, 100_000);
-    for length in [giant, waits, waits, waits] {
-        stall.tell(length).map_err(Stop::on_the_way)?;
-    }
+    let mut stall = Stall::behind_a_giant(test, &Stall::three_that_fit(test))?;
     stall
         .alice
         .send(&Frame::close(1000, ""))
@@ -39,56 +34,37 @@ fn ahead_of_the_outbox(test: &mut ServerTest) -> Judged {
     // That it has come in: her place is free at once (L1.1).
     let mut again = test.join_as("alice again", "alice")?;
     again.say("alice is back").map_err(Stop::on_the_way)?;
-    stall
-        .carol
-        .until("alice is back")
-        .map_err(Stop::on_the_way)?;
+    let back = stall.carol.until("alice is back");
+    back.map_err(Stop::on_the_way)?;
     let drained = stall.read(test)?;
-    if drained.loads <= 1 && drained.close.is_some() {
+    if drained.loads <= 1 && drained.close().is_some() {
         return Ok(());
     }
-    let stop = Stop::fail(
-        "alice receives the message that was in progress, then a close frame, and nothing of what waited",
-        drained.to_string(),
-    );
-    drop((stall, again));
-    Err(certain(test, giant, stop))
+    drop(again);
+    let expected = "alice receives the message that was in progress, then a close frame, and nothing of what waited";
+    stall.fails(test, GIANT, expected, drained)
 }
 
 fn although_nobody_reads(test: &mut ServerTest) -> Judged {
-    let giant = giant(test)?;
-    let mut stall = Stall::open(test)?;
-    stall.tell(giant).map_err(Stop::on_the_way)?;
+    let mut stall = Stall::behind_a_giant(test, &[])?;
     stall
         .alice
         .send(&Frame::close(1000, ""))
         .map_err(Stop::on_the_way)?;
-    let late = ANSWER * 5 / 4 + test.patience();
-    let began = Instant::now();
-    while began.elapsed() < late {
-        if stall.alice.is_gone() {
-            break;
-        }
+    let deadline = Instant::now() + ANSWER * 5 / 4 + test.patience();
+    while Instant::now() < deadline && !stall.alice.is_gone() {
         thread::sleep(Duration::from_millis(50));
     }
-    let drained = stall.read(test)?;
     // Whatever was under way may come; that a close frame does shows that it could still be sent.
-    let close = match drained.close {
-        None if drained.end.is_none() => match stall.alice.next_but_pings(test.patience())? {
-            Some(Event::Close(close)) => Some(close),
-            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_) | Event::End(_)) | None => {
-                None
-            }
-        },
-        other => other,
+    let last = match stall.read(test)?.last {
+        None => stall.alice.next_that(test.patience(), Event::is_news)?,
+        last => last,
     };
-    let Some(close) = close else {
+    let Some(Event::Close(close)) = last else {
         return Ok(());
     };
-    let stop = Stop::fail(
-        format!("alice's connection is dropped after {} s", ANSWER.as_secs()),
-        format!("it was still there: when she read again, she received {giant} bytes and {close}"),
-    );
-    drop(stall);
-    Err(certain(test, giant, stop))
+    let expected = format!("alice's connection is dropped after {} s", ANSWER.as_secs());
+    let came =
+        format!("it was still there: when she read again, she received {GIANT} bytes and {close}");
+    stall.fails(test, GIANT, &expected, came)
 }

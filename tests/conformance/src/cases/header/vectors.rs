@@ -2,102 +2,79 @@
 
 use serde_json::Value;
 
-use super::{accepted, random_letters, refused, refused_for};
-use crate::case::{Case, Judged, Stop, case};
-use crate::server_test::ServerTest;
+use super::{accepted, random_letters, refused};
+use crate::case::{Case, case};
+use crate::server_test::{ServerTest, skip_if};
 use crate::wire::{Frame, Opcode};
 
-/// A first frame, and what is to come of it.
-#[derive(Clone, Debug)]
-struct Vector {
-    given: String,
-    opcode: Opcode,
-    payload: Vec<u8>,
-    expect: Expect,
-    /// Whether a refusal has to be with the code that is expected.
-    is_about_code: bool,
-}
-
-#[derive(Clone, Debug)]
-enum Expect {
-    Header {
-        uid: String,
-        channel: String,
-        auth: Option<String>,
-        peer: bool,
-    },
-    Refused {
-        why: String,
-        code: u16,
-    },
-}
+const VECTORS: &str = include_str!("../../../../../spec/vectors/headers.json");
 
 pub(super) fn cases() -> Vec<Case> {
-    let read = serde_json::from_str(include_str!("../../../../../spec/vectors/headers.json"));
-    let values: Vec<Value> = read.unwrap_or_default();
-    values.iter().filter_map(case_of).collect()
+    let vectors: Vec<Value> = serde_json::from_str(VECTORS).unwrap_or_default();
+    vectors.into_iter().filter_map(case_of).collect()
 }
 
-fn case_of(value: &Value) -> Option<Case> {
-    let clause = value["clause"].as_str()?.split(' ').next()?;
-    let id = value["id"].as_str()?.strip_prefix("headers/")?;
-    let mut vector = vector(value)?;
-    // What comes first shows by the code, and nothing else.
-    vector.is_about_code = ["H1.11", "H1.12", "H4.3"].contains(&clause)
-        || matches!(&vector.expect, Expect::Header { .. });
-    let given = vector.given.clone();
-    let (title, connections) = match &vector.expect {
-        Expect::Refused { .. } => (format!("a header is refused: {given}"), 1),
-        Expect::Header { peer: true, .. } => (
-            format!("a server that takes no peers closes with 4011: {given}"),
-            1,
-        ),
-        Expect::Header { auth, .. } if !is_hash(auth.as_deref()) => (
-            format!("a header is valid, and refused only for its auth: {given}"),
-            1,
-        ),
-        Expect::Header { .. } => (format!("a header is accepted: {given}"), 2),
+fn case_of(vector: Value) -> Option<Case> {
+    let clause = vector["clause"].as_str()?.split(' ').next()?;
+    let name = vector["id"].as_str()?.replacen("headers", clause, 1);
+    let (given, expect) = (vector["given"].as_str()?, &vector["expect"]);
+    let payload = payload(&vector)?;
+    let opcode = match vector["kind"].as_str() {
+        Some("binary") => Opcode::BINARY,
+        _ => Opcode::TEXT,
     };
-    let run = move |test: &mut ServerTest| run(test, &vector);
-    Some(
-        case(format!("{clause}/{id}"), run)
-            .title(title)
-            .connections(connections),
-    )
+    let (verdict, code) = if expect["refused"].is_string() {
+        // What comes first shows by the code, and nothing else.
+        let is_about_code = ["H1.11", "H1.12", "H4.3"].contains(&clause);
+        let code = u16::try_from(expect["code"].as_u64()?).ok()?;
+        ("a header is refused", is_about_code.then_some(code))
+    } else if expect["peer"] == true {
+        ("a server that takes no peers closes with 4011", Some(4011))
+    } else if !is_hash(expect["auth"].as_str()) {
+        (
+            "a header is valid, and refused only for its auth",
+            Some(4001),
+        )
+    } else {
+        let (what, expect) = (format!("a header ({given})"), expect.clone());
+        let run = move |test: &mut ServerTest| {
+            let target = test.target();
+            let hash = |uid: &str, channel: &str| target.hash(uid, channel);
+            let sent = sent(&payload, &expect, hash, target.key.is_some());
+            let frame = Frame::new(opcode, sent.payload);
+            accepted(test, &frame, &sent.uid, &sent.channel, &what)
+        };
+        let title = format!("a header is accepted: {given}");
+        return Some(case(name, run).title(title).connections(2));
+    };
+    let why = expect["refused"].as_str().unwrap_or(match code {
+        Some(4001) => "its auth is malformed",
+        _ => "the server takes no peers: none of --peering and --peer-key-file was given",
+    });
+    let (what, is_valid) = (
+        format!("a header ({given}; {why})"),
+        expect["refused"].is_null(),
+    );
+    let run = move |test: &mut ServerTest| {
+        let is_taken = code == Some(4011) && test.peer_key().is_ok();
+        skip_if(is_taken, "the server takes peers")?;
+        let own = random_letters(EXAMPLE.len());
+        let payload = match is_valid {
+            true => with_own_channel(&payload, "").0,
+            // What is wrong stays as it is.
+            false => replace(&payload, EXAMPLE, &own),
+        };
+        refused(test, &Frame::new(opcode, payload), code, &what)
+    };
+    let title = format!("{verdict}: {given}");
+    Some(case(name, run).title(title).connections(1))
 }
 
-fn vector(value: &Value) -> Option<Vector> {
-    let payload = match value["input"].as_str() {
-        Some(text) => text.as_bytes().to_vec(),
-        None => {
-            let hex = value["input_hex"].as_str()?;
-            data_encoding::HEXLOWER.decode(hex.as_bytes()).ok()?
-        }
-    };
-    let expect = &value["expect"];
-    let text = |name: &str| expect[name].as_str().map(str::to_owned);
-    let expect = match text("refused") {
-        Some(why) => Expect::Refused {
-            why,
-            code: u16::try_from(expect["code"].as_u64()?).ok()?,
-        },
-        None => Expect::Header {
-            uid: text("uid")?,
-            channel: text("channel")?,
-            auth: text("auth"),
-            peer: expect["peer"].as_bool()?,
-        },
-    };
-    Some(Vector {
-        given: value["given"].as_str()?.to_owned(),
-        opcode: match value["kind"].as_str() {
-            Some("binary") => Opcode::BINARY,
-            _ => Opcode::TEXT,
-        },
-        payload,
-        expect,
-        is_about_code: false,
-    })
+fn payload(vector: &Value) -> Option<Vec<u8>> {
+    match vector["input_hex"].as_str() {
+        Some(hex) => data_encoding::HEXLOWER.decode(hex.as_bytes()).ok(),
+        None => vector["input"].as_str().map(Into::into),
+    }
 }
 
 /// Whether auth can be right for other names: it is none, or some number.
@@ -110,41 +87,30 @@ fn is_hash(auth: Option<&str>) -> bool {
 /// The channel of most vectors.
 const EXAMPLE: &str = "example";
 
-/// The payload with a channel of its own, as long as `example`; if there is none in it, with eight letters ahead of the
-/// channel's name.
-fn with_own_channel(payload: &[u8]) -> (Vec<u8>, Own) {
-    let own = random_letters(EXAMPLE.len());
-    let replaced = replace(payload, EXAMPLE.as_bytes(), own.as_bytes());
-    if replaced != payload {
-        return (replaced, Own::Instead(own));
-    }
+/// The payload and its channel with a name of their own, as long as `example`; if that is not in it, with eight letters
+/// ahead of the channel's name.
+fn with_own_channel(payload: &[u8], channel: &str) -> (Vec<u8>, String) {
     const BEFORE: &str = r#""channel":""#;
-    let own = random_letters(8);
-    let with = format!("{BEFORE}{own}");
-    let replaced = replace(payload, BEFORE.as_bytes(), with.as_bytes());
-    (replaced, Own::Ahead(own))
-}
-
-#[derive(Debug)]
-enum Own {
-    Instead(String),
-    Ahead(String),
-}
-
-impl Own {
-    fn of(&self, channel: &str) -> String {
-        match self {
-            Self::Instead(own) => channel.replace(EXAMPLE, own),
-            Self::Ahead(own) => format!("{own}{channel}"),
-        }
+    let own = random_letters(EXAMPLE.len());
+    let replaced = replace(payload, EXAMPLE, &own);
+    if replaced != payload {
+        return (replaced, channel.replace(EXAMPLE, &own));
     }
+    let own = random_letters(8);
+    (
+        replace(payload, BEFORE, &format!("{BEFORE}{own}")),
+        own + channel,
+    )
 }
 
-fn replace(bytes: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
+fn replace(bytes: &[u8], from: &str, to: &str) -> Vec<u8> {
     let (mut out, mut rest) = (Vec::new(), bytes);
-    while let Some(at) = rest.windows(from.len()).position(|window| window == from) {
+    while let Some(at) = rest
+        .windows(from.len())
+        .position(|it| it == from.as_bytes())
+    {
         out.extend(&rest[..at]);
-        out.extend(to);
+        out.extend(to.bytes());
         rest = &rest[at + from.len()..];
     }
     out.extend(rest);
@@ -186,19 +152,18 @@ struct Sent {
 
 fn sent(
     payload: &[u8],
-    uid: &str,
-    channel: &str,
-    auth: Option<&str>,
+    expect: &Value,
     hash: impl Fn(&str, &str) -> u64,
     needs_auth: bool,
 ) -> Sent {
     const LONG: usize = 2000;
-    let (mut own, by) = with_own_channel(payload);
-    let channel = by.of(channel);
+    let text = |name: &str| expect[name].as_str().unwrap_or_default();
+    let (mut own, channel) = with_own_channel(payload, text("channel"));
+    let auth = expect["auth"].as_str();
     let inserts = auth.is_none() && needs_auth;
     // A header that is long is so for its length, which stays the same.
     let grown = own.len() - payload.len() + if inserts { 26 } else { 0 };
-    let mut uid = uid.to_owned();
+    let mut uid = text("uid").to_owned();
     if payload.len() > LONG && grown > 0 {
         let length = own.len() - grown;
         own = fit(own, length);
@@ -209,17 +174,11 @@ fn sent(
     }
     let digits = format!("{:016x}", hash(&uid, &channel));
     let payload = match auth {
-        Some(auth) => replace(
-            &own,
-            format!("\"{auth}\"").as_bytes(),
-            format!("\"{digits}\"").as_bytes(),
-        ),
+        Some(auth) => replace(&own, &format!("\"{auth}\""), &format!("\"{digits}\"")),
         None if inserts => {
-            let start = own.iter().position(|byte| *byte == b'{').unwrap_or(0);
-            let mut with = own[..=start].to_vec();
-            with.extend(format!(r#""auth":"{digits}","#).bytes());
-            with.extend(&own[start + 1..]);
-            with
+            let start = own.iter().position(|byte| *byte == b'{').unwrap_or(0) + 1;
+            let member = format!(r#""auth":"{digits}","#);
+            [&own[..start], member.as_bytes(), &own[start..]].concat()
         }
         None => own,
     };
@@ -230,84 +189,32 @@ fn sent(
     }
 }
 
-fn run(test: &mut ServerTest, vector: &Vector) -> Judged {
-    let given = &vector.given;
-    let frame = |payload| Frame::new(vector.opcode, payload);
-    let (code, why) = match &vector.expect {
-        Expect::Header {
-            uid,
-            channel,
-            auth,
-            peer: false,
-        } if is_hash(auth.as_deref()) => {
-            let target = test.target();
-            let hash = |uid: &str, channel: &str| target.hash(uid, channel);
-            let needs_auth = target.key.is_some();
-            let (payload, auth) = (&vector.payload, auth.as_deref());
-            let sent = sent(payload, uid, channel, auth, hash, needs_auth);
-            let what = format!("a header ({given})");
-            let frames = [frame(sent.payload)];
-            return accepted(test, &frames, &sent.uid, &sent.channel, &what);
-        }
-        Expect::Header { peer: false, .. } => (4001, "its auth is malformed".to_owned()),
-        Expect::Header { .. } if test.target().peer_key.is_some() => {
-            return Err(Stop::Skip("the server takes peers".into()));
-        }
-        Expect::Header { .. } => {
-            let why = "the server takes no peers: none of --peering and --peer-key-file was given";
-            (4011, why.to_owned())
-        }
-        Expect::Refused { code, why } => (*code, why.clone()),
-    };
-    let payload = match &vector.expect {
-        Expect::Header { .. } => with_own_channel(&vector.payload).0,
-        // What is wrong stays as it is.
-        Expect::Refused { .. } => {
-            let own = random_letters(EXAMPLE.len());
-            replace(&vector.payload, EXAMPLE.as_bytes(), own.as_bytes())
-        }
-    };
-    let what = format!("a header ({given}; {why})");
-    match vector.is_about_code {
-        true => refused_for(test, &frame(payload), code, &what),
-        false => refused(test, &frame(payload), &what),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn every_vector_is_a_case() {
-        let text = include_str!("../../../../../spec/vectors/headers.json");
-        assert_eq!(cases().len(), text.lines().count() - 2);
+        assert_eq!(cases().len(), VECTORS.lines().count() - 2);
     }
 
     #[test]
     fn vectors_keep_their_meaning_with_other_names() {
-        let text = include_str!("../../../../../spec/vectors/headers.json");
-        let values: Vec<Value> = serde_json::from_str(text).expect("JSON");
+        let values: Vec<Value> = serde_json::from_str(VECTORS).expect("JSON");
         let mut count = 0;
         for value in &values {
-            let vector = vector(value).expect("a vector");
-            let Expect::Header {
-                uid, channel, auth, ..
-            } = &vector.expect
-            else {
-                continue;
-            };
-            if !is_hash(auth.as_deref()) {
+            let (payload, expect) = (payload(value).expect("a payload"), &value["expect"]);
+            let auth = expect["auth"].as_str();
+            if expect["refused"].is_string() || !is_hash(auth) {
                 continue;
             }
             for needs_auth in [false, true] {
-                let auth = auth.as_deref();
-                let sent = sent(&vector.payload, uid, channel, auth, |_, _| 7, needs_auth);
+                let sent = sent(&payload, expect, |_, _| 7, needs_auth);
                 // What is long stays as long.
-                if vector.payload.len() > 2000 {
-                    assert_eq!(sent.payload.len(), vector.payload.len(), "{value}");
+                if payload.len() > 2000 {
+                    assert_eq!(sent.payload.len(), payload.len(), "{value}");
                 }
-                assert_ne!(&sent.channel, channel, "{value}");
+                assert_ne!(expect["channel"], sent.channel, "{value}");
                 // A lone surrogate is beyond this parser.
                 let text = String::from_utf8(sent.payload).expect("UTF-8");
                 let text = text.replace("\\ud800", "x").replace("\\ud801", "y");

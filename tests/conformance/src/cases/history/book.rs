@@ -1,9 +1,8 @@
 //! What the history of a channel has to be, kept beside the server.
 
 use crate::case::{Judged, Stop};
-use crate::server_test::ServerTest;
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::{Message, Session, listed};
-use crate::wire::Frame;
 
 /// What an entry costs besides its bytes (M3.5).
 pub(super) const FLAT: u64 = 64;
@@ -51,22 +50,15 @@ pub(super) struct Book {
 pub(super) fn bound(test: &ServerTest) -> Judged<u64> {
     let limits = test.limits();
     let bound = limits.history_channel_bytes;
-    let skip = |why: String| Err(Stop::Skip(why));
-    if limits.limit < 8 {
-        return skip(format!("the server keeps {} messages", limits.limit));
-    }
-    if !(16 << 10..=64 << 20).contains(&bound) {
-        return skip(format!(
-            "the bound of a channel, {bound} bytes, is not between 16 KiB and 64 MiB"
-        ));
-    }
+    let why = format!("the server keeps {} messages", limits.limit);
+    skip_if(limits.limit < 8, why)?;
+    let why = format!("the bound of a channel, {bound} bytes, is not between 16 KiB and 64 MiB");
+    skip_if(!(16 << 10..=64 << 20).contains(&bound), why)?;
     test.replays_have_time(bound)?;
-    if limits.history_bytes < 2 * bound {
-        return skip("the bound of all channels is less than twice that of one".into());
-    }
-    if longest(test) * (limits.limit - 6) < bound {
-        return skip("so few messages of the largest size do not fill a history".into());
-    }
+    let why = "the bound of all channels is less than twice that of one";
+    skip_if(limits.history_bytes < 2 * bound, why)?;
+    let why = "so few messages of the largest size do not fill a history";
+    skip_if(longest(test) * (limits.limit - 6) < bound, why)?;
     Ok(bound)
 }
 
@@ -87,10 +79,9 @@ impl Book {
     /// The same on this channel.
     pub(super) fn open_on(test: &mut ServerTest, uid: &str, channel: &str) -> Judged<Self> {
         let time = test.time_for(longest(test));
-        let mut alice = test.open("alice")?.patient_for(time);
-        alice.is_on(channel);
-        let header = test.header_on(uid, channel);
-        alice.say(&header).map_err(Stop::on_the_way)?;
+        let mut alice = test
+            .join_over(test.tcp("alice")?, uid, channel)?
+            .patient_for(time);
         let mut bob = test.join_on("bob", channel)?.patient_for(time);
         test.meet(&mut alice, &mut bob)?;
         let mut book = Self {
@@ -226,8 +217,9 @@ impl Book {
             left -= some;
             let said: Vec<_> = (0..some).map(|_| self.next_message(cost)).collect();
             for message in &said {
-                let frame = Frame::text(message.payload.clone());
-                self.alice.send(&frame).map_err(Stop::on_the_way)?;
+                self.alice
+                    .send(&message.frame())
+                    .map_err(Stop::on_the_way)?;
             }
             for message in said {
                 let heard = self.bob.hears_message(&message);
@@ -242,15 +234,11 @@ impl Book {
     /// Something that was not said before and costs so much.
     fn next_message(&mut self, cost: u64) -> Message {
         self.said += 1;
-        let length = usize::try_from(cost.saturating_sub(self.overhead())).unwrap_or(usize::MAX);
         // Each is different from all others, if it is long enough for that.
-        let mut payload = format!("message {} ", self.said).into_bytes();
-        payload.resize(length, b'.');
-        Message {
-            text: true,
-            payload,
-            frames: 1,
-        }
+        let mut message = Message::text(&format!("message {} ", self.said));
+        let length = cost.saturating_sub(self.overhead());
+        message.payload.resize(length as usize, b'.');
+        message
     }
 
     /// How many messages it takes to fill what room there is.

@@ -1,29 +1,20 @@
 //! What entries cost, and the bound of a channel (client.md, 7.3).
 
 use super::book::{Book, CHANNEL_FLAT, bound};
-use crate::case::{Case, Judged, Stop, case};
-use crate::server_test::ServerTest;
+use crate::case::{Case, Judged, case};
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::Message;
-use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
     [
-        case("M3.5/payload-and-64", |test| {
-            filled(test, "alice", 0, Costs::Fit)
-        })
-        .title("entries that cost exactly the bound of a channel, payload, uid and 64 each, are all kept"),
-        case("M3.5/a-byte-more", |test| {
-            filled(test, "alice", 0, Costs::OneMore)
-        })
-        .title("entries that cost one byte more than the bound of a channel lose the oldest"),
-        case("M3.5/bytes-of-the-uid-fit", |test| {
-            filled(test, &"ü\u{1f30d}".repeat(60), MANY, Costs::Fit)
-        })
-        .title("a uid costs its bytes in UTF-8 for each entry: what fits exactly is all kept"),
-        case("M3.5/bytes-of-the-uid-a-byte-more", |test| {
-            filled(test, &"ü\u{1f30d}".repeat(60), MANY, Costs::OneMore)
-        })
-        .title("a uid costs its bytes in UTF-8 for each entry: one byte more loses the oldest"),
+        case("M3.5/payload-and-64", |test| filled(test, "alice", 0, 0))
+            .title("entries that cost exactly the bound of a channel, payload, uid and 64 each, are all kept"),
+        case("M3.5/a-byte-more", |test| filled(test, "alice", 0, 1))
+            .title("entries that cost one byte more than the bound of a channel lose the oldest"),
+        case("M3.5/bytes-of-the-uid-fit", |test| filled(test, &long_uid(), MANY, 0))
+            .title("a uid costs its bytes in UTF-8 for each entry: what fits exactly is all kept"),
+        case("M3.5/bytes-of-the-uid-a-byte-more", |test| filled(test, &long_uid(), MANY, 1))
+            .title("a uid costs its bytes in UTF-8 for each entry: one byte more loses the oldest"),
         case("M3.6/oldest-first", oldest_first)
             .title("the oldest entries leave, or the oldest large ones, and no more than have to"),
         case("M3.12/texts-stay", texts_stay)
@@ -45,36 +36,25 @@ pub(super) fn cases() -> Vec<Case> {
     .into()
 }
 
-/// What a history is filled to.
-#[derive(Clone, Copy)]
-enum Costs {
-    Fit,
-    OneMore,
-}
-
 /// How many small entries show what an entry costs.
 const MANY: u64 = 60;
 
-/// Fills a history with so many small entries and some big ones.
-fn filled(test: &mut ServerTest, uid: &str, small: u64, costs: Costs) -> Judged {
+fn long_uid() -> String {
+    "ü\u{1f30d}".repeat(60)
+}
+
+/// Fills a history with so many small entries and some big ones, which cost `excess` bytes more than the bound.
+fn filled(test: &mut ServerTest, uid: &str, small: u64, excess: u64) -> Judged {
     let bound = bound(test)?;
     let mut book = Book::open(test, uid)?;
     let each = book.overhead() + 20;
     // Not more than there is room for.
     let small = small.min(test.limits().limit / 2).min(bound / 2 / each);
     book.say_many(small, each)?;
-    match costs {
-        Costs::Fit => {
-            book.fill(test, 0)?;
-            test.note(format!("the entries cost {} bytes now", book.cost()));
-        }
-        Costs::OneMore => {
-            let last = book.overhead() + 40;
-            book.fill(test, last)?;
-            test.note(format!("the entries cost {} bytes now", book.cost()));
-            book.say(last + 1)?;
-        }
-    }
+    let last = book.overhead() + 40;
+    book.fill(test, last)?;
+    test.note(format!("the entries cost {} bytes now", book.cost()));
+    book.say(last + excess)?;
     book.read(test)
 }
 
@@ -93,11 +73,9 @@ fn oldest_first(test: &mut ServerTest) -> Judged {
 fn texts_stay(test: &mut ServerTest) -> Judged {
     let bound = bound(test)?;
     let mut book = Book::open(test, "alice")?;
-    if (book.overhead() + 40) * 2 * test.limits().limit > bound {
-        return Err(Stop::Skip(
-            "the server keeps so many messages that a text costs more than its share".into(),
-        ));
-    }
+    let why = "the server keeps so many messages that a text costs more than its share";
+    let is_large = (book.overhead() + 40) * 2 * test.limits().limit > bound;
+    skip_if(is_large, why)?;
     book.loses_large_entries_first();
     for _ in 0..3 {
         book.say(book.overhead() + 40)?;
@@ -114,19 +92,11 @@ fn without_the_channel(test: &mut ServerTest) -> Judged {
     book.read(test)
 }
 
-/// Goes on only if a message may be so long.
-fn sendable(test: &ServerTest, cost: u64) -> Judged {
-    match cost <= test.limits().max_message {
-        true => Ok(()),
-        false => Err(Stop::Skip(
-            "the largest message does not cost as much as the bound".into(),
-        )),
-    }
-}
+const TOO_SHORT: &str = "the largest message does not cost as much as the bound";
 
 fn above_the_bound(test: &mut ServerTest) -> Judged {
     let bound = bound(test)?;
-    sendable(test, bound)?;
+    skip_if(bound > test.limits().max_message, TOO_SHORT)?;
     let mut book = Book::open(test, "alice")?;
     book.say(200)?;
     distributed(test, &mut book, bound + 1)?;
@@ -137,28 +107,25 @@ fn above_the_bound(test: &mut ServerTest) -> Judged {
 /// Alice says something that costs so much, and bob hears it: that is what the case is about.
 fn distributed(test: &ServerTest, book: &mut Book, cost: u64) -> Judged {
     let length = cost - book.overhead();
-    let payload = vec![b'x'; usize::try_from(length).unwrap_or(usize::MAX)];
+    let message = Message::filler(length);
     let time = test.time_for(length);
     for session in [&mut book.alice, &mut book.bob] {
         session.connection().patience = time;
     }
-    book.alice.send(&Frame::binary(payload.clone()))?;
-    book.bob.hears_message(&Message::binary(payload))
+    book.alice.send(&message.frame())?;
+    book.bob.hears_message(&message)
 }
 
 fn above_the_total(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
     let own = CHANNEL_FLAT + test.channel.len() as u64;
     let (total, bound) = (limits.history_bytes, limits.history_channel_bytes);
-    if bound + own <= total {
-        return Err(Stop::Skip(
-            "what the bound of a channel lets in never costs more than the total bound".into(),
-        ));
-    }
-    if limits.limit < 8 || !(16 << 10..=64 << 20).contains(&total) {
-        return Err(Stop::Skip("the history is too small, or too large".into()));
-    }
-    sendable(test, total)?;
+    let why = "what the bound of a channel lets in never costs more than the total bound";
+    skip_if(bound + own <= total, why)?;
+    let why = "the history is too small, or too large";
+    let is_unfit = limits.limit < 8 || !(16 << 10..=64 << 20).contains(&total);
+    skip_if(is_unfit, why)?;
+    skip_if(total > limits.max_message, TOO_SHORT)?;
     let mut book = Book::open(test, "alice")?;
     book.say(200)?;
     distributed(test, &mut book, total - own + 1)?;
@@ -179,17 +146,12 @@ fn older_announcement_first(test: &mut ServerTest) -> Judged {
 fn limit_before_bound(test: &mut ServerTest) -> Judged {
     let bound = bound(test)?;
     let limit = test.limits().limit;
-    if limit > 1000 {
-        return Err(Stop::Skip(format!("the server keeps {limit} messages")));
-    }
+    skip_if(limit > 1000, format!("the server keeps {limit} messages"))?;
     let mut book = Book::open(test, "alice")?;
     // As many messages as the limit says, and as many bytes as the bound says.
     let small = book.overhead() + 20;
-    if (limit + 4) * small > bound / 2 {
-        return Err(Stop::Skip(format!(
-            "the bound of a channel, {bound} bytes, has no room for {limit} messages"
-        )));
-    }
+    let why = format!("the bound of a channel, {bound} bytes, has no room for {limit} messages");
+    skip_if((limit + 4) * small > bound / 2, why)?;
     let missing = |book: &Book| limit.saturating_sub(book.messages() + book.count_to_fill(test));
     while missing(&book) > 0 {
         book.say_many(missing(&book), small)?;

@@ -1,139 +1,90 @@
-//! Order and number of the entries (client.md, 7.1 and 7.2).
+//! Order and number of the entries (client.md, 7.1, 7.2 and J3.7).
 
-use std::thread;
+use std::time::Duration;
 
-use crate::case::{Case, Judged, Stop, case};
-use crate::server_test::ServerTest;
-use crate::session::{Message, Session, listed};
+use crate::case::{Case, Judged, Stop, case, holds};
+use crate::server_test::{ServerTest, at_once, skip_if};
+use crate::session::{Session, listed};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
         case("M3.2/the-same-order-for-all", the_same_order)
             .title("what is said at the same time is replayed in the order in which it was distributed")
             .connections(4),
-        case("M3.3/newest-announcements", newest_announcements)
+        case("M3.3/newest-announcements", |test| {
+            // J3.7 may have used up what the rate allows.
+            let why = "the server limits new connections, and many are needed";
+            skip_if(test.limits().rate_limit.is_some(), why)?;
+            newest_announcements(test)
+        })
             .title("a history keeps as many announcements as the limit says, the newest")
             .connections(JOINERS + 3)
             .alone(),
+        case("J3.7/as-many-as-the-limit", newest_announcements)
+            .title("a history keeps the newest announcements up to the limit, and no more")
+            .connections(JOINERS + 3)
+            .lasts(|limits| Duration::from_millis(limits.limit.min(JOINS_MOST) * 10)),
     ]
 }
 
-/// Goes on only if so much fits in a history.
-fn keeps(test: &ServerTest, messages: u64) -> Judged {
-    const COST: u64 = 300;
-    let limits = test.limits();
-    if limits.limit < messages || limits.history_channel_bytes < messages * COST {
-        return Err(Stop::Skip(format!(
-            "the server keeps less than {messages} messages"
-        )));
-    }
-    Ok(())
-}
-
 fn the_same_order(test: &mut ServerTest) -> Judged {
-    const EACH: usize = 20;
-    keeps(test, 2 * EACH as u64 + 2)?;
-    let (alice, bob) = test.pair()?;
+    const EACH: u64 = 20;
+    test.keeps(2 * EACH + 2, 2000)?;
+    let (mut alice, mut bob) = test.pair()?;
     let mut dave = test.join("dave")?;
-    let met = dave.until(ServerTest::HERE).map_err(Stop::on_the_way)?;
-    if met != ServerTest::met()[..1] {
-        let stop = Stop::fail("dave is replayed hello and here", listed(&met));
-        return Err(stop.on_the_way());
-    }
-    let said = thread::scope(|scope| {
-        let speak = |mut who: Session| {
-            scope.spawn(move || {
-                for nth in 0..EACH {
-                    let text = format!("{} {nth}", who.who());
-                    who.say(&text)?;
-                }
-                Ok::<_, Stop>(who)
-            })
-        };
-        [alice, bob].map(speak).map(|thread| thread.join())
-    });
-    // They stay, so that nothing ends before it has been read.
-    let mut stay = Vec::new();
-    for one in said {
-        let stopped = Stop::Inconclusive("a thread of the tester has panicked".into());
-        stay.push(one.map_err(|_| stopped)??);
-    }
-    let mut live = Vec::new();
-    for nth in 0..2 * EACH {
-        let message = dave.message(&format!("message {nth} of {}", 2 * EACH));
-        live.push(message.map_err(Stop::on_the_way)?);
-    }
+    dave.hears_all(&ServerTest::met())
+        .map_err(Stop::on_the_way)?;
+    at_once([&mut alice, &mut bob], |member| {
+        (0..EACH).try_for_each(|nth| member.say(&format!("{} {nth}", member.who())))
+    })?;
+    let live = (0..2 * EACH).map(|nth| dave.message(&format!("message {nth} of {}", 2 * EACH)));
+    let live: Vec<_> = live.collect::<Judged<_>>().map_err(Stop::on_the_way)?;
     let mut carol = test.join("carol")?;
     carol.hears_all(&ServerTest::met())?;
     carol.hears_all(&live)
 }
 
-/// How many join at a time.
-const JOINERS: usize = 8;
+/// How many join at a time, since each takes some round trips.
+const JOINERS: usize = 7;
+
+/// More joins than this take too long.
+const JOINS_MOST: u64 = 400;
 
 fn newest_announcements(test: &mut ServerTest) -> Judged {
-    const MORE: usize = 4;
-    const MOST: u64 = 250;
     let limit = test.limits().limit;
-    if limit == 0 || limit > MOST {
-        return Err(Stop::Skip(format!(
-            "a session is needed for each announcement that is kept, {limit}; this is tried with 1 to {MOST}"
-        )));
-    }
-    if test.limits().rate_limit.is_some() {
-        return Err(Stop::Skip(
-            "the server limits new connections, and many are needed".into(),
-        ));
-    }
-    keeps(test, limit)?;
-    let kept = usize::try_from(limit).unwrap_or(usize::MAX);
-    let (mut alice, bob) = test.pair()?;
-    let mut alice = {
-        alice.hears_announcements = true;
-        alice
-    };
+    let joins = limit + 4;
+    let is_throttled = test
+        .limits()
+        .rate_limit
+        .is_some_and(|rate| rate < joins + 10);
+    let why = format!("it takes {joins} joins, which the server's limits make too slow");
+    skip_if(limit > JOINS_MOST || is_throttled, why)?;
+    test.keeps(limit.max(1), limit * 44)?;
+    let (alice, bob) = test.pair()?;
     bob.leave();
+    let mut alice = alice.hearing_announcements();
     let mut announced = Vec::new();
-    let uids: Vec<_> = (0..kept + MORE)
-        .map(|nth| format!("joiner {nth}"))
-        .collect();
-    for some in uids.chunks(JOINERS) {
-        let joined: Vec<_> = thread::scope(|scope| {
-            let threads: Vec<_> = some
-                .iter()
-                .map(|uid| scope.spawn(|| test.join(uid)))
-                .collect();
-            threads.into_iter().map(|thread| thread.join()).collect()
-        });
-        let mut stay = Vec::new();
-        for one in joined {
-            let stopped = Stop::Inconclusive("a thread of the tester has panicked".into());
-            stay.push(one.map_err(|_| stopped)??);
-        }
+    for some in Vec::from_iter(0..joins).chunks(JOINERS) {
+        let joined = at_once(some, |nth| test.join(&format!("joiner {nth}")))?;
         // In the order in which the server has taken them.
         for _ in some {
-            let message = alice.message("an announcement").map_err(Stop::on_the_way)?;
-            announced.push(message);
+            announced.push(alice.message("an announcement").map_err(Stop::on_the_way)?);
         }
-        for session in stay {
-            session.vanish();
-        }
+        joined.into_iter().for_each(Session::vanish);
     }
-    alice.say("last")?;
-    let mut carol = test.join("carol")?.hearing_announcements();
-    // Alice's is accepted before or after carol's join, and is behind the announcements either way.
-    let heard = carol.until("last")?;
-    let is_announcement = |message: &Message| message.announces_on(&test.channel);
-    let heard: Vec<_> = heard.into_iter().filter(is_announcement).collect();
-    let newest = &announced[announced.len() - kept..];
-    if heard == newest {
-        return Ok(());
-    }
-    Err(Stop::fail(
-        format!(
-            "carol is replayed {kept} announcements, those of the newest {kept} joins of {}",
-            announced.len()
-        ),
+    // Nothing is said before this join: with a low limit the server could leave out who has left (J2.9).
+    let mut late = test.join("late")?.hearing_announcements();
+    test.fence(&mut late, &mut alice)
+        .map_err(Stop::on_the_way)?;
+    let mut heard = test.fence(&mut alice, &mut late)?;
+    heard.retain(|message| message.announces_on(&test.channel));
+    let newest = announced.split_off(4);
+    let is_same =
+        heard.len() == newest.len() && heard.iter().zip(&newest).all(|(a, b)| a.equals(b));
+    let expected = format!("the announcements of the newest {limit} joins of {joins} are replayed");
+    holds(
+        is_same,
+        expected,
         format!("{} announcements: {}", heard.len(), listed(&heard)),
-    ))
+    )
 }

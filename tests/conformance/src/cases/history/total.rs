@@ -2,7 +2,7 @@
 
 use super::book::{Book, bound};
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
-use crate::server_test::ServerTest;
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::listed;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -24,12 +24,12 @@ fn least_active_first(test: &mut ServerTest) -> Judged {
     let bound = bound(test)?;
     let total = test.limits().history_bytes;
     let fit = total / bound;
-    if total > 256 << 20 || fit < 5 || (fit + 3) * LEAVING > bound / 2 {
-        return Err(Stop::Skip(format!(
-            "this is tried with a total bound of up to 256 MiB that holds five full channels or more; \
+    let why = format!(
+        "this is tried with a total bound of up to 256 MiB that holds five full channels or more; \
              it is {total} bytes, and the bound of a channel {bound}"
-        )));
-    }
+    );
+    let is_unfit = total > 256 << 20 || fit < 5 || (fit + 3) * LEAVING > bound / 2;
+    skip_if(is_unfit, why)?;
     // What is above the total is more than one channel and less than three.
     let count = fit + if total % bound > bound / 2 { 3 } else { 2 };
     let quiet = test.another_channel();
@@ -80,17 +80,14 @@ fn costs_nothing(test: &mut ServerTest) -> Judged {
     const NAME: usize = 3900;
     const MOST: u64 = 1 << 20;
     let total = test.limits().history_bytes;
-    if !(64 << 10..=MOST).contains(&total) {
-        return Err(Stop::Skip(format!(
-            "too many channels would be needed for a total bound of {total} bytes; \
+    let why = format!(
+        "too many channels would be needed for a total bound of {total} bytes; \
              this is tried with 64 KiB to 1 MiB (--set history-bytes=…)"
-        )));
-    }
-    if test.limits().limit < 8 || test.limits().rate_limit.is_some() {
-        return Err(Stop::Skip(
-            "the server keeps too little, or takes too few connections".into(),
-        ));
-    }
+    );
+    skip_if(!(64 << 10..=MOST).contains(&total), why)?;
+    let why = "the server keeps too little, or takes too few connections";
+    let is_limited = test.limits().limit < 8 || test.limits().rate_limit.is_some();
+    skip_if(is_limited, why)?;
     let channels = total / NAME as u64 * 3 / 2;
     for nth in 0..channels {
         let name = format!("{} {nth} ", test.another_channel());

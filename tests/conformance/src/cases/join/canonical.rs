@@ -1,6 +1,6 @@
 //! The canonical form of an announcement (J3.1, J3.2).
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::ServerTest;
@@ -9,20 +9,9 @@ use crate::session::{Message, listed};
 /// The published vectors of the canonical form.
 const VECTORS: &str = include_str!("../../../../../spec/vectors/announcements.json");
 
-pub(super) fn cases() -> Vec<Case> {
-    let mut cases = vec![
-        case("J3.1/header-spelled-otherwise", header_spelled_otherwise)
-            .title("the announcement has the canonical form, however the header was written")
-            .connections(4),
-    ];
-    cases.extend(of_vectors());
-    cases
-}
-
 /// One case for each vector.
-fn of_vectors() -> Vec<Case> {
-    let vectors: Value = serde_json::from_str(VECTORS).unwrap_or_default();
-    let vectors = vectors.as_array().cloned().unwrap_or_default();
+pub(super) fn cases() -> Vec<Case> {
+    let vectors: Vec<Value> = serde_json::from_str(VECTORS).unwrap_or_default();
     let made = vectors.into_iter().map(|vector| {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let name = text(&vector["id"]).replace("announcements/", "");
@@ -48,41 +37,18 @@ fn of_vectors() -> Vec<Case> {
 /// The joins of this uid on this channel are told in the canonical form, live and in the replay.
 fn canonical(test: &mut ServerTest, uid: &str, channel: &str) -> Judged {
     test.keeps(10, 1000)?;
-    let header = test.header_on(uid, channel);
-    announced_as(test, uid, channel, &header)
-}
-
-fn header_spelled_otherwise(test: &mut ServerTest) -> Judged {
-    test.keeps(10, 1000)?;
-    let channel = test.channel.clone();
-    let header = test.header("carol");
-    let auth = header.find(r#","auth""#);
-    let auth = auth.map_or("", |at| &header[at..header.len() - 1]);
-    let channel_text = json!(channel);
-    let header = format!(
-        "{{\r\n \"x\": {{\"uid\":1}}, \"channel\" :{channel_text} ,\"u\\u0069d\":\"\\u0063arol\"{auth}\t}} "
-    );
-    announced_as(test, "carol", &channel, &header)
-}
-
-/// What a session with this header is announced as to a member, and to one that joins later.
-fn announced_as(test: &mut ServerTest, uid: &str, channel: &str, header: &str) -> Judged {
-    let mut watcher = test.join_on("watcher", channel)?;
-    let mut speaker = test.join_on("speaker", channel)?;
-    test.meet(&mut watcher, &mut speaker)?;
+    let (mut watcher, mut speaker) = test.pair_on(["watcher", "speaker"], channel)?;
     watcher.hears_announcements = true;
-    let mut joiner = test.open("joiner")?;
-    joiner.is_on(channel);
-    joiner.say(header)?;
+    test.channel = channel.to_owned();
+    let mut joiner = test.join_as("joiner", uid)?;
     let here = test.marker();
     joiner.say(&here)?;
     let live = watcher.until(&here).map_err(Stop::on_the_way)?;
     let form = Message::announcement(uid, channel);
     is_form(&live, &form, "the join is announced")?;
-    let mut late = test.join_on("late", channel)?.hearing_announcements();
-    let marker = test.marker();
-    speaker.say(&marker)?;
-    let mut replay = late.until(&marker).map_err(Stop::on_the_way)?;
+    let (mut replay, _late) = test
+        .replay("late", &mut speaker)
+        .map_err(Stop::on_the_way)?;
     // By then the others had joined.
     let met = Message::text(ServerTest::HERE);
     let at = replay.iter().position(|message| message.equals(&met));
@@ -114,6 +80,6 @@ mod tests {
             let made = Message::announcement(&text(uid), &text(channel));
             assert!(made.equals(&Message::text(&text(&vector["expect"]["text"]))));
         }
-        assert_eq!(of_vectors().len(), vectors.as_array().unwrap().len());
+        assert_eq!(cases().len(), vectors.as_array().unwrap().len());
     }
 }

@@ -4,8 +4,8 @@ use std::time::Instant;
 
 use super::same_pair::STEP;
 use crate::Message;
-use crate::case::{Case, Judged, Stop, case};
-use crate::server_test::ServerTest;
+use crate::case::{Case, Judged, Stop, case, holds};
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::Event;
 use crate::wire::Frame;
 
@@ -25,28 +25,23 @@ fn lagging(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
     let size = limits.max_message.min(1 << 19);
     let outbox = limits.outbox;
-    if outbox > 16 << 20 {
-        let why = "the outboxes of the server are so long that nobody lags soon";
-        return Err(Stop::Skip(why.into()));
-    }
-    let mut alice = test.open_slim("alice")?;
-    alice.say(&test.header("alice"))?;
+    let why = "the outboxes of the server are so long that nobody lags soon";
+    skip_if(outbox > 16 << 20, why)?;
+    let mut alice = test.join_slim("alice")?;
     let mut bob = test.join("bob")?;
     test.meet(&mut alice, &mut bob)?;
     let mut carol = test.join("carol")?;
     test.fence(&mut bob, &mut carol).map_err(Stop::on_the_way)?;
     // One at a time, so that carol does not lag: alice alone does not read.
+    let message = Message::filler(size);
     for _ in 0..(FLOOD + 2 * outbox).div_ceil(size) {
-        let message = Message::binary(vec![7; usize::try_from(size).unwrap_or(1 << 19)]);
-        bob.send(&Frame::binary(message.payload.clone()))
-            .map_err(Stop::on_the_way)?;
+        bob.send(&message.frame()).map_err(Stop::on_the_way)?;
         carol.hears_message(&message).map_err(Stop::on_the_way)?;
         // So that she is not taken for dead (K1.3).
         alice.send(&Frame::pong("")).map_err(Stop::on_the_way)?;
     }
-    let mut newcomer = test.open("newcomer")?;
     // The ping cannot be read, but a pong can be sent: once the newcomer's header has come in, it counts.
-    newcomer.say(&test.header("alice"))?;
+    let mut newcomer = test.join_as("newcomer", "alice")?;
     let deadline = Instant::now() + test.patience();
     let expected = "the newcomer is closed with 4002";
     loop {
@@ -58,13 +53,10 @@ fn lagging(test: &mut ServerTest) -> Judged {
                 return Err(Stop::Inconclusive(why.into()));
             }
             Some(other) => return Err(Stop::fail(expected, other.to_string())),
-            None if Instant::now() > deadline => {
-                return Err(Stop::fail(
-                    expected,
-                    "nothing, while the incumbent sent pongs",
-                ));
+            None => {
+                let came = "nothing, while the incumbent sent pongs";
+                holds(Instant::now() <= deadline, expected, came)?;
             }
-            None => {}
         }
     }
     super::tidy(test, &mut bob);

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::case::{Case, Isolation, Judged, Stop, case};
 use crate::link::{Kind, Link, Said};
-use crate::server_test::{ServerTest, random_digits};
+use crate::server_test::{ServerTest, random_digits, skip_if};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
@@ -53,12 +53,9 @@ fn too_many_channels(test: &mut ServerTest) -> Judged {
 
 fn many_channels(test: &mut ServerTest) -> Judged {
     const MANY: usize = 4200;
-    if test.limits().history_bytes < 32 << 20 {
-        return Err(Stop::Skip(
-            "the server has no room for so many channels".into(),
-        ));
-    }
-    test.beneath(&[], |test, upstream| {
+    let why = "the server has no room for so many channels";
+    skip_if(test.limits().history_bytes < 32 << 20, why)?;
+    test.beneath(|test, upstream| {
         let mut crowd = test.link("crowd")?;
         let name = test.another_channel();
         let channels: Vec<_> = (0..MANY).map(|number| format!("{name} {number}")).collect();

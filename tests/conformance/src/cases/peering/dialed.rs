@@ -4,10 +4,8 @@ mod choosing;
 mod merging;
 mod opening;
 
-use serde_json::Value;
-
-use crate::case::{Case, Judged, Stop};
-use crate::link::Heard;
+use crate::case::{Case, Judged, holds};
+use crate::link::{Heard, Link};
 
 pub(super) fn cases() -> Vec<Case> {
     [opening::cases(), choosing::cases(), merging::cases()].concat()
@@ -15,17 +13,17 @@ pub(super) fn cases() -> Vec<Case> {
 
 /// Whether a handshake asks for the reply only.
 fn is_probe(handshake: &Heard) -> bool {
-    handshake.head["probe"] == Value::Bool(true)
+    handshake.head["probe"] == true
 }
 
-/// The handshake is of a node that wants to stay, or else a probe.
-fn stays(handshake: &Heard, stays: bool) -> Judged {
-    if is_probe(handshake) != stays {
-        return Ok(());
-    }
-    let expected = match stays {
-        true => "a handshake to stay",
-        false => "a probe",
-    };
-    Err(Stop::fail(expected, handshake.to_string()))
+/// The handshake is a probe.
+fn probes(handshake: &Heard) -> Judged {
+    holds(is_probe(handshake), "a probe", handshake.to_string())
+}
+
+/// Replies to a probe as a node below this root.
+fn answer(mut probe: Link, root: &str) -> Judged {
+    probe.path = vec![root.to_owned()];
+    probe.welcome()?;
+    probe.closed(1000).map(drop)
 }

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::time_for;
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::link::{Kind, Link, Name, Said};
-use crate::server_test::ServerTest;
-use crate::wire::{Frame, Length, head};
+use crate::server_test::{ServerTest, skip_if};
+use crate::session::Message;
+use crate::wire::{Length, head};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
@@ -62,57 +62,45 @@ fn as_it_should_be(test: &mut ServerTest) -> Judged {
     Ok(())
 }
 
-/// The longest payload that the server takes, if that can be tried.
-fn own_max(link: &Link) -> Judged<usize> {
-    let max = link.hello["max"].as_u64().unwrap_or_default();
-    match max {
-        0 => Err(Stop::Inconclusive(
-            "the server's handshake has no `max`".into(),
-        )),
-        1..=0x400_0000 => Ok(usize::try_from(max).unwrap_or(usize::MAX)),
-        _ => Err(Stop::Skip(
-            "the server takes payloads that are too long to be tried".into(),
-        )),
-    }
+/// The longest payload that the server takes, if that can be tried, and how long it may take there and back.
+fn own_max(link: &Link) -> Judged<(u64, Duration)> {
+    let max = link.hello["max"].as_u64().filter(|max| *max > 0);
+    let max = max.ok_or(Stop::Inconclusive(
+        "the server's handshake has no `max`".into(),
+    ))?;
+    let why = "the server takes payloads that are too long to be tried";
+    skip_if(max > 64 << 20, why)?;
+    Ok((
+        max,
+        link.session.patience() + Duration::from_millis(max / 1000),
+    ))
 }
 
 fn the_own_max(test: &mut ServerTest) -> Judged {
-    let (mut link, mut alice) = test.link_and_alice()?;
-    let max = own_max(&link)?;
-    let name = link.name();
-    link.say(&name)?;
-    let time = time_for(max, test.patience());
-    let bytes = Frame::binary(vec![7; max]).encode();
+    let (mut link, alice) = test.link_and_alice()?;
+    let (max, time) = own_max(&link)?;
+    let (name, message) = (link.name(), Message::filler(max));
+    link.session.connection().patience = time;
     // Alice reads only when all of it is sent: the server holds it for her, as it may be long (L3.2).
-    link.session
-        .send_bytes_within(&bytes, "binary, as long as `max` says", time)?;
-    alice.connection().patience = time;
-    let came = alice.message("a payload as long as `max` says")?;
-    holds(
-        came.payload.len() == max && !came.text,
-        format!("{max} bytes"),
-        came.to_string(),
-    )
+    link.tell_message(&name, &message)?;
+    alice.patient_for(time).hears_message(&message)
 }
 
 fn above_the_own_max(test: &mut ServerTest) -> Judged {
     let (mut link, _alice) = test.link_and_alice()?;
-    let max = own_max(&link)?;
+    let (max, time) = own_max(&link)?;
     let name = link.name();
     link.say(&name)?;
-    let frame = head(0x82, max as u64 + 1, Length::Shortest, true);
+    let frame = head(0x82, max + 1, Length::Shortest, true);
     link.session
         .send_bytes(&frame, "the head of a binary frame longer than `max` says")?;
-    let deadline = Instant::now() + time_for(max, test.patience());
+    let deadline = Instant::now() + time;
     // It may notice by the length, or when it has got it.
     let mut left = max + 1;
     while left > 0 && Instant::now() < deadline {
         let count = left.min(1 << 16);
-        link.session
-            .connection()
-            .stream
-            .write(&vec![0; count], test.patience())
-            .ok();
+        let stream = &mut link.session.connection().stream;
+        let _ = stream.write(&vec![0; count as usize], test.patience());
         left -= count;
         match link.next(Duration::from_millis(if left == 0 { 0 } else { 1 }))? {
             None => {}

@@ -3,8 +3,8 @@
 use std::thread;
 use std::time::Duration;
 
-use super::stall::{Stall, flood, history, outbox, overflow};
-use crate::case::{Case, Judged, Stop, case};
+use super::stall::{Drained, Stall, flood, flooded_in_a_replay, history, outbox, overflow};
+use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::ServerTest;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -56,16 +56,9 @@ fn goes_on_being_heard(test: &mut ServerTest) -> Judged {
 }
 
 fn other_channels(test: &mut ServerTest) -> Judged {
-    let channel = test.another_channel();
-    let mut dave = test.join_on("dave", &channel)?;
-    let mut erin = test.join_on("erin", &channel)?;
-    test.meet(&mut dave, &mut erin)?;
+    let (mut dave, mut erin) = test.pair_on(["dave", "erin"], &test.another_channel())?;
     let _stall = flooded(test).map_err(Stop::on_the_way)?;
-    for _ in 0..3 {
-        test.nothing_but_fence(&mut dave, &mut erin, "anything else")?;
-        test.nothing_but_fence(&mut erin, &mut dave, "anything else")?;
-    }
-    Ok(())
+    (0..3).try_for_each(|_| test.undisturbed(&mut dave, &mut erin))
 }
 
 fn senders_are_read(test: &mut ServerTest) -> Judged {
@@ -80,25 +73,13 @@ fn senders_are_read(test: &mut ServerTest) -> Judged {
 
 fn nothing_further(test: &mut ServerTest) -> Judged {
     // That there are no holes is part of it; that there is an end is what remains.
-    let (_stall, drained) = overflow(test)?;
-    match (&drained.close, &drained.end) {
-        (None, None) => Err(Stop::fail(
-            "nothing but a close frame is sent to alice, who is lagging",
-            drained.to_string(),
-        )),
-        _ => Ok(()),
-    }
+    let drained = overflow(test)?;
+    let expected = "nothing but a close frame is sent to alice, who is lagging";
+    holds(drained.last.is_some(), expected, drained.to_string())
 }
 
 fn closed_with_4008(test: &mut ServerTest) -> Judged {
-    let (_stall, drained) = overflow(test)?;
-    match &drained.close {
-        Some(close) if close.code == Some(4008) => Ok(()),
-        _ => Err(Stop::fail(
-            "alice, who is lagging and reads again, is closed with 4008",
-            drained.to_string(),
-        )),
-    }
+    overflow(test)?.is_closed(4008, "alice, who is lagging and reads again,")
 }
 
 fn stays_a_member(test: &mut ServerTest) -> Judged {
@@ -110,42 +91,30 @@ fn stays_a_member(test: &mut ServerTest) -> Judged {
         thread::sleep(A_WHILE);
     }
     let drained = stall.read(test).map_err(Stop::on_the_way)?;
+    has_lagged(&stall, &drained)
+}
+
+fn has_lagged(stall: &Stall, drained: &Drained) -> Judged {
+    let why = "alice has got everything, so that she was not lagging";
     match drained.loads < stall.sent() {
         true => Ok(()),
-        false => Err(Stop::Inconclusive(
-            "alice has got everything, so that she was not lagging".into(),
-        )),
+        false => Err(Stop::Inconclusive(why.into())),
     }
 }
 
 fn prefix(test: &mut ServerTest) -> Judged {
-    let (_stall, drained) = overflow(test)?;
-    test.note(format!("a beginning: {drained}"));
-    ends_with_a_frame(&drained)
+    ends_with_a_frame(&overflow(test)?)
 }
 
 /// With a close frame behind it, it is certain that the last frame was whole.
-fn ends_with_a_frame(drained: &super::stall::Drained) -> Judged {
-    match drained.close {
-        Some(_) => Ok(()),
-        None => Err(Stop::fail(
-            "alice receives whole frames, and a close frame behind them",
-            drained.to_string(),
-        )),
-    }
+fn ends_with_a_frame(drained: &Drained) -> Judged {
+    let expected = "alice receives whole frames, and a close frame behind them";
+    holds(drained.close().is_some(), expected, drained.to_string())
 }
 
 fn prefix_with_replay(test: &mut ServerTest) -> Judged {
-    outbox(test)?;
-    let size = history(test)?;
-    let before = Stall::before(test)?.fill(test, size)?;
-    let mut stall = before.joined(test)?;
-    let flooded = stall.flood(test, flood(test));
-    flooded.map_err(Stop::on_the_way)?;
+    let (mut stall, _) = flooded_in_a_replay(test, history(test)?)?;
     let drained = stall.read(test)?;
-    if drained.loads == stall.sent() {
-        let why = "alice has got everything, so that she was not lagging";
-        return Err(Stop::Inconclusive(why.into()));
-    }
+    has_lagged(&stall, &drained)?;
     ends_with_a_frame(&drained)
 }

@@ -3,10 +3,10 @@
 use std::thread;
 use std::time::Duration;
 
-use super::stall::{PING, Stall, certain, flooded_and_read, giant, outbox, payloads};
+use super::stall::{GIANT, PING, Stall, flooded_and_read, outbox, payloads, read_again};
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
-use crate::server_test::ServerTest;
-use crate::session::{Event, Session};
+use crate::server_test::{ServerTest, skip_if};
+use crate::session::Event;
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -40,105 +40,65 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 fn has_a_bound(test: &mut ServerTest) -> Judged {
-    match flooded_and_read(test)? {
-        Ok(_) => Ok(()),
-        Err(bytes) => Err(Stop::fail(
+    let bound = test.limits().outbox;
+    flooded_and_read(test)?.map(drop).map_err(|bytes| {
+        Stop::fail(
             format!(
-                "alice, who did not read, becomes lagging when more than {} bytes wait for her",
-                test.limits().outbox
+                "alice, who did not read, becomes lagging when more than {bound} bytes wait for her"
             ),
             format!("she got all of {bytes} bytes when she read again"),
-        )),
-    }
+        )
+    })
 }
 
 /// A message is in progress for alice, who does not read, and behind it wait so many bytes.
 fn waiting(test: &mut ServerTest, bytes: u64) -> Judged<Stall> {
-    let giant = giant(test)?;
-    let mut stall = Stall::open(test)?;
-    let mut tell = |length| stall.tell(length).map_err(Stop::on_the_way);
-    tell(giant)?;
-    for length in payloads(bytes) {
-        tell(length)?;
-    }
+    let stall = Stall::behind_a_giant(test, &payloads(bytes))?;
     test.note(format!(
         "{bytes} bytes wait for alice behind the frame that is in progress"
     ));
     Ok(stall)
 }
 
-/// Alice reads again and gets all of it.
-fn gets_all(test: &ServerTest, mut stall: Stall, why: &str) -> Judged {
-    let drained = stall.read(test)?;
-    holds(
-        drained.loads == stall.sent(),
-        format!("alice receives all {} messages: {why}", stall.sent()),
-        drained.to_string(),
-    )
-}
-
 fn up_to_the_bound(test: &mut ServerTest) -> Judged {
-    let bound = outbox(test)?;
-    let stall = waiting(test, bound)?;
-    gets_all(
-        test,
-        stall,
-        "what waited had just as many bytes as may wait",
-    )
+    let why = "what waited had just as many bytes as may wait";
+    waiting(test, outbox(test)?)?.gets_all(test, why)
 }
 
 fn any_length(test: &mut ServerTest) -> Judged {
-    const MORE: u64 = 60_000;
-    let bound = outbox(test)?;
-    let giant = giant(test)?;
-    if bound + MORE > test.limits().max_message {
-        return Err(Stop::Skip("no message is longer than the outbox".into()));
-    }
-    let mut stall = Stall::open(test)?;
-    for length in [giant, bound + MORE] {
-        stall.tell(length).map_err(Stop::on_the_way)?;
-    }
-    gets_all(test, stall, "one was in progress, and only one waited")
+    let length = outbox(test)? + 60_000;
+    let why = "no message is longer than the outbox";
+    skip_if(length > test.limits().max_message, why)?;
+    let mut stall = Stall::behind_a_giant(test, &[length])?;
+    stall.gets_all(test, "one was in progress, and only one waited")
 }
 
 fn a_byte_more(test: &mut ServerTest) -> Judged {
-    let bound = outbox(test)?;
-    let giant = giant(test)?;
-    let mut stall = waiting(test, bound + 1)?;
+    let mut stall = waiting(test, outbox(test)? + 1)?;
     let drained = stall.read(test)?;
-    if drained.loads == stall.sent() {
-        let stop = Stop::fail(
-            "alice, who did not read, becomes lagging by the last frame, \
-             for with it one byte more than the bound waits",
-            "she got everything when she read again",
-        );
-        drop(stall);
-        return Err(certain(test, giant, stop));
+    if drained.loads < stall.sent() {
+        return drained.is_closed(4008, "alice");
     }
-    match &drained.close {
-        Some(close) if close.code == Some(4008) => Ok(()),
-        _ => Err(Stop::fail("alice is closed with 4008", drained.to_string())),
-    }
+    let expected = "alice, who did not read, becomes lagging by the last frame, \
+                    for with it one byte more than the bound waits";
+    stall.fails(
+        test,
+        GIANT,
+        expected,
+        "she got everything when she read again",
+    )
 }
 
 fn in_progress_is_completed(test: &mut ServerTest) -> Judged {
-    let bound = outbox(test)?;
-    let giant = giant(test)?;
-    let mut stall = waiting(test, 2 * bound)?;
+    let mut stall = waiting(test, 2 * outbox(test)?)?;
     let drained = stall.read(test)?;
-    if drained.loads == 1 && drained.close.is_some() {
-        return Ok(());
+    let expected = "alice, who is lagging, receives the message that was in progress, \
+                    none of those that waited, and a close frame";
+    match drained.loads {
+        0 => Err(Stop::fail(expected, drained.to_string())),
+        1 if drained.close().is_some() => Ok(()),
+        _ => stall.fails(test, GIANT, expected, drained),
     }
-    let stop = Stop::fail(
-        "alice, who is lagging, receives the message that was in progress, \
-         none of those that waited, and a close frame",
-        drained.to_string(),
-    );
-    if drained.loads == 0 {
-        return Err(stop);
-    }
-    drop(stall);
-    Err(certain(test, giant, stop))
 }
 
 /// Alice sends a ping, and it is known that it has come in.
@@ -154,21 +114,13 @@ fn ping(stall: &mut Stall) -> Judged {
 }
 
 fn ahead_of_what_waits(test: &mut ServerTest) -> Judged {
-    let bound = outbox(test)?;
-    let giant = giant(test)?;
-    let mut stall = waiting(test, bound / 2)?;
+    let mut stall = waiting(test, outbox(test)? / 2)?;
     ping(&mut stall)?;
     let drained = stall.read(test)?;
+    let expected = "alice receives the pong right behind the message that was in progress";
     match drained.before_pong {
         Some(0 | 1) => Ok(()),
-        Some(count) => {
-            let stop = Stop::fail(
-                "alice receives the pong right behind the message that was in progress",
-                format!("{count} messages before it"),
-            );
-            drop(stall);
-            Err(certain(test, giant, stop))
-        }
+        Some(count) => stall.fails(test, GIANT, expected, format!("{count} messages before it")),
         None => Err(Stop::fail(
             "alice receives a pong",
             format!("none with all that waited for her: {drained}"),
@@ -177,16 +129,20 @@ fn ahead_of_what_waits(test: &mut ServerTest) -> Judged {
 }
 
 fn not_lost(test: &mut ServerTest) -> Judged {
-    let bound = outbox(test)?;
-    let mut stall = waiting(test, bound)?;
+    let mut stall = waiting(test, outbox(test)?)?;
     ping(&mut stall)?;
-    let drained = stall.read(test)?;
-    if drained.before_pong.is_some() {
-        return Ok(());
+    match stall.read(test)?.before_pong {
+        Some(_) => Ok(()),
+        // It may come last.
+        None => stall.alice.pong(PING).map(drop),
     }
-    // It may come last.
-    let pong = stall.alice.pong(PING);
-    pong.map(drop)
+}
+
+/// The length of the largest message, if that is not too long to be tried.
+fn largest(test: &ServerTest) -> Judged<u64> {
+    let size = test.limits().max_message;
+    let why = format!("the largest message has {size} bytes");
+    skip_if(size > 32 << 20, why).map(|()| size)
 }
 
 fn two_of_the_largest(test: &mut ServerTest) -> Judged {
@@ -207,11 +163,7 @@ fn two_wait(test: &mut ServerTest) -> Judged {
     // Their headers are no part of the size, nor is what else it costs to hold a frame.
     const HEADERS: u64 = 1024;
     const A_WHILE: Duration = Duration::from_millis(300);
-    const MOST: u64 = 32 << 20;
-    let size = test.limits().max_message;
-    if size > MOST {
-        return Err(Stop::Skip(format!("the largest message has {size} bytes")));
-    }
+    let size = largest(test)?;
     let mut stall = Stall::open(test)?;
     // Nothing may be under way to anybody else.
     stall.without_carol().map_err(Stop::on_the_way)?;
@@ -220,28 +172,20 @@ fn two_wait(test: &mut ServerTest) -> Judged {
     }
     // What has come in so far is all that may be asked for: a word of bob's would be one that waits too.
     thread::sleep(A_WHILE);
-    gets_all(test, stall, "they are two of the largest size")
+    stall.gets_all(test, "they are two of the largest size")
 }
 
 /// How many do not read.
 const READERS: usize = 4;
 
 fn nobody_else(test: &mut ServerTest) -> Judged {
-    const MOST: u64 = 32 << 20;
-    let size = test.limits().max_message;
-    if size > MOST {
-        return Err(Stop::Skip(format!("the largest message has {size} bytes")));
-    }
-    let channel = test.another_channel();
-    let mut dave = test.join_on("dave", &channel)?;
-    let mut erin = test.join_on("erin", &channel)?;
-    test.meet(&mut dave, &mut erin)?;
+    let size = largest(test)?;
+    let (mut dave, mut erin) = test.pair_on(["dave", "erin"], &test.another_channel())?;
     let mut stall = Stall::open(test)?;
-    let mut readers: Vec<Session> = Vec::new();
+    let mut readers = Vec::new();
     for nth in 0..READERS {
         let uid = format!("reader {nth}");
-        let mut reader = test.open_narrow(&uid)?;
-        reader.say(&test.header(&uid)).map_err(Stop::on_the_way)?;
+        let mut reader = test.join_narrow(&uid)?;
         let there = format!("{uid} is there");
         reader.say(&there).map_err(Stop::on_the_way)?;
         stall.carol.until(&there).map_err(Stop::on_the_way)?;
@@ -256,23 +200,11 @@ fn nobody_else(test: &mut ServerTest) -> Judged {
             reader.send(&Frame::pong("")).map_err(Stop::on_the_way)?;
         }
     }
-    for _ in 0..3 {
-        test.nothing_but_fence(&mut dave, &mut erin, "anything else")?;
-        test.nothing_but_fence(&mut erin, &mut dave, "anything else")?;
-    }
+    (0..3).try_for_each(|_| test.undisturbed(&mut dave, &mut erin))?;
     for mut reader in readers {
-        reader.widen();
-        let patience = test.time_for(size);
-        loop {
-            match reader.next_but_pings(patience)? {
-                Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) => {}
-                Some(Event::End(_)) | None => break,
-                Some(Event::Close(close)) if close.code == Some(4008) => break,
-                Some(Event::Close(close)) => {
-                    let expected = "who did not read is closed with 4008, or cut off";
-                    return Err(Stop::fail(expected, close.to_string()));
-                }
-            }
+        if let Some(Event::Close(close)) = read_again(&mut reader, test.time_for(size))? {
+            let expected = "who did not read is closed with 4008, or cut off";
+            holds(close.code == Some(4008), expected, close.to_string())?;
         }
     }
     Ok(())

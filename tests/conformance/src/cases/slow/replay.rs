@@ -3,10 +3,12 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::stall::{Drained, Stall, certain, flood, history, more, outbox, overflow, payloads};
+use super::stall::{
+    Before, flooded_in_a_replay, history, outbox, overflow, payloads, read_again, tell,
+};
 use crate::Limits;
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
-use crate::server_test::ServerTest;
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::{Event, Session};
 
 pub(super) fn cases() -> Vec<Case> {
@@ -38,55 +40,31 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 fn rest_of_the_replay(test: &mut ServerTest) -> Judged {
-    outbox(test)?;
     let size = history(test)?;
-    let before = Stall::before(test)?.fill(test, size)?;
-    let mut stall = before.joined(test)?;
-    let replayed = stall.sent();
-    let flooded = stall.flood(test, flood(test));
-    flooded.map_err(Stop::on_the_way)?;
+    let (mut stall, replayed) = flooded_in_a_replay(test, size)?;
     let drained = stall.read(test)?;
-    if drained.loads < replayed {
-        return Ok(());
+    let expected =
+        "alice, who became lagging while she did not take her replay, does not get all of it";
+    match drained.loads < replayed {
+        true => Ok(()),
+        false => stall.fails(test, size, expected, drained),
     }
-    let stop = Stop::fail(
-        "alice, who became lagging while she did not take her replay, does not get all of it",
-        drained.to_string(),
-    );
-    drop(stall);
-    Err(certain(test, size, stop))
 }
 
 fn larger_than_the_outbox(test: &mut ServerTest) -> Judged {
     let bound = test.limits().outbox;
     let size = history(test)?;
-    if size < 3 * bound {
-        return Err(Stop::Skip(format!(
-            "a history is not several times as large as an outbox, {bound} bytes"
-        )));
-    }
-    let before = Stall::before(test)?.fill(test, size)?;
-    let mut stall = before.joined_reading(test)?;
-    all(&stall.read(test)?, &stall)
-}
-
-fn all(drained: &Drained, stall: &Stall) -> Judged {
-    holds(
-        drained.loads == stall.sent(),
-        format!("alice receives all {} messages", stall.sent()),
-        drained.to_string(),
-    )
+    let why = format!("a history is not several times as large as an outbox, {bound} bytes");
+    skip_if(size < 3 * bound, why)?;
+    let mut stall = Before::filled(test, size)?.with(test, test.join("alice")?);
+    stall.gets_all(test, "a replay does not count in the outbox")
 }
 
 fn live_behind_it(test: &mut ServerTest) -> Judged {
     let bound = outbox(test)?;
-    let size = history(test)?;
-    let before = Stall::before(test)?.fill(test, size)?;
-    let mut stall = before.joined(test)?;
-    for length in payloads(bound) {
-        stall.tell(length).map_err(Stop::on_the_way)?;
-    }
-    all(&stall.read(test)?, &stall)
+    let mut stall = Before::filled(test, history(test)?)?.joined(test)?;
+    stall.tell_all(&payloads(bound))?;
+    stall.gets_all(test, "what waited behind the replay fits the outbox")
 }
 
 /// When it is certain that time is up.
@@ -98,46 +76,35 @@ fn late(limits: &Limits) -> Duration {
 fn wait(test: &ServerTest, session: &mut Session, time: Duration) -> Judged {
     let deadline = Instant::now() + time;
     let step = (test.limits().ping_interval / 2).min(Duration::from_secs(5));
-    loop {
-        let left = deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            return Ok(());
-        }
+    while let Some(left) = deadline.checked_duration_since(Instant::now()) {
         thread::sleep(left.min(step));
         session.say("alive").map_err(Stop::on_the_way)?;
     }
+    Ok(())
 }
 
 fn time_is_up(test: &mut ServerTest) -> Judged {
     outbox(test)?;
     let size = history(test)?;
-    let before = Stall::before(test)?.fill(test, size)?;
-    let mut stall = before.joined(test)?;
+    let mut stall = Before::filled(test, size)?.joined(test)?;
     wait(test, &mut stall.alice, late(test.limits()))?;
     let drained = stall.read(test)?;
-    if drained.loads == stall.sent() {
-        let stop = Stop::fail(
-            "alice, who has not taken her replay in time, becomes lagging",
-            "she got all of it when she read again",
-        );
-        drop(stall);
-        return Err(certain(test, size, stop));
-    }
-    match &drained.close {
-        Some(close) if close.code == Some(4008) => Ok(()),
-        _ => Err(Stop::fail("alice is closed with 4008", drained.to_string())),
+    let expected = "alice, who has not taken her replay in time, becomes lagging";
+    let came = "she got all of it when she read again";
+    match drained.loads < stall.sent() {
+        true => drained.is_closed(4008, "alice"),
+        false => stall.fails(test, size, expected, came),
     }
 }
 
 fn not_before(test: &mut ServerTest) -> Judged {
-    let size = history(test)?;
-    let before = Stall::before(test)?.fill(test, size)?;
+    let before = Before::filled(test, history(test)?)?;
     let timeout = test.limits().replay_timeout;
     let joined = Instant::now();
     let mut stall = before.joined(test)?;
     wait(test, &mut stall.alice, timeout * 7 / 10)?;
-    let drained = stall.read(test)?;
-    all(&drained, &stall).map_err(|stop| match joined.elapsed() < timeout {
+    let got = stall.gets_all(test, "she takes her replay in time");
+    got.map_err(|stop| match joined.elapsed() < timeout {
         true => stop,
         false => Stop::Inconclusive("the tester took too long to read the replay".into()),
     })
@@ -149,86 +116,57 @@ const CHANNELS: usize = 40;
 fn slowest_joiners(test: &mut ServerTest) -> Judged {
     let size = history(test)?;
     let limits = test.limits().clone();
-    if limits.limit > 2000 {
-        return Err(Stop::Skip(format!(
-            "so many messages as a history keeps would be needed, {}",
-            limits.limit
-        )));
-    }
+    let limit = limits.limit;
+    let why = format!("so many messages as a history keeps would be needed, {limit}");
+    skip_if(limit > 2000, why)?;
     // It takes a while, and nobody may be closed for anything else meanwhile.
     const A_WHILE: Duration = Duration::from_secs(30);
-    if limits.replay_timeout < A_WHILE || limits.ping_interval * 4 < A_WHILE {
-        return Err(Stop::Skip(
-            "who does not read is closed too soon, for its replay or its silence".into(),
-        ));
-    }
+    let why = "who does not read is closed too soon, for its replay or its silence";
+    let is_too_soon = limits.replay_timeout < A_WHILE || limits.ping_interval * 4 < A_WHILE;
+    skip_if(is_too_soon, why)?;
     test.note("how much do the sockets take?");
-    let (_, measured) = overflow(test).map_err(Stop::on_the_way)?;
+    let measured = overflow(test).map_err(Stop::on_the_way)?;
     // What a replay holds that has left the history, with some room.
     let held = size.saturating_sub(measured.bytes) * 4 / 5;
     let count = limits.history_bytes.checked_div(held);
     let count = count.unwrap_or(u64::MAX).saturating_add(2);
-    let Some(count) = usize::try_from(count)
-        .ok()
-        .filter(|count| *count <= CHANNELS)
-    else {
-        return Err(Stop::Skip(format!(
-            "of a replay that nobody reads, sockets take {} bytes of {size}: \
-             it takes more than {CHANNELS} such replays to hold more than the total bound",
-            measured.bytes
-        )));
-    };
+    let why = format!(
+        "of a replay that nobody reads, sockets take {} bytes of {size}: \
+         it takes more than {CHANNELS} such replays to hold more than the total bound",
+        measured.bytes
+    );
+    skip_if(count > CHANNELS as u64, why)?;
     // Channel by channel, until replays hold as much as there may be.
     let mut stalls = Vec::new();
     for _ in 0..count {
         test.channel = test.another_channel();
-        let before = Stall::before(test)?.fill(test, size)?;
-        let mut stall = before.joined(test)?;
-        stall.displace(limits.limit).map_err(Stop::on_the_way)?;
-        let (alice, bob, carol) = stall.parts();
-        bob.leave();
-        carol.leave();
-        stalls.push((alice, test.channel.clone()));
+        let mut stall = Before::filled(test, size)?.joined(test)?;
+        stall.displace(limit).map_err(Stop::on_the_way)?;
+        stall.bob.leave();
+        stall.carol.leave();
+        stalls.push((stall.alice, test.channel.clone()));
     }
     // And some more, where it takes the place of nothing that could give way.
     for (_, channel) in stalls.iter().take(8) {
         test.channel.clone_from(channel);
         let mut bob = test.join("bob")?;
-        let mut carol = test.joined("carol", &mut bob)?;
-        let told = more(&mut bob, &mut carol, limits.outbox / 2);
-        told.map_err(Stop::on_the_way)?;
+        let mut carol = test.join("carol")?;
+        test.acquaint(&mut carol, &mut bob)?;
+        tell(&mut bob, &mut carol, 0, limits.outbox / 2).map_err(Stop::on_the_way)?;
         bob.leave();
         carol.leave();
     }
     let Some(((mut last, _), (mut first, _))) = stalls.pop().zip(stalls.into_iter().next()) else {
         return Err(Stop::Inconclusive("there are no joiners".into()));
     };
-    if close_code(test, &mut first)? != Some(4008) {
-        return Err(Stop::fail(
-            "who did not take the replay that began first becomes lagging, \
-             for replays hold more than the total bound",
-            "it was not closed with 4008 when it read again",
-        ));
-    }
-    if let Some(code) = close_code(test, &mut last)? {
-        return Err(Stop::fail(
-            "who has joined last goes on, for those before give way",
-            format!("it was closed with {code}"),
-        ));
-    }
-    Ok(())
-}
-
-/// What closes somebody who reads again, if anything does.
-fn close_code(test: &ServerTest, alice: &mut Session) -> Judged<Option<u16>> {
-    alice.note("reads again");
-    alice.widen();
-    loop {
-        match alice.next_but_pings(test.patience())? {
-            Some(Event::Message(_) | Event::Ping(_) | Event::Pong(_)) => {}
-            Some(Event::Close(close)) => return Ok(Some(close.code.unwrap_or(0))),
-            Some(Event::End(_)) => return Ok(Some(1006)),
-            None => return Ok(None),
-        }
-    }
+    let end = read_again(&mut first, test.patience())?;
+    holds(
+        matches!(end, Some(Event::Close(close)) if close.code == Some(4008)),
+        "who did not take the replay that began first becomes lagging, \
+         for replays hold more than the total bound",
+        "it was not closed with 4008 when it read again",
+    )?;
+    let expected = "who has joined last goes on, for those before give way";
+    read_again(&mut last, test.patience())?
+        .map_or(Ok(()), |end| Err(Stop::fail(expected, end.to_string())))
 }

@@ -1,11 +1,12 @@
 //! A member that does not read, and what the others send meanwhile.
 
 use std::fmt;
+use std::time::Duration;
 
-use crate::case::{Judged, Stop};
-use crate::server_test::ServerTest;
+use crate::case::{Judged, Stop, holds};
+use crate::server_test::{ServerTest, skip_if};
 use crate::session::{Event, Message, Session};
-use crate::wire::{Close, End, Frame};
+use crate::wire::{Close, Frame};
 
 /// Alice does not read. What bob says, carol hears before he goes on, so that nothing but alice has to wait.
 pub(in crate::cases) struct Stall {
@@ -26,21 +27,38 @@ pub(in crate::cases) struct Drained {
     pub(in crate::cases) loads: usize,
     /// How many of them before the pong for her ping, if there was one.
     pub(in crate::cases) before_pong: Option<usize>,
-    /// The close frame behind them.
-    pub(in crate::cases) close: Option<Close>,
-    /// The end without a close frame.
-    pub(in crate::cases) end: Option<End>,
+    /// The close frame behind them, or the end without one.
+    pub(in crate::cases) last: Option<Event>,
     /// How many bytes the payloads had.
     pub(in crate::cases) bytes: u64,
+}
+
+impl Drained {
+    pub(in crate::cases) fn close(&self) -> Option<&Close> {
+        match &self.last {
+            Some(Event::Close(close)) => Some(close),
+            _ => None,
+        }
+    }
+
+    pub(in crate::cases) fn code(&self) -> Option<u16> {
+        self.close()?.code
+    }
+
+    /// The messages are followed by a close frame with this code.
+    pub(in crate::cases) fn is_closed(&self, code: u16, who: &str) -> Judged {
+        let expected = format!("{who} is closed with {code}");
+        holds(self.code() == Some(code), expected, self.to_string())
+    }
 }
 
 impl fmt::Display for Drained {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} messages ({} bytes)", self.loads, self.bytes)?;
-        match (&self.close, &self.end) {
-            (Some(close), _) => write!(f, ", then {close}"),
-            (None, Some(end)) => write!(f, ", then {end}, without a close frame"),
-            (None, None) => f.write_str(", then nothing"),
+        match &self.last {
+            Some(Event::End(end)) => write!(f, ", then {end}, without a close frame"),
+            Some(close) => write!(f, ", then {close}"),
+            None => f.write_str(", then nothing"),
         }
     }
 }
@@ -48,7 +66,7 @@ impl fmt::Display for Drained {
 /// The payload with this number; each is told from all others.
 fn payload(nth: usize, length: u64) -> Vec<u8> {
     let fill = (nth % 251) as u8;
-    let mut payload = vec![fill; usize::try_from(length).unwrap_or(usize::MAX)];
+    let mut payload = vec![fill; length as usize];
     for (byte, digit) in payload.iter_mut().zip((nth as u64).to_be_bytes()) {
         *byte = digit;
     }
@@ -86,30 +104,33 @@ pub(super) fn payloads(bytes: u64) -> Vec<u64> {
 }
 
 /// A message so long that sockets alone do not take it, so that it is in progress for who does not read.
-pub(in crate::cases) fn giant(test: &ServerTest) -> Judged<u64> {
-    const LEAST: u64 = 12 << 20;
+pub(in crate::cases) const GIANT: u64 = 12 << 20;
+
+/// Goes on only if the server takes a [`GIANT`].
+fn takes_a_giant(test: &ServerTest) -> Judged {
+    let most = test.limits().max_message;
+    let why = format!(
+        "a message of {GIANT} bytes is needed, so that no socket takes it all, \
+         and room for it and as much again; the largest message has {most} bytes"
+    );
     // It is under way to two at a time, and all that is may be bounded to two of the largest (L3.10).
-    let most = test.limits().max_message / 4 * 3;
-    match most >= LEAST {
-        true => Ok(LEAST),
-        false => Err(Stop::Skip(format!(
-            "a message of {LEAST} bytes is needed, so that no socket takes it all, \
-             and room for it and as much again; the largest message has {} bytes",
-            test.limits().max_message
-        ))),
-    }
+    skip_if(most / 4 * 3 < GIANT, why)
+}
+
+/// The length of a message that overflows an outbox behind a [`GIANT`], if the server takes both.
+pub(in crate::cases) fn may_lag(test: &ServerTest) -> Judged<u64> {
+    takes_a_giant(test)?;
+    let excess = test.limits().outbox + 1000;
+    let why = "no message is longer than the outbox";
+    skip_if(excess > test.limits().max_message, why).map(|()| excess)
 }
 
 /// The bound of what waits, if it can be filled.
 pub(super) fn outbox(test: &ServerTest) -> Judged<u64> {
     const MOST: u64 = 32 << 20;
     let outbox = test.limits().outbox;
-    match outbox <= MOST {
-        true => Ok(outbox),
-        false => Err(Stop::Skip(format!(
-            "the bound of an outbox is {outbox} bytes; this is tried with up to {MOST}"
-        ))),
-    }
+    let why = format!("the bound of an outbox is {outbox} bytes; this is tried with up to {MOST}");
+    skip_if(outbox > MOST, why).map(|()| outbox)
 }
 
 /// How long the messages are that fill an outbox.
@@ -129,8 +150,7 @@ pub(super) fn flood(test: &ServerTest) -> u64 {
 impl Stall {
     /// Three members who have heard all that there is to hear; from now on alice does not read.
     pub(in crate::cases) fn open(test: &mut ServerTest) -> Judged<Self> {
-        let mut alice = test.open_narrow("alice")?;
-        alice.say(&test.header("alice")).map_err(Stop::on_the_way)?;
+        let mut alice = test.join_narrow("alice")?;
         let mut bob = test.join("bob")?;
         test.meet(&mut alice, &mut bob)?;
         let mut carol = test.join("carol")?;
@@ -140,15 +160,22 @@ impl Stall {
         Ok(Self::of(test, alice, bob, carol))
     }
 
-    /// Two members; what bob says is what a later joiner is replayed.
-    pub(super) fn before(test: &mut ServerTest) -> Judged<Before> {
-        let (mut carol, mut bob) = (test.join("carol")?, test.join("bob")?);
-        test.meet(&mut carol, &mut bob)?;
-        Ok(Before {
-            bob,
-            carol,
-            sent: Vec::new(),
-        })
+    /// A [`GIANT`] is in progress for alice, and messages of these lengths wait behind it.
+    pub(in crate::cases) fn behind_a_giant(test: &mut ServerTest, lengths: &[u64]) -> Judged<Self> {
+        takes_a_giant(test)?;
+        let mut stall = Self::open(test)?;
+        stall.tell_all(&[&[GIANT], lengths].concat())?;
+        Ok(stall)
+    }
+
+    /// Alice is lagging, and a [`GIANT`] is in progress for her.
+    pub(in crate::cases) fn lagging(test: &mut ServerTest) -> Judged<Self> {
+        Self::behind_a_giant(test, &[may_lag(test)?, 100])
+    }
+
+    /// The lengths of three messages that an outbox holds.
+    pub(in crate::cases) fn three_that_fit(test: &ServerTest) -> [u64; 3] {
+        [(test.limits().outbox / 8).clamp(100, 100_000); 3]
     }
 
     fn of(test: &ServerTest, alice: Session, bob: Session, carol: Session) -> Self {
@@ -171,6 +198,12 @@ impl Stall {
         tell(&mut self.bob, &mut self.carol, self.sent.len(), length)?;
         self.sent.push(length);
         Ok(())
+    }
+
+    /// The same for each of these lengths, on the way to something else.
+    pub(in crate::cases) fn tell_all(&mut self, lengths: &[u64]) -> Judged {
+        let told = lengths.iter().try_for_each(|length| self.tell(*length));
+        told.map_err(Stop::on_the_way)
     }
 
     /// Alice, who does not read and so answers no pings, is not to be taken for dead (K1.3), unless the case wants that.
@@ -205,11 +238,6 @@ impl Stall {
         Ok(())
     }
 
-    /// The sessions.
-    pub(super) fn parts(self) -> (Session, Session, Session) {
-        (self.alice, self.bob, self.carol)
-    }
-
     /// Carol leaves.
     pub(super) fn without_carol(&mut self) -> Judged {
         self.carol.send(&Frame::close(1000, ""))?;
@@ -230,16 +258,6 @@ impl Stall {
         self.sent.len()
     }
 
-    /// Whether they are so many.
-    pub(in crate::cases) fn has_sent(&self, count: usize) -> bool {
-        self.sent() == count
-    }
-
-    /// How many bytes they had.
-    pub(super) fn bytes(&self) -> u64 {
-        self.sent.iter().sum()
-    }
-
     /// Alice reads again, until she is closed or has got all, or nothing more comes.
     ///
     /// # Errors
@@ -250,26 +268,51 @@ impl Stall {
         let time = test.time_for(self.sent.iter().copied().max().unwrap_or(0));
         let mut drained = Drained::default();
         while drained.loads < self.sent.len() {
-            match self.alice.next_but_pings(time)? {
+            match self
+                .alice
+                .next_that(time, |event| !matches!(event, Event::Ping(_)))?
+            {
                 Some(Event::Message(message)) => self.got(&message, &mut drained)?,
                 Some(Event::Pong(payload)) if payload == PING => {
-                    let before = drained.loads;
-                    drained.before_pong.get_or_insert(before);
+                    drained.before_pong.get_or_insert(drained.loads);
                 }
-                Some(Event::Ping(_) | Event::Pong(_)) => {}
-                Some(Event::Close(close)) => {
-                    drained.close = Some(close);
+                Some(Event::Pong(_)) => {}
+                last => {
+                    drained.last = last;
                     break;
                 }
-                Some(Event::End(end)) => {
-                    drained.end = Some(end);
-                    break;
-                }
-                None => break,
             }
         }
         self.alice.note(&format!("has got {drained}"));
         Ok(drained)
+    }
+
+    /// Alice reads again and gets all of it, for this reason.
+    pub(in crate::cases) fn gets_all(&mut self, test: &ServerTest, why: &str) -> Judged {
+        let drained = self.read(test)?;
+        let expected = format!("alice receives all {} messages: {why}", self.sent());
+        holds(drained.loads == self.sent(), expected, drained.to_string())
+    }
+
+    /// A failure that is one only if no socket has taken so many bytes: that is found out, or it cannot be said.
+    pub(in crate::cases) fn fails(
+        self,
+        test: &mut ServerTest,
+        bytes: u64,
+        expected: &str,
+        came: impl fmt::Display,
+    ) -> Judged {
+        drop(self);
+        test.note("how much do the sockets take?");
+        test.channel = test.another_channel();
+        let taken = overflow(test).map_err(Stop::on_the_way)?.bytes;
+        let why = format!(
+            "sockets take up to {taken} bytes, so that it is not certain that anything waited"
+        );
+        match taken / 10 * 11 < bytes {
+            true => Err(Stop::fail(expected, came.to_string())),
+            false => Err(Stop::Inconclusive(why)),
+        }
     }
 
     fn got(&self, message: &Message, drained: &mut Drained) -> Judged {
@@ -280,31 +323,24 @@ impl Stall {
         }
         let nth = drained.loads;
         let length = self.sent.get(nth).copied().unwrap_or(0);
-        if message.text || message.payload != payload(nth, length) {
-            return Err(Stop::fail(
-                format!(
-                    "alice receives what was sent, from the beginning and without holes: message {} of {} next",
-                    nth + 1,
-                    self.sent.len()
-                ),
-                message.to_string(),
-            ));
-        }
+        let expected = format!(
+            "alice receives what was sent, from the beginning and without holes: message {} of {} next",
+            nth + 1,
+            self.sent.len()
+        );
+        let is_next = !message.text && message.payload == payload(nth, length);
+        holds(is_next, expected, message.to_string())?;
         drained.loads += 1;
         drained.bytes += length;
         Ok(())
     }
 }
 
-fn tell(bob: &mut Session, carol: &mut Session, nth: usize, length: u64) -> Judged {
+/// Bob sends the payload with this number and length, and carol hears it.
+pub(super) fn tell(bob: &mut Session, carol: &mut Session, nth: usize, length: u64) -> Judged {
     let payload = payload(nth, length);
     bob.send(&Frame::binary(payload.clone()))?;
     carol.hears_message(&Message::binary(payload))
-}
-
-/// One says something with so many bytes, and the other hears it.
-pub(super) fn more(one: &mut Session, other: &mut Session, length: u64) -> Judged {
-    tell(one, other, 0, length)
 }
 
 /// A channel whose history a member takes who does not read.
@@ -315,43 +351,32 @@ pub(super) struct Before {
 }
 
 impl Before {
-    /// Bob says what the history holds then: so many bytes.
-    pub(super) fn fill(mut self, test: &ServerTest, bytes: u64) -> Judged<Self> {
+    /// Two members; bob says what the history holds then: so many bytes.
+    pub(super) fn filled(test: &mut ServerTest, bytes: u64) -> Judged<Self> {
+        let (mut carol, mut bob) = test.pair_on(["carol", "bob"], &test.channel.clone())?;
         let length = bytes.div_ceil(bytes.div_ceil(load(test)));
-        for _ in 0..bytes / length {
-            let told = tell(&mut self.bob, &mut self.carol, self.sent.len(), length);
-            told.map_err(Stop::on_the_way)?;
-            self.sent.push(length);
+        let sent = vec![length; (bytes / length) as usize];
+        for nth in 0..sent.len() {
+            tell(&mut bob, &mut carol, nth, length).map_err(Stop::on_the_way)?;
         }
-        Ok(self)
+        Ok(Self { bob, carol, sent })
     }
 
     /// Alice joins, and reads nothing.
-    pub(super) fn joined(self, test: &ServerTest) -> Judged<Stall> {
+    pub(super) fn joined(mut self, test: &ServerTest) -> Judged<Stall> {
         const THERE: &str = "alice is there";
-        let mut alice = test.open_narrow("alice")?;
-        alice.say(&test.header("alice")).map_err(Stop::on_the_way)?;
+        let mut alice = test.join_narrow("alice")?;
         alice.say(THERE).map_err(Stop::on_the_way)?;
-        let Self {
-            bob,
-            mut carol,
-            sent,
-        } = self;
-        carol.until(THERE).map_err(Stop::on_the_way)?;
-        Ok(Stall {
-            sent,
-            ..Stall::of(test, alice, bob, carol)
-        })
+        self.carol.until(THERE).map_err(Stop::on_the_way)?;
+        Ok(self.with(test, alice))
     }
 
-    /// Alice joins, and reads.
-    pub(super) fn joined_reading(self, test: &ServerTest) -> Judged<Stall> {
-        let Self { bob, carol, sent } = self;
-        let alice = test.join("alice")?;
-        Ok(Stall {
-            sent,
-            ..Stall::of(test, alice, bob, carol)
-        })
+    /// This session of alice has joined.
+    pub(super) fn with(self, test: &ServerTest, alice: Session) -> Stall {
+        Stall {
+            sent: self.sent,
+            ..Stall::of(test, alice, self.bob, self.carol)
+        }
     }
 }
 
@@ -363,61 +388,59 @@ pub(super) fn history(test: &ServerTest) -> Judged<u64> {
     let bound = limits.history_channel_bytes.min(MOST);
     // What the entries cost besides their bytes, and what else the channel holds.
     let usable = bound - bound / 16;
-    if usable < LEAST || limits.limit < 2 * usable / load(test) {
-        return Err(Stop::Skip(format!(
-            "a history of {LEAST} bytes is needed, so that no socket takes it all; the server keeps less"
-        )));
-    }
+    let why = format!(
+        "a history of {LEAST} bytes is needed, so that no socket takes it all; the server keeps less"
+    );
+    let keeps_less = usable < LEAST || limits.limit < 2 * usable / load(test);
+    skip_if(keeps_less, why)?;
     test.replays_have_time(usable)?;
     Ok(usable)
 }
 
-/// Alice has not read, and her outbox has overflowed; then she has.
-pub(super) fn overflow(test: &mut ServerTest) -> Judged<(Stall, Drained)> {
-    match flooded_and_read(test)? {
-        Ok(both) => Ok(both),
-        Err(bytes) => Err(Stop::Inconclusive(format!(
+/// What alice gets who has not read until her outbox has overflowed.
+pub(super) fn overflow(test: &mut ServerTest) -> Judged<Drained> {
+    flooded_and_read(test)?.map_err(|bytes| {
+        Stop::Inconclusive(format!(
             "alice has got all of {bytes} bytes, so that she was not lagging (L3.1)"
-        ))),
-    }
+        ))
+    })
 }
 
 /// The same, or how many bytes she got, all of them.
-pub(super) fn flooded_and_read(test: &mut ServerTest) -> Judged<Result<(Stall, Drained), u64>> {
+pub(super) fn flooded_and_read(test: &mut ServerTest) -> Judged<Result<Drained, u64>> {
     outbox(test)?;
     let mut stall = Stall::open(test)?;
     let first = flood(test);
     // What is between judge and server may take more than usual.
     for bytes in [first, 4 * first] {
-        let sent = stall.sent();
-        let all = stall.bytes();
-        let flooded = stall.flood(test, bytes);
-        flooded.map_err(Stop::on_the_way)?;
+        stall.flood(test, bytes).map_err(Stop::on_the_way)?;
         let drained = stall.read(test)?;
         if drained.loads < stall.sent() {
-            return Ok(Ok((stall, drained)));
+            return Ok(Ok(drained));
         }
-        test.note(format!(
-            "all {} messages have come, {} bytes",
-            stall.sent() - sent,
-            stall.bytes() - all
-        ));
         // The numbers begin anew.
         stall.sent.clear();
     }
     Ok(Err(4 * first))
 }
 
-/// A failure that is one only if no socket has taken so much: that is found out, or it cannot be said.
-pub(in crate::cases) fn certain(test: &mut ServerTest, bytes: u64, stop: Stop) -> Stop {
-    test.note("how much do the sockets take?");
-    test.channel = test.another_channel();
-    match overflow(test) {
-        Ok((_, drained)) if drained.bytes / 10 * 11 < bytes => stop,
-        Ok((_, drained)) => Stop::Inconclusive(format!(
-            "sockets take up to {} bytes, so that it is not certain that anything waited",
-            drained.bytes
-        )),
-        Err(other) => other.on_the_way(),
+/// Alice joins a history of this size, does not take it, and is flooded. Gives the number of messages in her replay too.
+pub(super) fn flooded_in_a_replay(test: &mut ServerTest, size: u64) -> Judged<(Stall, usize)> {
+    outbox(test)?;
+    let mut stall = Before::filled(test, size)?.joined(test)?;
+    let replayed = stall.sent();
+    stall.flood(test, flood(test)).map_err(Stop::on_the_way)?;
+    Ok((stall, replayed))
+}
+
+/// What ends a session that reads again, unless nothing more comes in this time.
+pub(super) fn read_again(session: &mut Session, within: Duration) -> Judged<Option<Event>> {
+    session.note("reads again");
+    session.widen();
+    loop {
+        match session.next_that(within, Event::is_news)? {
+            Some(Event::Message(_)) => {}
+            last => return Ok(last),
+        }
     }
 }

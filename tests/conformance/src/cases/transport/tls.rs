@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use rustls::SupportedProtocolVersion;
 use rustls::pki_types::ServerName;
 use rustls::version::{TLS12, TLS13};
+use rustls::{ALL_VERSIONS, SupportedProtocolVersion};
 
 use super::{control, lives};
 use crate::case::{Case, Judged, Stop, case, holds};
@@ -15,65 +15,52 @@ use crate::transcript::{Way, shown};
 use crate::wire::{End, Read, client_config};
 
 pub(super) fn cases() -> Vec<Case> {
-    vec![
-        case("T1.2/tls-1.2", |test| carries(test, &[&TLS12], "TLS 1.2"))
-            .title("TLS 1.2 carries a session")
-            .connections(1),
-        case("T1.2/tls-1.3", |test| carries(test, &[&TLS13], "TLS 1.3"))
-            .title("TLS 1.3 carries a session")
-            .connections(1),
+    [
+        case("T1.2/tls-1.2", |test| {
+            carries(test, &[&TLS12], HTTP, "over TLS 1.2")
+        })
+        .title("TLS 1.2 carries a session"),
+        case("T1.2/tls-1.3", |test| {
+            carries(test, &[&TLS13], HTTP, "over TLS 1.3")
+        })
+        .title("TLS 1.3 carries a session"),
         case("T1.2/nothing-older", nothing_older)
-            .title("a client that knows nothing newer than TLS 1.1 gets no handshake")
-            .connections(1),
+            .title("a client that knows nothing newer than TLS 1.1 gets no handshake"),
         case("T1.3/selected", alpn_selected)
-            .title("http/1.1 is selected if it is among the protocols offered by ALPN")
-            .connections(1),
+            .title("http/1.1 is selected if it is among the protocols offered by ALPN"),
         case("T1.3/refused", alpn_refused)
-            .title("the handshake fails if http/1.1 is not among the protocols offered by ALPN")
-            .connections(1),
-        case("T1.4/no-alpn", no_alpn)
-            .title("a client that offers no ALPN gets a session")
-            .connections(1),
+            .title("the handshake fails if http/1.1 is not among the protocols offered by ALPN"),
+        case("T1.4/no-alpn", |test| {
+            carries(test, ALL_VERSIONS, &[], "without ALPN")
+        })
+        .title("a client that offers no ALPN gets a session"),
     ]
+    .map(|case| case.connections(1))
+    .into()
 }
+
+const HTTP: &[&str] = &["http/1.1"];
+
+type Versions<'a> = &'a [&'static SupportedProtocolVersion];
 
 /// TLS in these versions and with this offer.
 fn shaken(
     test: &ServerTest,
-    versions: &[&'static SupportedProtocolVersion],
+    versions: Versions<'_>,
     alpn: &[&str],
 ) -> Judged<Result<Connection, End>> {
     let config = client_config(&test.target().trust, versions, alpn);
     let config = config.map_err(Stop::Inconclusive)?;
-    test.note(format!(
-        "TLS of {versions:?}, by ALPN {alpn:?} is offered",
-        versions = names(versions)
-    ));
+    let names: Vec<_> = versions.iter().map(|it| it.version).collect();
+    test.note(format!("TLS of {names:?}, by ALPN {alpn:?} is offered"));
     test.shake(test.tcp("alice")?, Arc::new(config))
 }
 
-fn names(versions: &[&'static SupportedProtocolVersion]) -> Vec<rustls::ProtocolVersion> {
-    versions.iter().map(|version| version.version).collect()
-}
-
-fn session_over(test: &ServerTest, tls: Result<Connection, End>, what: &str) -> Judged {
-    let expected = format!("a session {what}");
-    let connection = tls.map_err(|end| Stop::fail(&expected, end.to_string()))?;
-    let answer = test.upgrade_on(connection, &test.upgrade_request())?;
-    match answer {
-        Ok((session, _)) => lives(test, session),
-        Err(response) => Err(Stop::fail(expected, response.status.to_string())),
-    }
-}
-
-fn carries(
-    test: &ServerTest,
-    versions: &[&'static SupportedProtocolVersion],
-    what: &str,
-) -> Judged {
+fn carries(test: &ServerTest, versions: Versions<'_>, alpn: &[&str], how: &str) -> Judged {
     control(test)?;
-    let tls = shaken(test, versions, &["http/1.1"])?;
-    session_over(test, tls, &format!("over {what}"))
+    let tls = shaken(test, versions, alpn)?;
+    let connection = tls.map_err(|end| Stop::fail(format!("a session {how}"), end.to_string()))?;
+    lives(test, test.upgrade(connection, &test.upgrade_request())?.0)
 }
 
 fn nothing_older(test: &mut ServerTest) -> Judged {
@@ -104,17 +91,11 @@ fn first_bytes(test: &ServerTest, connection: &mut Connection) -> Judged<Vec<u8>
         match connection.stream.read(&mut buffer, left) {
             Read::Bytes(count) => {
                 buffer.truncate(count);
-                let Connection {
-                    who, transcript, ..
-                } = connection;
-                transcript.add(who, Way::Came, shown(&buffer));
+                test.transcript().add("alice", Way::Came, shown(&buffer));
                 return Ok(buffer);
             }
             Read::End(end) => {
-                let Connection {
-                    who, transcript, ..
-                } = connection;
-                transcript.add(who, Way::Note, end.to_string());
+                test.transcript().add("alice", Way::Note, end.to_string());
                 return Ok(Vec::new());
             }
             Read::Nothing if left.is_zero() => {
@@ -178,34 +159,17 @@ fn alpn_of(connection: &Connection) -> String {
 
 fn alpn_selected(test: &mut ServerTest) -> Judged {
     control(test)?;
-    let selected = |connection: &Connection, offer: &[&str]| {
-        let came = alpn_of(connection);
-        holds(
-            came == "http/1.1 is selected",
-            format!("of {offer:?}, http/1.1 is selected"),
-            came,
-        )
-    };
+    let many = ["h3", "http/1.0", "http/1.1", "x"];
     for version in [&TLS12, &TLS13] {
-        let alone = &["http/1.1"][..];
-        // Which versions there are is not the point here.
-        let Ok(connection) = shaken(test, &[version], alone)? else {
-            continue;
-        };
-        selected(&connection, alone)?;
-        drop(connection);
-        for offer in [
-            &["h2", "http/1.1"][..],
-            &["http/1.1", "h2"],
-            &["h3", "http/1.0", "http/1.1", "x"],
-        ] {
-            match shaken(test, &[version], offer)? {
-                Ok(connection) => selected(&connection, offer)?,
-                Err(end) => {
-                    let expected = format!("of {offer:?}, http/1.1 is selected");
-                    return Err(Stop::fail(expected, end.to_string()));
-                }
-            }
+        for offer in [HTTP, &["h2", "http/1.1"], &["http/1.1", "h2"], &many] {
+            let came = match shaken(test, &[version], offer)? {
+                Ok(connection) => alpn_of(&connection),
+                // Which versions there are is not the point here.
+                Err(_) if offer == HTTP => break,
+                Err(end) => end.to_string(),
+            };
+            let expected = format!("of {offer:?}, http/1.1 is selected");
+            holds(came == "http/1.1 is selected", expected, came)?;
         }
     }
     Ok(())
@@ -253,10 +217,4 @@ fn ends_behind_it(test: &ServerTest, mut connection: Connection, offer: &[&str])
             format!("{came}, and the connection is open"),
         )),
     }
-}
-
-fn no_alpn(test: &mut ServerTest) -> Judged {
-    control(test)?;
-    let tls = shaken(test, rustls::ALL_VERSIONS, &[])?;
-    session_over(test, tls, "without ALPN")
 }

@@ -1,0 +1,51 @@
+//! Pings on links (peering.md, U1.6).
+
+use std::time::{Duration, Instant};
+
+use crate::case::{Case, Judged, Stop, case, holds};
+use crate::server_test::{ServerTest, lasted};
+use crate::session::Event;
+
+pub(super) fn cases() -> Vec<Case> {
+    vec![
+        case("U1.6/pings", pings)
+            .title("each end of a link is pinged every 5 s, whatever comes from it")
+            .lasts(|_| 3 * PING),
+    ]
+}
+
+const PING: Duration = Duration::from_secs(5);
+
+fn pings(test: &mut ServerTest) -> Judged {
+    let (mut link, _alice) = test.link_and_alice()?;
+    let (mut first, mut count) = (None, 0);
+    let deadline = Instant::now() + 4 * PING + test.patience();
+    let expected = "a ping every 5 s";
+    while count < 3 {
+        // Something comes all the time.
+        link.tells("something")?;
+        match link.session.next(Duration::from_millis(500))? {
+            Some(Event::Ping(_)) => {
+                let now = Instant::now();
+                // From the first on: one that is late on its way is not too early before the next.
+                let began = *first.get_or_insert(now);
+                lasted(
+                    began,
+                    now,
+                    PING * count,
+                    test.patience(),
+                    "another ping comes",
+                )?;
+                count += 1;
+            }
+            Some(end) if end.is_last() => return Err(Stop::fail(expected, end.to_string())),
+            Some(_) | None => {}
+        }
+        holds(
+            Instant::now() <= deadline,
+            expected,
+            format!("{count} pings"),
+        )?;
+    }
+    Ok(())
+}

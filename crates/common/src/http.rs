@@ -130,10 +130,7 @@ impl UpgradeRequest {
 #[must_use]
 pub fn host(address: &Address) -> String {
     let host = address.to_string();
-    match host.strip_suffix(":443") {
-        Some(name) => name.to_owned(),
-        None => host,
-    }
+    host.strip_suffix(":443").unwrap_or(&host).to_owned()
 }
 
 /// The delay that a rejecting server requests (RFC 9110 section 10.2.3). Dates are ignored: they need a correct clock.

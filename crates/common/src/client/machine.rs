@@ -194,12 +194,11 @@ impl Machine {
         if self.heard.take() {
             self.machine.received(now);
         }
-        let mut closed = false;
+        let closed = matches!(event, ClientEvent::Closed { .. });
         if let ClientEvent::Frame { .. } = event {
             self.mute = 0;
         } else if let ClientEvent::Closed { how, .. } = event {
             self.mute += u32::from(how == Goodbye::Close(1005));
-            closed = true;
         }
         let actions = self.machine.handle(now, event).collect();
         if closed {

@@ -107,10 +107,7 @@ impl Address {
         let name = ServerName::try_from(public.to_owned()).map_err(|_| wrong("bad host name"))?;
         let scheme = schemes.first().copied().unwrap_or_default();
         let authority = show(public, port);
-        let authority = match port {
-            PORT => authority.trim_end_matches(":443"),
-            _ => &authority,
-        };
+        let authority = authority.strip_suffix(":443").unwrap_or(&authority);
         let slash = if path.starts_with('/') { "" } else { "/" };
         let uri = format!("{scheme}://{authority}{slash}{path}");
         let uri: Uri = uri.parse().map_err(|_| wrong("malformed"))?;

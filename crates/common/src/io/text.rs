@@ -12,28 +12,23 @@ pub fn decode(bytes: &[u8]) -> Cow<'_, [u8]> {
             Cow::Owned(text.collect::<String>().into_bytes())
         }
     };
-    match str::from_utf8(&bytes).ok().and_then(with_usual_lines) {
-        Some(text) => Cow::Owned(text.into_bytes()),
-        None => bytes,
+    match str::from_utf8(&bytes).map(with_usual_lines) {
+        Ok(text) if text.as_bytes() != &*bytes => Cow::Owned(text.into_bytes()),
+        Ok(_) | Err(_) => bytes,
     }
 }
 
-/// Normalises line ends and removes byte-order marks and a final Ctrl-Z; `None` if there is nothing to do. Otherwise a
-/// comment would include the next line.
-fn with_usual_lines(text: &str) -> Option<String> {
+/// Normalises line ends and removes byte-order marks and a final Ctrl-Z. Otherwise a comment would include the next line.
+fn with_usual_lines(text: &str) -> String {
     let has_only_cr = text.contains('\r') && !text.contains('\n');
-    let odd = ['\u{feff}', '\u{85}', '\u{2028}', '\u{2029}', '\u{1a}'];
-    if !has_only_cr && !text.contains(odd) && !text.contains("\r\r\n") {
-        return None;
-    }
     // NUL bytes at the end stay: a crash leaves them, and the file is damaged.
     let text = text.trim_end_matches('\u{1a}');
     let text = text.replace('\u{feff}', "").replace("\r\r\n", "\n");
     let text = text.replace(['\u{85}', '\u{2028}', '\u{2029}'], "\n");
-    Some(match has_only_cr {
+    match has_only_cr {
         true => text.replace('\r', "\n"),
         false => text,
-    })
+    }
 }
 
 /// What to do about ` # ` in a value: `docker run --env-file` does not know comments after it.

@@ -329,11 +329,8 @@ pub fn add_nonce(response: &mut Vec<u8>, nonce: u128) {
 
 /// Whether this is the base64 form of 16 bytes.
 fn is_key(key: &[u8]) -> bool {
-    let Some((digits, padding)) = key.split_last_chunk::<2>() else {
-        return false;
-    };
     let is_digit = |&byte: &u8| byte.is_ascii_alphanumeric() || byte == b'+' || byte == b'/';
-    padding == b"==" && digits.len() == 22 && digits.iter().all(is_digit)
+    key.len() == 24 && key.ends_with(b"==") && key[..22].iter().all(is_digit)
 }
 
 #[cfg(test)]

@@ -25,13 +25,10 @@ impl Framing {
     /// The framing of a request. `None` for an unknown transfer coding.
     #[must_use]
     pub fn of(head: &Head<'_>) -> Option<Self> {
-        let mut codings = head.values("transfer-encoding");
-        match (codings.next(), codings.next()) {
-            (None, _) => Some(Self::Length(head.content_length().unwrap_or(0))),
-            (Some(coding), None) if coding.eq_ignore_ascii_case(b"chunked") => {
-                Some(Self::ChunkStart)
-            }
-            (Some(_), _) => None,
+        match head.has_body() {
+            // The rules are the same: a valid head never has both a length and a coding.
+            true => Self::of_response(&head.fields, head.content_length()).ok(),
+            false => Some(Self::Length(0)),
         }
     }
 

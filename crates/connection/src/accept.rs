@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::thread::{SERVICE, spawn};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::Errno;
 use socket2::SockRef;
 
 /// Sets TCP_NODELAY on an accepted socket.
@@ -207,7 +208,7 @@ impl AcceptBackoff {
 
     /// `accept` failed. Returns the pause before the next one.
     pub fn accept_failed(&mut self, listener: &Listener, error: &io::Error) -> Duration {
-        if is_out_of_descriptors(error) {
+        if let Some(Errno::NFILE | Errno::MFILE) = Errno::from_io_error(error) {
             // The system may report the shortage without a connection that waits.
             if !has_pending_connection(listener) {
                 return BACK_OFF;
@@ -262,11 +263,6 @@ impl Shortage {
             .take_if(|last| now - *last >= SHORTAGE_END)
             .is_some()
     }
-}
-
-fn is_out_of_descriptors(error: &io::Error) -> bool {
-    // ENFILE and EMFILE, which have no `ErrorKind`.
-    matches!(error.raw_os_error(), Some(23 | 24))
 }
 
 /// Pause after a failed accept.

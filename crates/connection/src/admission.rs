@@ -212,11 +212,9 @@ impl Admission {
 
     /// Turns a pending connection into a session, which is never evicted.
     pub fn start_session_of(&self, id: u64) -> Availability {
-        match lock(&self.limiter).start_session(id) {
-            Ok(()) => Availability::Open,
-            // An evicted connection has no time left to read this.
-            Err(_) => Availability::Full,
-        }
+        let started = lock(&self.limiter).start_session(id);
+        // An evicted connection has no time left to read the refusal.
+        started.map_or(Availability::Full, |()| Availability::Open)
     }
 
     /// The same, and logs if there are too many sessions.

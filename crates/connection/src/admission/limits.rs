@@ -240,7 +240,8 @@ impl Limiter {
         }
         if let Some(limit) = self.limits.per_ip_limit
             && !source.is_loopback()
-            && self.connection_count(source) >= u64::from(limit.get())
+            && let Some(open) = self.sources.get(&source)
+            && open.sessions as usize + open.pending.len() >= limit.get() as usize
         {
             return Err(Refused::PerIp);
         }
@@ -326,13 +327,6 @@ impl Limiter {
     pub fn sessions(&self) -> u32 {
         // Bounded by `filelimit` and `max_sessions`, both u32.
         u32::try_from(self.connections.len()).unwrap_or(u32::MAX) - self.pending
-    }
-
-    /// Number of connections of a source.
-    fn connection_count(&self, source: Source) -> u64 {
-        self.sources
-            .get(&source)
-            .map_or(0, |it| u64::from(it.sessions) + it.pending.len() as u64)
     }
 
     /// The connection to evict for a new one of this source.

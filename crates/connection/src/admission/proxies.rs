@@ -31,10 +31,7 @@ impl Proxies {
     pub fn client(&self, head: &Head<'_>) -> Option<IpAddr> {
         let reported: Vec<_> = head.elements("x-forwarded-for").collect();
         let mut client = None;
-        for element in reported.iter().rev() {
-            let Some(address) = address(element) else {
-                break;
-            };
+        for address in reported.into_iter().rev().map_while(address) {
             client = Some(address);
             if !self.contain(address) && !address.is_loopback() {
                 break;

@@ -17,27 +17,21 @@ use crate::admission::limits::{self, Refused};
 /// Logs a connection that was refused before anything was read from it.
 pub fn log_refusal(address: IpAddr, why: Refused) {
     log(address, why, None, false);
-    let source = limits::Source::of(address);
-    let now = Instant::now();
-    if let Some(advice) = advice(why)
-        && lock(&ADVICE).take(source, why, now)
-    {
-        tracing::warn!("{source}: {advice}");
-    }
-}
-
-/// What the operator can do about a limit that may lock out legitimate users.
-fn advice(why: Refused) -> Option<&'static str> {
-    match why {
-        Refused::PerIp => Some(
+    // These limits may lock out legitimate users.
+    let advice = match why {
+        Refused::PerIp => {
             "connections refused: this address has reached --per-ip-limit; if many people or a proxy \
-             share it, raise --per-ip-limit, or set it to 0",
-        ),
-        Refused::Rate => Some(
+             share it, raise --per-ip-limit, or set it to 0"
+        }
+        Refused::Rate => {
             "connections refused: this address has reached --rate-limit; if many people or \
-             a proxy share it, raise --rate-limit, or set it to 0",
-        ),
-        Refused::Sessions | Refused::NotPending => None,
+             a proxy share it, raise --rate-limit, or set it to 0"
+        }
+        Refused::Sessions | Refused::NotPending => return,
+    };
+    let source = limits::Source::of(address);
+    if lock(&ADVICE).take(source, why, Instant::now()) {
+        tracing::warn!("{source}: {advice}");
     }
 }
 

@@ -115,10 +115,8 @@ pub(super) fn read(arguments: impl Iterator<Item = OsString>) -> Result<ArgMatch
     let mut arguments = join_switches(arguments);
     // The same options in another program.
     let program = arguments.first().map(Path::new).and_then(Path::file_name);
-    let name = match program.is_some_and(|name| name == STD) {
-        true => STD,
-        false => SMOL,
-    };
+    let is_std = program.is_some_and(|name| name == STD);
+    let name = if is_std { STD } else { SMOL };
     if let [_, word] = &mut arguments[..]
         && word == "help"
     {

@@ -214,15 +214,11 @@ impl CommandConfig {
         };
         let (url, member) = link::split(&config.url);
         let (given, linked) = (link::visible(&config.channel), member("channel"));
-        let channel = match linked {
-            Some(linked) if !given.is_empty() && given != linked => {
-                let mistake = "--channel and the link name two channels: leave --channel out";
-                check.mistakes.push(mistake.to_owned());
-                given
-            }
-            Some(linked) => linked,
-            None => given,
-        };
+        if !given.is_empty() && linked.as_ref().is_some_and(|linked| *linked != given) {
+            let mistake = "--channel and the link name two channels: leave --channel out";
+            check.mistakes.push(mistake.to_owned());
+        }
+        let channel = linked.filter(|_| given.is_empty()).unwrap_or(given);
         if channel.is_empty() {
             let mistake = "the channel is missing: add --channel NAME";
             check.mistakes.push(mistake.to_owned());

@@ -66,12 +66,8 @@ impl EngineAddress {
                 }
                 (Place::Loopback(address), database)
             }
-            "unix" => {
-                if !place.starts_with('/') {
-                    return Err("a socket needs its full path: give unix:///PATH".to_owned());
-                }
-                (Place::Unix(place.into()), "")
-            }
+            "unix" if place.starts_with('/') => (Place::Unix(place.into()), ""),
+            "unix" => return Err("a socket needs its full path: give unix:///PATH".to_owned()),
             _ => return Err(FORM.to_owned()),
         };
         let database = match chosen.unwrap_or(database) {

@@ -37,11 +37,10 @@ pub(super) fn bytes(text: &str) -> Option<u64> {
 
 /// A duration in milliseconds: seconds, or numbers with units, such as 1m30s.
 pub(super) fn milliseconds(text: &str) -> Option<u64> {
-    let (amount, mut rest) = split(text);
+    let (mut amount, mut rest) = split(text);
     if rest.is_empty() {
         return times(amount, 1_000);
     }
-    let mut amount = amount;
     let mut sum = 0_u64;
     loop {
         let end = rest.find(|c: char| !c.is_ascii_alphabetic());
@@ -93,9 +92,7 @@ fn split(text: &str) -> (&str, &str) {
 /// The number times the unit, rounded down. A fraction has one or two digits: with three, the point could separate
 /// thousands.
 fn times(number: &str, unit: u64) -> Option<u64> {
-    let Some((whole, fraction)) = number.split_once('.') else {
-        return digits(number).map(|whole| whole.saturating_mul(unit));
-    };
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     let hundredths = match fraction.len() {
         1 => digits(fraction)? * 10,
         2 => digits(fraction)?,

@@ -179,11 +179,7 @@ impl SourceState {
             if text.is_empty() {
                 continue;
             }
-            // Only text that resembles an address is quoted in an error.
-            let peer = match text.len() > MAX_LINE || text.contains(char::is_control) {
-                true => Err("not an address: give wss://HOST[:PORT]".to_owned()),
-                false => address(text, self.source),
-            };
+            let peer = address(text, self.source);
             let mistake = |what: &str| format!("{name}: '{shown}', line {number}: {what}");
             match peer {
                 Err(_) if found.mistakes.len() == MISTAKES_MAX => {
@@ -237,9 +233,13 @@ pub fn of_file(file: &NamedFile, before: &[Address]) -> ParsedList {
 
 /// Parses an address. On a web page, a single word may belong to an error message.
 fn address(text: &str, source: PeerSource) -> Result<Address, String> {
-    match source == PeerSource::File || text.contains("://") {
-        true => Address::parse_typed(text),
-        false => Address::parse(text),
+    // Only text that resembles an address is quoted in an error.
+    if text.len() > MAX_LINE || text.contains(char::is_control) {
+        Err("not an address: give wss://HOST[:PORT]".to_owned())
+    } else if source == PeerSource::File || text.contains("://") {
+        Address::parse_typed(text)
+    } else {
+        Address::parse(text)
     }
 }
 

@@ -113,12 +113,10 @@ impl ServerDirectory {
                 received,
                 sent,
                 ..
-            } => {
-                let name = self.direction(*peer, *source);
-                tracing::info!(
-                    "link {name} closed, node {node}: {why} (received {received}, sent {sent} messages)"
-                );
-            }
+            } => tracing::info!(
+                "link {} closed, node {node}: {why} (received {received}, sent {sent} messages)",
+                self.direction(*peer, *source)
+            ),
             Notice::Bridged { bridge } => {
                 tracing::info!("bridged to {}", self.bridge_url(*bridge));
             }

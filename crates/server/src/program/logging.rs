@@ -28,7 +28,18 @@ pub fn start(format: LogFormat, wish: Option<&OsStr>) -> io::Result<()> {
     let filter = filter(&wish.unwrap_or_default().to_string_lossy());
     let writer = LogWriter::start(io::stderr(), is_journal())?;
     let _ = WRITER.set(writer.clone());
-    log_to(writer, format, filter.clone().unwrap_or_else(usual));
+    let lines = tracing_subscriber::fmt::layer()
+        .with_writer(writer)
+        .with_target(false) // The target would differ between runtimes.
+        .with_ansi(false);
+    let registry = tracing_subscriber::registry().with(filter.clone().unwrap_or_else(usual));
+    match format {
+        LogFormat::Text => registry.with(lines).init(),
+        LogFormat::Json => {
+            registry.with(lines.json().flatten_event(true)).init();
+            refusals::add_json_fields();
+        }
+    }
     if filter.is_none() {
         tracing::warn!(
             "RUST_LOG is not understood and has no effect: give error, warn, info, debug or \
@@ -92,21 +103,6 @@ const OWN: [&str; 3] = ["mles", "runtime_smol", "runtime_std"];
 
 fn usual() -> Targets {
     Targets::new().with_default(Level::INFO)
-}
-
-fn log_to(writer: LogWriter, format: LogFormat, filter: Targets) {
-    let lines = tracing_subscriber::fmt::layer()
-        .with_writer(writer)
-        .with_target(false) // The target would differ between runtimes.
-        .with_ansi(false);
-    let registry = tracing_subscriber::registry().with(filter);
-    match format {
-        LogFormat::Text => registry.with(lines).init(),
-        LogFormat::Json => {
-            registry.with(lines.json().flatten_event(true)).init();
-            refusals::add_json_fields();
-        }
-    }
 }
 
 #[cfg(test)]

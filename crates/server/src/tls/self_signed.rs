@@ -58,10 +58,8 @@ pub fn local_certificate(
     }
     let Some(directory) = directory else {
         let (identity, _) = make(&names, now)?;
-        return Ok((
-            identity,
-            Origin::InMemory("neither XDG_DATA_HOME nor HOME is set".to_owned()),
-        ));
+        let why = "neither XDG_DATA_HOME nor HOME is set".to_owned();
+        return Ok((identity, Origin::InMemory(why)));
     };
     let path = directory.join(FILE);
     // Another server of this user may use the file, without these names.

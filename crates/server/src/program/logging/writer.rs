@@ -71,16 +71,12 @@ impl LogWriter {
 impl Shared {
     fn write_to(&self, mut output: impl Write) -> ! {
         loop {
-            let (lines, lost) = {
-                let is_idle = |queue: &mut Queue| queue.lines.is_empty();
-                let waited = self.changed.wait_while(lock(&self.queue), is_idle);
-                let mut queue = waited.unwrap_or_else(PoisonError::into_inner);
-                queue.writing = true;
-                (
-                    std::mem::take(&mut queue.lines),
-                    std::mem::take(&mut queue.lost),
-                )
-            };
+            let is_idle = |queue: &mut Queue| queue.lines.is_empty();
+            let waited = self.changed.wait_while(lock(&self.queue), is_idle);
+            let mut queue = waited.unwrap_or_else(PoisonError::into_inner);
+            let Queue { lines, lost, .. } = std::mem::take(&mut *queue);
+            queue.writing = true;
+            drop(queue);
             let _ = output.write_all(&lines);
             lock(&self.queue).writing = false;
             self.changed.notify_all();

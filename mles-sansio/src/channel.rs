@@ -153,15 +153,9 @@ impl Channel {
         limit: usize,
         is_excluded: impl Fn(&Entry) -> bool,
     ) -> Option<(u64, Arc<[Frame]>)> {
-        let since = self
-            .awaiting_history
-            .get(&conn)
-            .copied()
-            .unwrap_or(usize::MAX);
-        let awaited = self
-            .evicted_meanwhile
-            .values()
-            .filter(|(before, _)| *before >= since); // W1.3
+        let since = *self.awaiting_history.get(&conn).unwrap_or(&usize::MAX);
+        let evicted = self.evicted_meanwhile.values();
+        let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
         let awaited = awaited.map(|(_, entry)| entry);
         let may_be_member = |uid: &Name| self.bridges > 0 || self.members.contains_key(uid);
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
@@ -190,15 +184,13 @@ impl Channel {
     /// Moves dates that are too far ahead of the clock back to it (S2.5).
     fn correct_dates(&mut self, now: Now) -> DateCorrection {
         let latest_right = now.unix.saturating_add(AHEAD_MAX);
-        let right = self.history.iter().map(|entry| entry.ts);
+        let dates = self.history.iter().map(|entry| entry.ts);
+        let floor = dates.take_while(|ts| *ts <= latest_right).last();
         let correction = DateCorrection {
             channel: self.name.clone(),
             latest_right,
             ahead: self.last_ts.saturating_sub(now.unix),
-            floor: right
-                .take_while(|ts| *ts <= latest_right)
-                .last()
-                .unwrap_or(0),
+            floor: floor.unwrap_or(0),
         };
         let correct = |ts: &mut u64| *ts = correction.apply(*ts);
         correct(&mut self.last_ts);

@@ -70,7 +70,7 @@ impl Peering {
         match (input, self.links.by_conn.get_mut(&conn)) {
             (Input::Frame(frame), None) => self.handle_handshake_reply(cx, dialed?, &frame),
             (Input::Frame(frame), Some(link)) => {
-                link.record_activity(cx.now.mono);
+                link.last_heard = cx.now.mono;
                 if let Some(label) = link.awaited_payload.take() {
                     match self.links.handle_message(cx, conn, label, frame) {
                         Ok(accepted) => return accepted,
@@ -80,7 +80,7 @@ impl Peering {
                     self.close_for_violation(cx, conn, violation); // F1.4
                 }
             }
-            (Input::Heard | Input::Pong, Some(link)) => link.record_activity(cx.now.mono),
+            (Input::Heard | Input::Pong, Some(link)) => link.last_heard = cx.now.mono,
             (Input::Replayed, Some(link)) => {
                 link.writing = false;
                 self.links.pending.insert(conn);

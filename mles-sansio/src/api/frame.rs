@@ -59,12 +59,11 @@ pub enum Frames {
 impl Frames {
     /// The frames in sending order.
     pub fn iter(&self) -> impl Iterator<Item = &Frame> {
-        match self {
+        let frames = match self {
             Self::One(a) => [Some(a), None],
             Self::Pair(a, b) => [Some(a), Some(b)],
-        }
-        .into_iter()
-        .flatten()
+        };
+        frames.into_iter().flatten()
     }
 }
 

@@ -137,13 +137,10 @@ impl BridgedChannel {
 
     /// Ends the comparison after the first replay. Returns the messages to send.
     pub(super) fn end_catch_up(&mut self) -> Vec<Frame> {
-        if let CatchUpStage::CatchingUp(_) = self.sync
-            && let CatchUpStage::CatchingUp(comparison) =
-                core::mem::replace(&mut self.sync, CatchUpStage::Synced)
-        {
-            return comparison.missing();
+        match core::mem::replace(&mut self.sync, CatchUpStage::Synced) {
+            CatchUpStage::CatchingUp(comparison) => comparison.missing(),
+            CatchUpStage::NeverConnected | CatchUpStage::Synced => Vec::new(),
         }
-        Vec::new()
     }
 }
 

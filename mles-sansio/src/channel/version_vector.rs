@@ -15,7 +15,7 @@ pub(crate) struct VersionVector {
     floor: u64,
 }
 
-#[derive(Clone, Copy, Debug, Hash)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Latest {
     seq: u64,
     ts: u64,
@@ -33,10 +33,7 @@ impl VersionVector {
     /// Records an accepted message. With more than `most` origins, it forgets the one that was idle
     /// longest. Returns the latest time stamp of the origin.
     pub(crate) fn record(&mut self, origin: NodeId, seq: u64, ts: u64, most: usize) -> u64 {
-        let newest = self
-            .latest
-            .entry(origin)
-            .or_insert(Latest { seq: 0, ts: 0 });
+        let newest = self.latest.entry(origin).or_default();
         newest.seq = newest.seq.max(seq);
         newest.ts = newest.ts.max(ts);
         let latest = newest.ts;

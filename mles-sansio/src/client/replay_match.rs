@@ -106,7 +106,11 @@ fn evidence_before(evidence: &[i64]) -> Vec<i64> {
 /// Which messages of a replay are known. Of equal ones, the older ones are.
 pub(crate) fn recognise(known: &[u64], replay: &[u64]) -> Vec<bool> {
     let mut left = counts(known);
-    replay.iter().map(|it| take(&mut left, *it)).collect()
+    let take = |digest| {
+        let count = left.get_mut(digest).filter(|count| **count > 0);
+        count.map(|count| *count -= 1).is_some()
+    };
+    replay.iter().map(take).collect()
 }
 
 /// The number of known messages with which the replay begins, in the same order and up to the
@@ -135,16 +139,6 @@ pub(crate) fn counts<'a>(digests: impl IntoIterator<Item = &'a u64>) -> BTreeMap
         *counts.entry(*digest).or_default() += 1;
     }
     counts
-}
-
-fn take(counts: &mut BTreeMap<u64, usize>, digest: u64) -> bool {
-    match counts.get_mut(&digest) {
-        Some(count) if *count > 0 => {
-            *count -= 1;
-            true
-        }
-        Some(_) | None => false,
-    }
 }
 
 /// Length of a run that proves something.

@@ -33,12 +33,8 @@ impl Timers {
 
     /// Removes and returns the earliest timer that is due.
     pub(crate) fn due(&mut self, now: Instant) -> Option<Timer> {
-        let (at, timer) = self.next()?;
-        if at > now {
-            return None;
-        }
-        self.0.pop_first();
-        Some(timer)
+        self.next().filter(|(at, _)| *at <= now)?;
+        self.0.pop_first().map(|(_, timer)| timer)
     }
 
     #[cfg(any(test, debug_assertions))]

@@ -143,13 +143,11 @@ impl Dialer {
     /// A dial succeeded. Returns whether it is only a probe; `None` if the connection is not
     /// wanted.
     pub(super) fn dial_opened(&mut self, peer: PeerId) -> Option<bool> {
-        if self.take_abandoned(peer) {
-            return None;
-        }
+        let is_abandoned = self.take_abandoned(peer);
         let State::Dialing { peer: asked, probe } = self.state else {
             return None;
         };
-        if asked != peer {
+        if is_abandoned || asked != peer {
             return None;
         }
         self.state = State::Handshaking;

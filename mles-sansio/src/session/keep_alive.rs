@@ -10,20 +10,17 @@ impl Sessions {
     pub(crate) fn keep_alive(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
         let interval = cx.config.ping_interval;
         let session = self.session_mut(conn)?;
-        let due = session.last_heard + interval;
-        if session.unanswered_pings == 0 && due > cx.now.mono {
-            session.keep_alive_at = due;
-            cx.out.timers.arm(due, Timer::KeepAlive(conn));
-        } else if session.unanswered_pings == UNANSWERED_PINGS_MAX {
+        let mut due = session.last_heard + interval;
+        if session.unanswered_pings == UNANSWERED_PINGS_MAX {
             return self.close_for_violation(cx, conn, Violation::NoAnswer);
-        } else {
+        }
+        if session.unanswered_pings > 0 || due <= cx.now.mono {
             session.unanswered_pings += 1;
-            session.keep_alive_at = cx.now.mono + interval;
-            cx.out
-                .timers
-                .arm(session.keep_alive_at, Timer::KeepAlive(conn));
+            due = cx.now.mono + interval;
             cx.out.emit(Action::Ping { conn });
         }
+        session.keep_alive_at = due;
+        cx.out.timers.arm(due, Timer::KeepAlive(conn));
         None
     }
 }

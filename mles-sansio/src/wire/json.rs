@@ -102,11 +102,7 @@ impl<'a> Scanner<'a> {
     /// Expects the end of the text after white space.
     fn end(&mut self) -> Result<(), Violation> {
         self.space();
-        if self.at == self.bytes.len() {
-            Ok(())
-        } else {
-            Err(Violation::HeaderNotJson)
-        }
+        require(self.at == self.bytes.len())
     }
 
     /// Parses an object after its opening brace.
@@ -255,9 +251,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn some_digits(&mut self) -> Result<(), Violation> {
-        if !self.next()?.is_ascii_digit() {
-            return Err(Violation::HeaderNotJson);
-        }
+        require(self.next()?.is_ascii_digit())?;
         self.digits();
         Ok(())
     }
@@ -292,10 +286,10 @@ impl<'a> Scanner<'a> {
     }
 
     fn expect(&mut self, byte: u8) -> Result<(), Violation> {
-        if self.take(byte) {
-            Ok(())
-        } else {
-            Err(Violation::HeaderNotJson)
-        }
+        require(self.take(byte))
     }
+}
+
+fn require(is_valid: bool) -> Result<(), Violation> {
+    is_valid.then_some(()).ok_or(Violation::HeaderNotJson)
 }

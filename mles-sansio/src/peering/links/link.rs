@@ -125,10 +125,6 @@ impl Link {
         self.control_bytes >= CONTROL_MAX
     }
 
-    pub(crate) fn record_activity(&mut self, now: Instant) {
-        self.last_heard = now;
-    }
-
     /// Whether this node's wall clock was set since the link opened (O1.7).
     pub(crate) fn was_clock_set(&self, now: Now) -> bool {
         let elapsed = now.mono.micros_since(self.opened_at);

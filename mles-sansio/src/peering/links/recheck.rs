@@ -14,24 +14,16 @@ pub(crate) struct RecheckQueue {
 impl RecheckQueue {
     /// Schedules a recheck, unless an earlier one is scheduled.
     pub(crate) fn add(&mut self, at: Instant, group: GroupId) {
-        match self.by_channel.get(&group) {
-            Some(known) if *known <= at => return,
-            Some(known) => {
-                self.by_time.remove(&(*known, group));
-            }
-            None => {}
-        }
-        self.by_channel.insert(group, at);
-        self.by_time.insert((at, group));
+        let known = self.by_channel.entry(group).or_insert(at);
+        self.by_time.remove(&(*known, group));
+        *known = at.min(*known);
+        self.by_time.insert((*known, group));
     }
 
     /// Removes and returns a channel whose recheck is due.
     pub(crate) fn take_due(&mut self, now: Instant) -> Option<GroupId> {
-        let (at, group) = *self.by_time.first()?;
-        if at > now {
-            return None;
-        }
-        self.by_time.pop_first();
+        self.first().filter(|at| *at <= now)?;
+        let (_, group) = self.by_time.pop_first()?;
         self.by_channel.remove(&group);
         Some(group)
     }

@@ -103,11 +103,8 @@ struct Exposition(String, &'static str);
 impl Exposition {
     /// Starts a metric; its samples follow. Counters end in `_total`.
     fn family(&mut self, name: &'static str, help: &str) {
-        let kind = if name.ends_with("_total") {
-            "counter"
-        } else {
-            "gauge"
-        };
+        let is_counter = name.ends_with("_total");
+        let kind = if is_counter { "counter" } else { "gauge" };
         self.1 = name;
         write!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}\n").expect(INFALLIBLE);
     }

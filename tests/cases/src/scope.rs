@@ -156,6 +156,11 @@ impl<'a> Scope<'a> {
             ("token", _) => json!(format!("token{}", server.random)),
             ("host", _) => json!(server.host),
             ("$", _) => json!("$"),
+            _ if name.contains(['+', '*', '/']) => {
+                return Err(format!(
+                    "${{{name}}}: put a space on each side of an operator"
+                ));
+            }
             _ => return Err(format!("unknown variable ${{{name}}}")),
         })
     }

@@ -9,7 +9,7 @@ pub(super) fn mutants() -> Vec<Mutant> {
         mutant("takes no pong for a sign of life", || {
             loses_all(Up, Opcode::PONG)
         })
-        .noticed_by("K1.2/who-answers-stays K1.3"),
+        .noticed_by("K1.2/who-answers-stays K1.3 K1.5/signs-of-life"),
         mutant("waits for who does not read", || {
             // For alice there are signs of life, between her frames.
             let mut latest = Instant::now();
@@ -30,7 +30,7 @@ pub(super) fn mutants() -> Vec<Mutant> {
                 }
             }))
         })
-        .noticed_by("K1.5"),
+        .noticed_by("K1.5/from-the-join"),
     ]
 }
 

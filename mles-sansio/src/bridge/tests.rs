@@ -72,3 +72,18 @@ fn a_queued_channel_dials_when_an_earlier_dial_times_out() {
     }
     assert!(matches!(cx.out.take()[..], [Action::DialBridge { .. }]));
 }
+
+/// B1.5, B1.7
+#[test]
+fn the_first_comparison_sends_nothing_back_that_came_from_the_server() {
+    let (mut cx, room) = Context::with_member(Config::default());
+    for uid in ["there", "alice"] {
+        cx.channels.update(room, |it| {
+            it.accept_own(cx.now, cx.node_id, uid.into(), uid.into(), &cx.config)
+        });
+    }
+    let channel = cx.channels.get(room).unwrap();
+    let history = channel.history.iter();
+    let comparison = catch_up::CatchingUp::new(history, &channel.name, &"there".into(), &[0; 16]);
+    assert_eq!(comparison.missing(), [Frame::text("alice")]);
+}

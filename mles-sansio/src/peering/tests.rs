@@ -68,8 +68,8 @@ impl End {
     }
 }
 
-/// The lower and the upper end of a new link.
-fn linked() -> (End, End) {
+/// An end that has dialed, and one whose reply to the handshake is on its way.
+fn answered() -> (End, End) {
     let (mut lower, mut upper) = (End::new(1), End::new(2));
     let End { peering, cx, .. } = &mut lower;
     peering.set_peers(cx, vec![PeerId(1)]);
@@ -78,6 +78,12 @@ fn linked() -> (End, End) {
     peering.start_handshake(cx, LINK, PeerId(1), NONCES, Source(2));
     let End { peering, cx, .. } = &mut upper;
     peering.accept_handshake(cx, LINK, Some((NONCES, Source(1))), &lower.written()[0]);
+    (lower, upper)
+}
+
+/// The lower and the upper end of a new link.
+fn linked() -> (End, End) {
+    let (mut lower, mut upper) = answered();
     upper.write_to(&mut lower);
     assert_eq!(lower.peering.path(), [NodeId(2)]);
     (lower, upper)
@@ -180,4 +186,15 @@ fn a_duplicate_does_not_make_the_other_end_lack_later_messages() {
     }
     assert_eq!(lower.accepted.len(), 3);
     assert_eq!(lower.written(), []);
+}
+
+/// U1.5
+#[test]
+fn a_peer_that_is_removed_during_the_handshake_gets_no_link() {
+    let (mut lower, mut upper) = answered();
+    lower.peering.set_peers(&mut lower.cx, vec![]);
+    upper.write_to(&mut lower);
+    let why = Closing::Unneeded;
+    assert_eq!(lower.cx.out.take(), [Action::Close { conn: LINK, why }]);
+    assert_eq!(lower.peering.path(), []);
 }

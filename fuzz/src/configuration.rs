@@ -5,6 +5,7 @@ use std::io::{Seek, Write};
 use std::os::fd::AsRawFd;
 
 use arbitrary::{Arbitrary, Unstructured};
+use mles_common::io::text::decode;
 use mles_server::config::Config;
 use rustix::fs::{MemfdFlags, memfd_create};
 
@@ -157,7 +158,8 @@ impl Run {
         assert_eq!((exit.code, &*exit.stdout), (2, ""));
         assert!(!exit.stderr.contains(SECRET), "A3.2: {}", exit.stderr);
         assert!(exit.stderr.ends_with('\n'), "{:?}", exit.stderr);
-        let count = text.split(|byte| *byte == b'\n').count();
+        // Editors have more ends of lines than LF.
+        let count = decode(&text).split(|byte| *byte == b'\n').count();
         for line in exit.stderr.lines() {
             let mistake = line.strip_prefix("error: ");
             let mistake = mistake.unwrap_or_else(|| panic!("{line:?}: {}", exit.stderr));

@@ -128,13 +128,18 @@ impl Server {
         client.expect_close(code);
     }
 
-    /// The texts that a newcomer gets of a channel's history, without announcements.
+    /// What a newcomer gets of a channel's history, without announcements. A binary message is `[2 bytes]`.
     #[must_use]
     pub fn history(&self, channel: &str) -> Vec<String> {
-        let messages = self.join("reader", channel).leave().into_iter();
-        let texts = messages
-            .filter(Message::is_text)
-            .map(|text| text.to_string());
+        let mut reader = self.open();
+        // The mark of J2.7 ends the replay. Like announcements, it starts with a brace.
+        reader.send(header("reader", channel).replacen('{', r#"{"live":"{end}","#, 1));
+        let messages = reader.recv_until("{end}");
+        reader.leave();
+        let texts = messages.iter().map(|message| match message {
+            Message::Text(text) => text.to_string(),
+            binary => format!("[{} bytes]", binary.len()),
+        });
         texts.filter(|text| !text.starts_with('{')).collect()
     }
 

@@ -53,7 +53,7 @@ impl Terminal {
             .stderr(end())
             .spawn()
             .expect("the program runs");
-        let screen = Log::of(near.try_clone().ok());
+        let screen = Log::of(Some(near.try_clone().unwrap()));
         let (stdout, stderr) = (screen.clone(), screen);
         Self {
             process: Process {

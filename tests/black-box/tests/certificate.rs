@@ -12,6 +12,7 @@ suite! {
     a_certificate_for_the_network,
     a_certificate_that_cannot_be_kept,
     certificates_by_name,
+    a_reload_names_the_variable,
     the_name_to_open,
     new_files_when_asked,
     new_files_unasked,
@@ -135,6 +136,18 @@ fn certificates_by_name(binary: &Binary) {
     dir.file("two.key", "");
     server.signal(Signal::HUP);
     server.log().wait_for(" --tls-key: no private key in '");
+}
+
+/// A reload that fails names the variable, if a variable named the file.
+fn a_reload_names_the_variable(binary: &Binary) {
+    let dir = TempDir::new();
+    let [_, certificate, _, key] = Certificate::new(&["localhost"]).put(&dir, "a");
+    let launch = Launch::new(binary).line("--listen 127.0.0.1:0");
+    let launch = launch.env("MLES_TLS_CERT", &certificate);
+    let server = launch.env("MLES_TLS_KEY", &key).start();
+    dir.file("a.key", "");
+    server.signal(Signal::HUP);
+    server.log().wait_for(" MLES_TLS_KEY: no private key in '");
 }
 
 /// Where others can connect, the address is that of the certificate: nobody can open [::].

@@ -18,8 +18,13 @@ suite! {
 fn assert_logged(server: &Server, refusals: &[&str]) {
     server.log().wait_for_count(refusals.len(), REFUSED);
     let lines = server.log().with(&[REFUSED]);
-    let logged = lines.iter().map(|line| line.split_once(REFUSED).unwrap().1);
-    assert_eq!(logged.collect::<Vec<_>>(), refusals);
+    let parts = lines.iter().map(|line| line.split_once(REFUSED).unwrap());
+    let (times, logged): (Vec<_>, Vec<_>) = parts.unzip();
+    assert_eq!(logged, refusals);
+    assert!(
+        !times.iter().any(|time| time.trim().contains(' ')),
+        "{times:?}"
+    );
 }
 
 const REFUSED: &str = " INFO refused ";

@@ -41,6 +41,7 @@ fn a_conversation_on_a_terminal(client: &Binary) {
     let said = [
         "bob: Hello?",
         "bob: are you",
+        "[2 bytes]",
         "alice: Hello B\u{e9}la!",
         "alice: Bye",
     ];

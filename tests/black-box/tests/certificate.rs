@@ -20,7 +20,7 @@ suite! {
     a_hundred_certificates_under_a_hundred_sessions,
 }
 
-/// T1.1: made once, kept, good for every local name, and shown by its fingerprint.
+/// T1.1: the local certificate is made once, is valid for every local name, and its fingerprint is printed.
 fn local_certificate(binary: &Binary) {
     let home = Arc::new(TempDir::new());
     let mut kept = Vec::new();

@@ -6,7 +6,7 @@ use super::user::{
     ALICE_JOINED, CONNECTION_REFUSED, IMAGE, alice_alone, assert_clean, has, join, say,
 };
 
-/// Two pages join, talk, exchange an image, one is loaded anew, and the server restarts under them.
+/// Two pages join, talk, exchange an image, one is reloaded, and the server restarts.
 /// A program that knows nothing of the page's convention takes part.
 pub(super) fn two_pages_talk(binary: &Binary) {
     let server = Server::start(binary, "");

@@ -76,9 +76,7 @@ impl ServerTest {
     pub fn replays_have_time(&self, bytes: u64) -> Judged {
         const A_MILLISECOND: u64 = 8 << 10;
         let millis = self.limits().replay_timeout.as_millis();
-        let why = format!(
-            "a replay has to be taken in {millis} ms (replay-timeout), too little for {bytes} bytes"
-        );
+        let why = format!("replay-timeout is {millis} ms, too short to read {bytes} bytes");
         skip_if(millis < u128::from(bytes / A_MILLISECOND), why)
     }
 

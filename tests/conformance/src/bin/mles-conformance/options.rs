@@ -107,7 +107,7 @@ pub(crate) struct Options {
     /// Write the report as a page for a browser to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Show what was sent and what came for every case, not only for those that failed
+    /// Show the frames sent and received for every case, not only for those that failed
     #[arg(long)]
     verbose: bool,
     /// List the clauses and their cases, and why clauses have none

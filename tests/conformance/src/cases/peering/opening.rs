@@ -82,7 +82,7 @@ fn new_for_each_connection(test: &mut ServerTest) -> Judged {
     let is_new = one != other && one != dialer;
     holds(
         is_new,
-        "each nonce is drawn anew",
+        "a new nonce each time",
         format!("{one} and {other}"),
     )
 }

@@ -166,7 +166,7 @@ fn slowest_joiners(test: &mut ServerTest) -> Judged {
          for replays hold more than the total bound",
         "it was not closed with 4008 when it read again",
     )?;
-    let expected = "who has joined last goes on, for those before give way";
+    let expected = "the last joiner stays connected, because earlier ones are closed first";
     read_again(&mut last, test.patience())?
         .map_or(Ok(()), |end| Err(Stop::fail(expected, end.to_string())))
 }

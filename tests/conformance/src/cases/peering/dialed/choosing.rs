@@ -37,7 +37,7 @@ fn goes_on(dialer: &mut DialerTest, code: Option<u16>) -> Judged {
             let came = dial.which;
             let (link, handshake) = dialer.greeted(dial)?;
             link.refuse(4004)?;
-            // It may have begun to probe the others (G1.1): that is no dial to stay.
+            // It may have begun to probe the others (G1.1): a probe does not count as a dial.
             if !is_probe(&handshake) {
                 break came;
             }

@@ -41,7 +41,8 @@ fn nonce(dialer: &mut DialerTest) -> Judged {
     let is_new = |dial: &Dial, former: &str| {
         let is_right = dial.nonce().is_some_and(|it| is_uid(it) && it != former);
         let came: Vec<_> = dial.request.all("Mles-Nonce").collect();
-        let expected = "one field Mles-Nonce of 32 lower-case hexadecimal digits, drawn anew";
+        let expected =
+            "one field Mles-Nonce of 32 lower-case hexadecimal digits, new for each dial";
         holds(is_right, expected, format!("Mles-Nonce: {came:?}"))
     };
     let first = first_dial(dialer)?;

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now};
+use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now, Record};
 use crate::wire::header;
 
 pub(crate) mod accept;
@@ -15,7 +15,7 @@ mod history;
 mod version_vector;
 
 pub use dates::DateCorrection;
-pub(crate) use history::{Bounds, Dropped, History, Position};
+pub(crate) use history::{Bounds, Dropped, Form, History, Position};
 pub(crate) use version_vector::VersionVector;
 
 /// Overhead of a channel, in bytes, besides its name and history (M3.5).
@@ -30,6 +30,8 @@ pub(crate) struct Channel {
     pub(crate) name: Name,
     /// The sessions on the channel, by uid.
     pub(crate) members: BTreeMap<Name, ConnId>,
+    /// How many of them get envelopes (E1.1).
+    pub(crate) members_with_token: usize,
     pub(crate) history: History,
     /// The last sequence number that this node assigned on the channel.
     pub(crate) seq: u64,
@@ -50,7 +52,7 @@ pub(crate) struct Channel {
     pub(crate) awaiting_history: BTreeMap<ConnId, usize>,
     /// Entries evicted since the first of these members began to wait (W1.3). The number is the
     /// length of this map before the insertion.
-    evicted_meanwhile: BTreeMap<Position, (usize, Entry)>,
+    evicted_meanwhile: BTreeMap<Position, (usize, Record)>,
     evicted_meanwhile_cost: u64,
     /// Uids whose announcements a replay has left out, and that were not announced since (J3.10).
     /// The history still has these announcements, which bounds their number.
@@ -95,7 +97,7 @@ impl Channel {
     /// Stores an entry within the limits of this channel, unless it exceeds the budget alone. The
     /// caller enforces the budget over all channels (M3.7). Returns evicted entries, and `entry`
     /// itself if it is not stored.
-    pub(crate) fn store(&mut self, entry: Entry, config: &Config) -> Dropped {
+    pub(crate) fn store(&mut self, entry: Record, config: &Config) -> Dropped {
         let bytes = config.history_channel_bytes;
         let most = config.history_bytes.saturating_sub(self.fixed_cost());
         let bounds = Bounds {
@@ -116,7 +118,7 @@ impl Channel {
     }
 
     /// Keeps evicted entries for the members that wait for history (W1.3).
-    fn handle_dropped<'a>(&mut self, dropped: impl Iterator<Item = &'a Entry>) {
+    fn handle_dropped<'a>(&mut self, dropped: impl Iterator<Item = &'a Record>) {
         for entry in dropped {
             // A restored message may leave before the announcement.
             if self.left_out.contains(&entry.uid) && !self.history.has_announcement(&entry.uid) {
@@ -143,15 +145,16 @@ impl Channel {
         self.evicted_meanwhile_cost > config.history_channel_bytes
     }
 
-    /// Ends the wait of a member, if it waited, and starts its replay. Entries for which
-    /// `is_excluded` is true are left out (W1.3, W1.4), and so are announcements of those of whom
-    /// nothing else is left (J2.9). `limit` is that of the history.
+    /// Ends the wait of a member, if it waited, and starts its replay. `form` says how an entry
+    /// appears in it. Announcements of those of whom nothing else is left are omitted (J2.9).
+    /// `limit` is that of the history.
     pub(crate) fn start_replay(
         &mut self,
         conn: ConnId,
         deadline: Instant,
         limit: usize,
-        is_excluded: impl Fn(&Entry) -> bool,
+        has_token: bool,
+        form: impl Fn(&Record) -> Form,
     ) -> Option<(u64, Arc<[Frame]>)> {
         let since = *self.awaiting_history.get(&conn).unwrap_or(&usize::MAX);
         let evicted = self.evicted_meanwhile.values();
@@ -162,14 +165,24 @@ impl Channel {
         for entry in awaited.clone() {
             obsolete.remove(&entry.uid);
         }
-        let is_excluded =
-            |it: &Entry| is_excluded(it) || obsolete.get(&it.uid) == Some(&it.order());
-        let replay = self
-            .history
-            .start_replay(conn, deadline, awaited, is_excluded);
+        let form = |it: &Record| match obsolete.get(&it.uid) == Some(&it.order()) {
+            true => Form::Omitted,
+            false => form(it),
+        };
+        let is_omitted = |it: &Record| matches!(form(it), Form::Omitted);
+        let content = match has_token {
+            true => self.history.enveloped_frames(awaited, form),
+            false => self.history.bare_frames(awaited, is_omitted),
+        };
         self.left_out.extend(obsolete.into_keys());
         self.stop_waiting(conn);
-        replay
+        self.history.start_replay(conn, deadline, content)
+    }
+
+    /// The history, and what was evicted while members wait.
+    pub(crate) fn known_entries(&self) -> impl Iterator<Item = &Record> {
+        let evicted = self.evicted_meanwhile.values().map(|(_, record)| record);
+        self.history.iter().chain(evicted)
     }
 
     /// Ends the wait of a member.
@@ -198,9 +211,9 @@ impl Channel {
         self.versions.dates().for_each(correct);
         self.history.correct_dates(&correction);
         let evicted = core::mem::take(&mut self.evicted_meanwhile).into_values();
-        let evicted = evicted.map(|(before, mut entry)| {
-            correct(&mut entry.ts);
-            (entry.order(), (before, entry))
+        let evicted = evicted.map(|(before, mut record)| {
+            correct(&mut record.entry.ts);
+            (record.order(), (before, record))
         });
         self.evicted_meanwhile = evicted.collect();
         correction

@@ -42,12 +42,20 @@
 //! - *Messages of others* are delivered once and in the server's order, over all connections, as
 //!   far as its history reaches. If messages may be missing, [`ClientNotice::Resumed`] says so
 //!   before the first message after the gap.
-//! - *Own messages* are accepted at least once and in order. [`End::Done`] means that all of them
-//!   are confirmed, [`End::Assumed`] that some only count as accepted.
+//! - *Own messages* are accepted at least once and in order, and once by a single server with
+//!   entries. [`End::Done`] means that all of them are confirmed, [`End::Assumed`] that some only
+//!   count as accepted.
 //!
-//! # How messages are confirmed
+//! # Servers with entries
 //!
-//! The protocol has no acknowledgements. Three facts replace them: the reply 1000 to a close frame
+//! If the runtime reports such a server ([`Client::server_has_entries`]), the client follows
+//! `spec/entries.md`. Receipts confirm its messages, a replay has only what is new, and ids reveal
+//! duplicates. [`ClientActions::with_envelopes`] has the sender, time and id of each delivery. The
+//! modules `entries` and `receipts` are all that this takes.
+//!
+//! # Other servers
+//!
+//! These do not acknowledge messages, so the module `matching` has to compare payloads. Three facts replace them: the reply 1000 to a close frame
 //! shows that the server accepted everything before it, because it processes frames in order; a
 //! message in the history was accepted, and so were all earlier ones of the same client; and a
 //! connection delivers a prefix of the stream (L2.7).
@@ -97,6 +105,7 @@
 //! some servers never reply.
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::hash::Hasher;
 use core::time::Duration;
@@ -104,12 +113,15 @@ use core::time::Duration;
 use siphasher::sip::SipHasher24;
 
 use crate::api::{ConnId, Frame, Instant, Kind, Name, Now, Seed, Violation};
+use crate::wire::envelope::Envelope;
 use crate::wire::header;
 
 mod api;
 mod close_codes;
+mod entries;
 mod liveness;
 mod queue;
+mod receipts;
 mod recent_frames;
 mod reconnect;
 mod replay;
@@ -123,6 +135,7 @@ pub use api::{
 };
 pub(crate) use queue::cost;
 
+use entries::Entries;
 use queue::Queue;
 use recent_frames::Seen;
 use reconnect::RETRY_AFTER_MOST;
@@ -135,10 +148,15 @@ pub struct Client {
     seed: Seed,
     digest_key: [u8; 16],
     header: Frame,
-    /// The frame that marks the end of a replay, if the server supports that (J2.7).
-    end_mark: Frame,
+    /// The text that marks the end of a replay, if the server supports that (J2.7).
+    end_mark: String,
     /// Whether the server marks the end of a replay; `None` if the runtime did not report it.
     server_marks_replay_end: Option<bool>,
+    server_has_entries: bool,
+    /// Whether a server has sent a frame that violates E1 or E3. The client then does without entries.
+    has_bad_envelopes: bool,
+    entries: Entries,
+    resends_after_crash: bool,
     /// The original uid and the number of its variants tried, if the client may change its uid.
     base_uid: Option<(Name, u32)>,
     state: State,
@@ -176,7 +194,7 @@ pub struct Client {
     skips_too_big: bool,
     /// Numbers of skipped messages that the user has not taken yet.
     skipped: Vec<u64>,
-    actions: VecDeque<ClientAction>,
+    actions: VecDeque<(ClientAction, Option<Envelope>)>,
 }
 
 /// What the client waits for.
@@ -208,8 +226,12 @@ impl Client {
             seed: *seed,
             digest_key: seed.bytes("client digest", 0),
             header,
-            end_mark: Frame::text(mark),
+            end_mark: mark,
             server_marks_replay_end: None,
+            server_has_entries: false,
+            has_bad_envelopes: false,
+            entries: Entries::new(seed, 0, true),
+            resends_after_crash: false,
             base_uid: None,
             state: State::AwaitRetry {
                 at: Instant::default(),
@@ -365,7 +387,7 @@ impl Client {
     }
 
     fn emit(&mut self, action: ClientAction) {
-        self.actions.push_back(action);
+        self.actions.push_back((action, None));
     }
 
     fn notice(&mut self, notice: ClientNotice) {

@@ -3,16 +3,16 @@
 //! This crate makes all decisions of the protocol: who may join, who receives what and in which
 //! order, what is stored, and which connections are closed. It performs no I/O and has no clock,
 //! threads, locks, logging or randomness of its own; the runtime that holds a [`Node`] supplies
-//! them. The rules are in `spec/client.md` and `spec/peering.md`. Their ids (`J1.3`, `M3.7`) are
-//! cited where the code enforces them.
+//! them. The rules are in `spec/client.md`, `spec/peering.md` and `spec/entries.md`. Their ids
+//! (`J1.3`, `M3.7`) are cited where the code enforces them.
 //!
 //! | module | topic |
 //! |---|---|
 //! | `api` | events, actions and their parts; re-exported here |
-//! | `wire` | syntax of headers and of frames between nodes |
+//! | `wire` | syntax of headers, envelopes and frames between nodes |
 //! | `channel` | history, version vectors and the byte budget |
 //! | `context` | what the three parts below get for a call: time, settings, channels, output |
-//! | `session` | joining, duplicates, replay, keep-alive and lag |
+//! | `session` | joining, duplicates, replay, receipts, keep-alive and lag |
 //! | [`peering`] | links between nodes |
 //! | `bridge` | servers without peering |
 //! | [`client`] | the client's side of the protocol, as a state machine of the same kind |
@@ -77,8 +77,9 @@
 //!   up to [`HEADER_MAX`] bytes. Report it and stop reading until [`Action::Resume`]. Then report
 //!   every message as it arrives.
 //! - **Groups.** The node maintains groups of connections with [`Action::Join`] and
-//!   [`Action::Leave`], and emits one [`Action::Broadcast`] per message, however many members there
-//!   are. A connection is in one group at most.
+//!   [`Action::Leave`], and emits one [`Action::Broadcast`] per message and group, however many members
+//!   there are. A channel has two groups: members that get envelopes (E1.3), and the others. A
+//!   connection is in one group at most.
 //! - **Order.** Send each connection its frames in the order of the actions. The actions of a join
 //!   are replay, membership and announcement, in this order, so that no message is lost or repeated
 //!   between history and live messages (J2).
@@ -92,7 +93,10 @@
 //!   [`Action::Dial`]. Answer each request once. Report what arrives on connections between nodes,
 //!   dialed or accepted ([`Role::Peer`]), in the same way as for clients. See [`peering`].
 //! - **Stored history.** What [`Action::StoreHistory`] has stored may have dates of a wrong clock.
-//!   After each event, make [`Node::date_corrections`] in the store, too.
+//!   After each event, make [`Node::date_corrections`] in the store, too. A store that also keeps
+//!   [`Sent`] ([`Actions::with_sent`], [`Node::restore`]) spares clients duplicates after a crash.
+//! - **Extensions.** Answer an upgrade with `Mles-Live: 1` and `Mles-Entries: 1`: the node has both
+//!   (J2.8, E1.2).
 //!
 //! # Time
 //!
@@ -145,11 +149,12 @@ mod wire;
 pub use api::limits::BATCH;
 pub use api::{
     Action, Actions, BridgeId, BridgeTrouble, Closing, Config, ConnId, DialFault, DialId, Ending,
-    Entry, Event, Fault, Frame, Frames, GroupId, Instant, Key, Kind, LagCause, Name, NodeId,
-    Nonces, Notice, Now, Parting, PeerId, Role, Seed, Source, Stats, Timer, Trouble, Violation,
+    Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Instant, Key, Kind, LagCause, Name,
+    NodeId, Nonces, Notice, Now, Parting, PeerId, Record, Role, Seed, Sent, Source, Stats, Timer,
+    Trouble, Violation,
 };
 pub use channel::DateCorrection;
 pub use node::Node;
 pub use node::history::StoredAt;
 pub use wire::header::HEADER_MAX;
-pub use wire::{auth, header};
+pub use wire::{auth, envelope, header};

@@ -7,8 +7,8 @@ use alloc::collections::BTreeSet;
 
 use crate::api::limits::BATCH;
 use crate::api::{
-    Actions, Closing, Config, ConnId, Entry, Event, Instant, LagCause, NodeId, Now, Role, Seed,
-    Source, Stats, Timer, Violation,
+    Actions, Closing, Config, ConnId, Entry, Event, Instant, LagCause, Name, NodeId, Now, Record,
+    Role, Seed, Source, Stats, Timer, Violation,
 };
 use crate::bridge::{Bridges, Demand};
 use crate::channel::DateCorrection;
@@ -65,15 +65,8 @@ impl Node {
     /// [`BATCH`] evictions. Remaining work is due at once, as a timeout. Only `Shutdown` and a
     /// change of the node id (S1.4) visit every connection.
     pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
-        debug_assert!(
-            self.cx.out.actions.is_empty(),
-            "actions of the last event were not taken"
-        );
+        self.begin_event(now);
         let cx = &mut self.cx;
-        cx.now = now;
-        cx.wall_clock.observe(now);
-        cx.out.date_corrections.clear();
-        self.sessions.begin_event();
         match event {
             Event::Opened { conn, role, source } => self.handle_opened(conn, role, source),
             Event::Frame { conn, frame } => self.route(conn, Input::Frame(frame)),
@@ -88,9 +81,32 @@ impl Node {
             Event::DialFailed { peer, why } => self.peering.handle_dial_failure(cx, peer, why),
             Event::BridgeFailed { dial, why } => self.bridges.handle_dial_failure(cx, dial, why),
             Event::Timeout => self.handle_timeout(),
-            Event::Restored { channel, entry } => self.restore_entry(now, &channel, entry),
+            Event::Restored { channel, entry } => self.restore_entry(now, &channel, entry.into()),
             Event::Shutdown => self.shutdown(),
         }
+        self.finish_event(now)
+    }
+
+    /// Does the same as [`Event::Restored`], for an entry that was stored with its
+    /// [`Sent`](crate::Sent).
+    pub fn restore(&mut self, now: Now, channel: &Name, record: Record) -> Actions<'_> {
+        self.begin_event(now);
+        self.restore_entry(now, channel, record);
+        self.finish_event(now)
+    }
+
+    fn begin_event(&mut self, now: Now) {
+        debug_assert!(
+            self.cx.out.actions.is_empty(),
+            "actions of the last event were not taken"
+        );
+        self.cx.now = now;
+        self.cx.wall_clock.observe(now);
+        self.cx.out.date_corrections.clear();
+        self.sessions.begin_event();
+    }
+
+    fn finish_event(&mut self, now: Now) -> Actions<'_> {
         self.settle();
         self.enforce_budget(now);
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
@@ -107,7 +123,10 @@ impl Node {
             self.events += 1;
             self.check();
         }
-        Actions(&mut self.cx.out.actions)
+        Actions {
+            queue: &mut self.cx.out.actions,
+            sent: self.cx.out.stored_sent.take(),
+        }
     }
 
     /// When the next [`Event::Timeout`] is due, and its purpose. The instant may be in the past.
@@ -180,7 +199,7 @@ impl Node {
         let channel = self.cx.channels.by_name(channel);
         channel
             .into_iter()
-            .flat_map(|channel| channel.history.iter())
+            .flat_map(|channel| channel.history.iter().map(|record| &record.entry))
     }
 
     fn handle_opened(&mut self, conn: ConnId, role: Role, source: Source) {
@@ -226,7 +245,7 @@ impl Node {
             Timer::KeepAlive(conn) if peering.owns(conn) => peering.keep_alive(cx, conn),
             Timer::KeepAlive(conn) => return sessions.keep_alive(cx, conn),
             Timer::Probe(conn) => return sessions.incumbent_timed_out(cx, conn),
-            Timer::History(conn) => sessions.start_replay(cx, conn, None), // W1.1
+            Timer::History(conn) => sessions.end_wait(cx, conn), // W1.1
             Timer::Replay(conn) => sessions.mark_lagging(cx, conn, LagCause::ReplayTimeout), // L3.7
             Timer::Turn(conn) => peering.close_for_violation(cx, conn, Violation::TurnTimeout),
             Timer::Dial => peering.dial_next_peer(cx),

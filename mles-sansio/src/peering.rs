@@ -118,7 +118,7 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return Ok(());
         };
-        let parsed = wire::parse(frame).ok_or(Violation::LinkFrame)?; // F1.4
+        let (parsed, sent) = wire::parse_with_sent(frame).ok_or(Violation::LinkFrame)?; // F1.4
         let sender = match &parsed {
             LinkFrame::Message(_) => link.node_id,
             LinkFrame::Handshake(handshake) => handshake.uid,
@@ -131,7 +131,7 @@ impl Peering {
             return Err(Violation::LinkUid); // F1.4
         }
         match parsed {
-            LinkFrame::Message(label) => link.awaited_payload = Some(label),
+            LinkFrame::Message(label) => link.awaited_payload = Some((label, sent)),
             LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
             _ if link.is_turning() => {} // G1.4

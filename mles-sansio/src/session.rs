@@ -9,14 +9,19 @@ use crate::api::{
     Action, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Source,
     Timer, Violation,
 };
+use crate::channel::accept::NewMessage;
 use crate::context::{Context, Input};
+use crate::wire::header::Extensions;
 
 mod duplicate;
 mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
+mod receipts;
 mod replay;
+
+use receipts::{EndedSenders, Numbering};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sessions {
@@ -27,6 +32,7 @@ pub(crate) struct Sessions {
     frames_replayed: usize,
     /// Connections whose replay the current event started.
     replays_begun: Vec<ConnId>,
+    ended_senders: EndedSenders,
 }
 
 /// What a session asks of the node.
@@ -38,8 +44,7 @@ pub(crate) enum Effect {
     Message {
         conn: ConnId,
         group: GroupId,
-        uid: Name,
-        frame: Frame,
+        message: NewMessage,
     },
     /// A member left this channel.
     Left(GroupId),
@@ -57,7 +62,7 @@ pub(crate) struct Joiner {
     pub(crate) conn: ConnId,
     pub(crate) uid: Name,
     pub(crate) channel: Name,
-    mark: EndMark,
+    extensions: Extensions,
 }
 
 /// Nonces and address of a connection whose request was that of a peer (O1.1).
@@ -94,16 +99,18 @@ impl Sessions {
             (Input::Frame(frame), Conn::Joined(session)) => {
                 session.record_activity(cx.now.mono);
                 let (group, uid) = (session.group, session.uid.clone());
+                let numbering = session.numbering.as_mut();
+                let sent = numbering.and_then(|it| it.count(cx, group, &self.ended_senders));
                 cx.out.stats.messages += 1;
                 cx.out.stats.message_bytes += frame.payload.len() as u64;
                 if let Some(newcomer) = session.newcomer {
                     self.incumbent_heard(cx, newcomer, false);
                 }
+                let message = NewMessage { uid, frame, sent };
                 return Some(Effect::Message {
                     conn,
                     group,
-                    uid,
-                    frame,
+                    message,
                 });
             }
             (sign @ (Input::Heard | Input::Pong), Conn::Joined(session)) => {
@@ -208,7 +215,7 @@ enum Conn {
 #[derive(Clone, Debug)]
 struct AwaitIncumbent {
     incumbent: ConnId,
-    end_mark: EndMark,
+    extensions: Box<Extensions>,
     deadline: Instant,
     /// Whether anything arrived from the incumbent since it was pinged.
     incumbent_alive: bool,
@@ -226,16 +233,15 @@ struct Session {
     delivery: DeliveryState,
     /// The newcomer that claims this uid and waits until this session answers or ends (J1.2).
     newcomer: Option<ConnId>,
+    /// The numbers of its messages, if it has a token (E3.1).
+    numbering: Option<Box<Numbering>>,
 }
-
-/// The frame that marks the end of the replay, if the client asked for one (J2.7).
-type EndMark = Option<Box<Frame>>;
 
 /// What a session currently receives.
 #[derive(Clone, Debug)]
 enum DeliveryState {
     /// Nothing yet: it waits for the upstream's history (W1.1).
-    AwaitHistory(HistoryWait),
+    AwaitHistory(Box<HistoryWait>),
     /// Its replay, until the deadline (L3.7). `id` is that of the replay in the history.
     Replaying { id: u64, deadline: Instant },
     /// Live messages.
@@ -249,10 +255,18 @@ struct HistoryWait {
     deadline: Instant,
     /// The session's own messages have higher sequence numbers.
     seq_at_join: u64,
-    mark: EndMark,
+    extensions: Extensions,
 }
 
 impl Session {
+    /// The group that the runtime has it in.
+    fn delivery_group(&self) -> GroupId {
+        match self.numbering {
+            Some(_) => self.group.with_envelopes(),
+            None => self.group,
+        }
+    }
+
     fn is_lagging(&self) -> bool {
         matches!(self.delivery, DeliveryState::Lagging)
     }

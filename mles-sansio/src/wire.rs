@@ -1,6 +1,7 @@
-//! Syntax of client headers and of frames between nodes.
+//! Syntax of client headers, of envelopes, and of frames between nodes.
 
 pub mod auth;
+pub mod envelope;
 pub mod header;
 pub(crate) mod json;
 pub mod link_frame;

@@ -5,7 +5,9 @@ use std::collections::HashMap;
 use std::ops::Deref;
 use std::time::Duration;
 
-use mles_sansio::{Action, Config, ConnId, Ending, Event, Frame, GroupId, Now, Role, Seed};
+use mles_sansio::{
+    Action, Config, ConnId, Ending, Event, Frame, GroupId, Name, Now, Record, Role, Seed, Sent,
+};
 
 /// Printed at startup.
 pub const WARNING: &str =
@@ -39,7 +41,7 @@ impl Node {
     }
 
     /// Handles an event and returns the actions.
-    pub fn handle(&mut self, now: Now, event: Event) -> impl Iterator<Item = Action> {
+    pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
         if let Event::Opened {
             conn,
             role: Role::Accepted | Role::Peer(_),
@@ -57,7 +59,12 @@ impl Node {
         } else {
             self.pass(now, event);
         }
-        self.actions.drain(..)
+        Actions(self.actions.drain(..))
+    }
+
+    /// It keeps no history.
+    pub fn restore(&mut self, _: Now, _: &Name, _: Record) -> Actions<'_> {
+        Actions(self.actions.drain(..))
     }
 
     fn pass(&mut self, now: Now, event: Event) {
@@ -92,6 +99,25 @@ impl Node {
                 };
             }
         }
+    }
+}
+
+/// The actions of an event.
+#[derive(Debug)]
+pub struct Actions<'a>(std::vec::Drain<'a, Action>);
+
+impl Actions<'_> {
+    /// No session has a token.
+    pub fn with_sent(self) -> impl Iterator<Item = (Action, Option<Sent>)> {
+        self.map(|action| (action, None))
+    }
+}
+
+impl Iterator for Actions<'_> {
+    type Item = Action;
+
+    fn next(&mut self) -> Option<Action> {
+        self.0.next()
     }
 }
 

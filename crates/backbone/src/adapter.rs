@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
-use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Violation, auth, header};
+use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Sent, Violation, auth, header};
 
-use crate::{Action, Event, Opening, Snapshot};
+use crate::{Action, Event, Opening, SentById, Snapshot};
 
 /// The channel name in the handshake. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -23,7 +23,7 @@ pub struct Adapter {
     /// The joined channels.
     channels: BTreeMap<Name, Joined>,
     /// The header of a message whose payload is the next frame.
-    awaited_payload: Option<Label>,
+    awaited_payload: Option<(Label, Option<Sent>)>,
     /// The channel that was checked last.
     checked: Option<Name>,
     closed: bool,
@@ -59,33 +59,46 @@ impl Adapter {
 
     /// Handles one event and returns the resulting actions. After [`Action::Close`] there are none.
     pub fn handle(&mut self, event: Event) -> Vec<Action> {
+        self.handle_with_sent(event, &SentById::new()).0
+    }
+
+    /// The same for an engine that keeps [`Sent`] (E3.6). `sent` has those of the event's entries.
+    /// Also returns that of the entry in [`Action::Add`], of which an event causes one at most.
+    pub fn handle_with_sent(
+        &mut self,
+        event: Event,
+        sent: &SentById,
+    ) -> (Vec<Action>, Option<Sent>) {
         if self.closed {
-            return Vec::new();
+            return (Vec::new(), None);
+        }
+        if let Event::Frame(frame) = &event
+            && let Some((label, sent)) = self.awaited_payload.take()
+        {
+            return (Vec::from_iter(self.add(label, frame.clone())), sent);
         }
         let actions = match event {
-            Event::Frame(frame) => self.handle_frame(frame),
+            Event::Frame(frame) => self.handle_header(&frame),
             Event::Ping => {
                 let channels = self.next_to_check();
                 vec![Action::Check { channels }]
             }
-            Event::Read { channel, snapshot } => self.handle_read(channel, snapshot),
+            Event::Read { channel, snapshot } => self.handle_read(channel, snapshot, sent),
             Event::Published {
                 channel,
                 count,
                 entry,
-            } => Vec::from_iter(self.handle_published(&channel, count, &entry)),
+            } => Vec::from_iter(self.handle_published(&channel, count, &entry, sent)),
             Event::Checked { counts } if self.agrees_with(&counts) => vec![Action::Pong],
             Event::Checked { .. } | Event::Lost => vec![Action::Close(Closing::Restarting)],
         };
         self.closed = matches!(actions.last(), Some(Action::Close(_)));
-        actions
+        (actions, None)
     }
 
-    fn handle_frame(&mut self, frame: Frame) -> Vec<Action> {
-        if let Some(label) = self.awaited_payload.take() {
-            return Vec::from_iter(self.add(label, frame));
-        }
-        match (wire::parse(&frame), self.node) {
+    fn handle_header(&mut self, frame: &Frame) -> Vec<Action> {
+        let (frame, sent) = wire::parse_with_sent(frame).unzip();
+        match (frame, self.node) {
             (Some(LinkFrame::Handshake(handshake)), None) => {
                 let reply = send(&LinkFrame::Handshake(self.own_handshake()));
                 if handshake.probe {
@@ -98,7 +111,7 @@ impl Adapter {
                 vec![reply]
             }
             (Some(LinkFrame::Message(label)), Some(_)) => {
-                self.awaited_payload = Some(label);
+                self.awaited_payload = Some((label, sent.flatten()));
                 Vec::new()
             }
             (Some(LinkFrame::Join { channel, have, .. }), Some(_)) => {
@@ -151,7 +164,7 @@ impl Adapter {
 
     /// Answers a join: what the engine has, the messages that the node lacks, and `done` (C1.5,
     /// S3.1).
-    fn handle_read(&mut self, channel: Name, snapshot: Snapshot) -> Vec<Action> {
+    fn handle_read(&mut self, channel: Name, snapshot: Snapshot, sent: &SentById) -> Vec<Action> {
         let Some(joined) = self.channels.get_mut(&channel) else {
             return Vec::new();
         };
@@ -163,12 +176,18 @@ impl Adapter {
             have: snapshot.have,
         })];
         let entries = snapshot.entries.iter();
-        actions.extend(entries.filter_map(|entry| self.forward(&channel, entry)));
+        actions.extend(entries.filter_map(|entry| self.forward(&channel, entry, sent)));
         actions.push(send(&LinkFrame::Done { uid, channel }));
         actions
     }
 
-    fn handle_published(&mut self, channel: &Name, count: u64, entry: &Entry) -> Option<Action> {
+    fn handle_published(
+        &mut self,
+        channel: &Name,
+        count: u64,
+        entry: &Entry,
+        sent: &SentById,
+    ) -> Option<Action> {
         let Some(Joined::Live(known)) = self.channels.get_mut(channel) else {
             return None;
         };
@@ -177,24 +196,25 @@ impl Adapter {
             // A message is missing, here or in the engine.
             return Some(Action::Close(Closing::Restarting));
         }
-        self.forward(channel, entry)
+        self.forward(channel, entry, sent)
     }
 
     /// Sends a message to the node, unless the node accepted it itself, or does not take one of its
     /// size (F1.5).
-    fn forward(&self, channel: &Name, entry: &Entry) -> Option<Action> {
+    fn forward(&self, channel: &Name, entry: &Entry, sent: &SentById) -> Option<Action> {
         let node = self.node?;
         if entry.origin == node.id || entry.frame.payload.len() as u64 > node.max_payload {
             return None;
         }
-        let label = LinkFrame::Message(Label {
+        let label = Label {
             uid: entry.uid.clone(),
             channel: channel.clone(),
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
-        });
-        let frames = Frames::Pair(label.compose(), entry.frame.clone());
+        };
+        let sent = sent.get(&entry.id()).copied();
+        let frames = Frames::Pair(label.compose(sent), entry.frame.clone());
         Some(Action::Send(frames))
     }
 

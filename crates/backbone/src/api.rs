@@ -1,6 +1,11 @@
 //! The interface between adapter and runtime.
 
-use mles_sansio::{Closing, Entry, Frames, Key, Name, NodeId, Nonces};
+use std::collections::BTreeMap;
+
+use mles_sansio::{Closing, Entry, EntryId, Frames, Key, Name, NodeId, Nonces, Sent};
+
+/// The [`Sent`] of those entries of a channel that have one.
+pub type SentById = BTreeMap<EntryId, Sent>;
 
 /// What the runtime knows when the connection to the engine is open.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

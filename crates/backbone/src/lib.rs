@@ -53,4 +53,4 @@ mod adapter;
 mod api;
 
 pub use adapter::Adapter;
-pub use api::{Action, Event, Opening, Snapshot};
+pub use api::{Action, Event, Opening, SentById, Snapshot};

@@ -128,7 +128,9 @@ impl Groups {
         };
         let mut encoded = FrameLog::default();
         let length = encoded.append(frames, None, &mut BufferPool::default());
-        if outbox.direct.waiting() > 0 && outbox.direct.waiting() + length > limit {
+        // A member is overrun only if its socket is full, as with broadcasts: see `blocked`.
+        let waiting = outbox.direct.waiting();
+        if outbox.membership.is_none() && waiting > 0 && waiting + length > limit {
             self.overrun(conn);
             return true;
         }
@@ -317,7 +319,7 @@ impl Groups {
         log.copy(membership.cursor, log.unit_end(membership.cursor))
     }
 
-    /// Moves a member's backlog from the log to its queue, without a copy.
+    /// Moves a member's backlog from the log to its queue.
     fn move_log_to_direct(&mut self, conn: ConnId) {
         let Some(outbox) = find(&mut self.outboxes, conn) else {
             return;
@@ -328,7 +330,11 @@ impl Groups {
         let log = &mut self.groups[membership.group_index].log;
         let from = std::mem::replace(&mut membership.cursor, log.end());
         if from < log.end() {
-            log.freeze(from);
+            // Freezing ends a chunk, which costs every member a write. So small backlogs are copied.
+            let backlog = log.units_for(from, conn).map(|unit| unit.end - unit.start);
+            if backlog.sum::<u64>() > COPIED_MAX {
+                log.freeze(from);
+            }
             let begun = log.unit_end(from);
             for unit in log.units_for(from, conn) {
                 let pieces = log.copy(unit.start, unit.end);
@@ -400,6 +406,9 @@ pub fn slot(conn: ConnId) -> usize {
 pub fn thread(conn: ConnId) -> usize {
     (conn.0 >> SLOT_BITS & 0xff) as usize
 }
+
+/// Bytes of a backlog that are copied from the log to a queue. More are shared.
+const COPIED_MAX: u64 = 16 * 1024;
 
 /// Enough for the maximum of `--max-sessions`.
 const SLOT_BITS: u32 = 24;

@@ -287,6 +287,7 @@ fn accept(key: &[u8]) -> Response {
         .with("Sec-WebSocket-Accept", websocket::accept_key(key))
         .with("Sec-WebSocket-Protocol", SUBPROTOCOL)
         .with("Mles-Live", "1") // J2.8
+        .with("Mles-Entries", "1") // E1.2
 }
 
 /// Checks an upgrade (RFC 6455 section 4.2.1, T2) and returns the client's key. Availability comes last: errors that a

@@ -131,7 +131,9 @@ impl Outbound {
     pub fn execute(&mut self, action: Action) -> FollowUp {
         match action {
             Action::Send { conn, frames } => {
-                self.pending_sessions.push(conn);
+                if self.pending_sessions.last() != Some(&conn) {
+                    self.pending_sessions.push(conn);
+                }
                 if self.groups.send(conn, &frames) {
                     return FollowUp::Report(Event::Overrun { conn });
                 }

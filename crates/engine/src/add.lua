@@ -1,16 +1,19 @@
 -- Adds entries to a channel, and publishes each with the count of all that were added. Returns the last count, or nothing.
 -- KEYS: state, a hash: count, bytes, floor, small (how many of the oldest messages cost at most their share, M3.12; there
 --   may be more), and the last ts and seq of each origin; log, a sorted set: messages with score 0 and announcements
---   with score 1, all beginning with ts, origin and seq; uids, a hash of the announcements.
--- ARGV: topic; limits: entries, bytes, origins; expiry in seconds; then each entry, and its uid if it announces that.
-local state, log, uids = unpack(KEYS)
+--   with score 1, all beginning with ts, origin and seq; uids, a hash of the announcements; sent, a list with id and
+--   `sent` of the latest entries that have one (E3.6).
+-- ARGV: topic; limits: entries, bytes, origins; expiry in seconds; then for each entry: itself, its uid if it announces
+--   that, and its element of the list if it has one.
+local state, log, uids, sent = unpack(KEYS)
 local topic, most, bytes, origins, expiry = unpack(ARGV, 1, 5)
 local call, first = redis.call, ARGV[6]:sub(17, 48)
 local before, size, floor, small, latest = unpack(call('HMGET', state, 'count', 'bytes', 'floor', 'small', first))
 local count, last, announces = (before or 0) + 0, { [first] = latest }, false
 most, bytes, size, floor, small = most + 0, bytes + 0, (size or 0) + 0, floor or '', (small or 0) + 0
+local has_sent = false
 local share = bytes / (2 * most)
-if not before then call('DEL', log, uids) end -- The engine evicted the state.
+if not before then call('DEL', log, uids, sent) end -- The engine evicted the state.
 -- Removes a part of the log.
 local function remove(from, number)
   local old = call('ZRANGE', log, from, from + number - 1, 'WITHSCORES')
@@ -21,7 +24,7 @@ local function remove(from, number)
   end
   if from < small then small = math.max(small - number, from) end
 end
-for i = 6, #ARGV, 2 do
+for i = 6, #ARGV, 3 do
   local entry, uid = ARGV[i], ARGV[i + 1]
   local ts, origin, seq = entry:sub(1, 16), entry:sub(17, 48), entry:sub(49, 64)
   if last[origin] == nil then last[origin] = call('HGET', state, origin) end
@@ -61,6 +64,10 @@ for i = 6, #ARGV, 2 do
         call('HDEL', state, quiet:sub(17))
       end
     end
+    if ARGV[i + 2] ~= '' then
+      has_sent = call('RPUSH', sent, ARGV[i + 2])
+      call('SPUBLISH', topic .. ':sent', ARGV[i + 2])
+    end
     -- In parts: Valkey 9.0 and 9.1 tear apart what has 16 KiB (valkey-io/valkey#4231). All but the last have a plus.
     for j = 1, #entry, 16000 do
       call('SPUBLISH', topic, count .. (#entry < j + 16000 and ' ' or '+') .. entry:sub(j, j + 15999))
@@ -73,6 +80,10 @@ for origin, position in pairs(last) do
   if position then fields[#fields + 1], fields[#fields + 2] = origin, position end
 end
 call('HSET', state, unpack(fields))
+if has_sent then
+  call('LTRIM', sent, -1 - call('ZCARD', log), -1)
+  call('EXPIRE', sent, expiry)
+end
 -- L1.3: a channel without members expires. The check of the counts renews the others.
 if announces or not before then for _, key in ipairs(KEYS) do call('EXPIRE', key, expiry) end end
 return count

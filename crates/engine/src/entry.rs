@@ -2,7 +2,7 @@
 //! of the history; `t` for text or `b` for binary; the uid and NUL; the payload.
 
 use bytes::Bytes;
-use mles_sansio::{Entry, Frame, Kind, NodeId};
+use mles_sansio::{Entry, EntryId, Frame, Kind, NodeId, Sent};
 
 /// Below 2^53, a number has 16 digits.
 const WIDTH: usize = 16;
@@ -50,4 +50,15 @@ pub(crate) fn published(message: &Bytes) -> Option<(u64, bool, Bytes)> {
     let end = message.iter().position(|byte| !byte.is_ascii_digit())?;
     let count = std::str::from_utf8(&message[..end]).ok()?.parse().ok()?;
     Some((count, message[end] == b' ', message.slice(end + 1..)))
+}
+
+/// An element of the list `sent`: the id of an entry, a space, and its `sent`.
+pub(crate) fn sent_element(entry: &Entry, sent: Sent) -> String {
+    format!("{} {sent}", entry.id())
+}
+
+/// Parses such an element.
+pub(crate) fn parse_sent_element(element: &[u8]) -> Option<(EntryId, Sent)> {
+    let (id, sent) = std::str::from_utf8(element).ok()?.split_once(' ')?;
+    EntryId::parse(id).zip(Sent::parse(sent))
 }

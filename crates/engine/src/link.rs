@@ -5,7 +5,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use bytes::Buf;
-use mles_backbone::{Action, Adapter, Event};
+use mles_backbone::{Action, Adapter, Event, SentById};
 use mles_common::client::dial::wait;
 use mles_common::io::socket::interest;
 use mles_common::websocket::{
@@ -182,7 +182,13 @@ impl Link {
     }
 
     fn handle(&mut self, event: Event) -> Result<(), End> {
-        for action in self.adapter.handle(event) {
+        // What was published before an entry belongs to it, and to no frame of the node in between.
+        let sent = match event {
+            Event::Read { .. } | Event::Published { .. } => std::mem::take(&mut self.requests.sent),
+            Event::Frame(_) | Event::Ping | Event::Checked { .. } | Event::Lost => SentById::new(),
+        };
+        let (actions, sent) = self.adapter.handle_with_sent(event, &sent);
+        for action in actions {
             match action {
                 Action::Send(frames) => {
                     for frame in frames.iter() {
@@ -200,7 +206,9 @@ impl Link {
                 | Action::Unsubscribe { .. }
                 | Action::Read { .. }
                 | Action::Add { .. }
-                | Action::Check { .. } => self.requests.send(&action, &mut self.engine.output),
+                | Action::Check { .. } => {
+                    self.requests.send(&action, sent, &mut self.engine.output)
+                }
             }
         }
         Ok(())

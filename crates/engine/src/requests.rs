@@ -1,15 +1,16 @@
 //! The adapter's requests as commands, and the engine's answers as events.
 //!
-//! A channel has three keys, which `add.lua` describes, and a topic: `{mles:NAME}:state`, `:log`, `:uids` and
-//! `:DATABASE`. The braces would keep them together in a cluster. What servers have stored must stay readable, so
+//! A channel has four keys, which `add.lua` describes: `{mles:NAME}:state`, `:log`, `:uids` and `:sent`. Its entries are
+//! published on the topic `{mles:NAME}:DATABASE`, each after its `sent` on `:DATABASE:sent`. The braces would keep them
+//! together in a cluster. What servers have stored must stay readable, and servers without `sent` use the same database, so
 //! none of this may change.
 
 use std::collections::VecDeque;
 use std::slice;
 use std::time::Instant;
 
-use mles_backbone::{Action, Event, Snapshot};
-use mles_sansio::{Entry, Name, NodeId};
+use mles_backbone::{Action, Event, SentById, Snapshot};
+use mles_sansio::{Entry, Name, NodeId, Sent};
 
 use crate::entry;
 use crate::greeting::{Greeting, IDENTITY, identity};
@@ -30,7 +31,10 @@ pub(crate) const CHECK: usize = 2;
 const CORRECT: usize = 3;
 
 /// The keys of a channel, as the scripts get them.
-const KEYS: [&str; 3] = ["state", "log", "uids"];
+const KEYS: [&str; 4] = ["state", "log", "uids", "sent"];
+
+/// What the topic for `sent` has after the name of the channel's topic, as in `add.lua`.
+const SENT_TOPIC: &str = ":sent";
 
 /// What the engine keeps of a channel, as `add.lua` gets it: entries (M3.3, J3.7), bytes of them (M3.6), origins (S2.2),
 /// and seconds after which it deletes a channel that no server has joined (L1.3).
@@ -51,6 +55,8 @@ pub(crate) struct Requests {
     counts: Vec<(Name, u64)>,
     /// The first parts of a published entry.
     parts: Vec<u8>,
+    /// Of the entries in the next event.
+    pub(crate) sent: SentById,
     /// Awaited snapshots.
     reads: usize,
     /// Bytes of the largest snapshot so far.
@@ -92,6 +98,7 @@ impl Requests {
             adding: 0,
             counts: Vec::new(),
             parts: Vec::new(),
+            sent: SentById::new(),
             reads: 0,
             largest: READS_MAX / 8,
         }
@@ -111,8 +118,8 @@ impl Requests {
     }
 
     /// Appends the commands for an action of the adapter, if it is for the engine. Entries to add may wait for
-    /// [`Requests::finish_batch`].
-    pub(crate) fn send(&mut self, action: &Action, out: &mut Vec<u8>) {
+    /// [`Requests::finish_batch`]; `sent` belongs to such an entry.
+    pub(crate) fn send(&mut self, action: &Action, sent: Option<Sent>, out: &mut Vec<u8>) {
         if !matches!(action, Action::Add { .. }) {
             self.finish_batch(out);
         }
@@ -121,14 +128,12 @@ impl Requests {
                 channel,
                 entry,
                 announces,
-            } => self.add(channel, entry, *announces, out),
+            } => self.add(channel, entry, *announces, sent, out),
             // The answers to these two are pushes.
-            Action::Subscribe { channel } => request(out, &["SSUBSCRIBE", &self.topic(channel)]),
-            Action::Unsubscribe { channel } => {
-                request(out, &["SUNSUBSCRIBE", &self.topic(channel)])
-            }
+            Action::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
+            Action::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
             Action::Read { channel, have } => {
-                let mut command = self.script(READ, &KEYS[..2], slice::from_ref(channel));
+                let mut command = self.script(READ, slice::from_ref(channel));
                 for (origin, seq) in have {
                     command.extend([origin.to_string().into(), entry::number(*seq).into()]);
                 }
@@ -137,7 +142,7 @@ impl Requests {
             }
             Action::Check { channels } => {
                 for part in channels.chunks(CHECK_MAX) {
-                    let mut command = self.script(CHECK, &KEYS, part);
+                    let mut command = self.script(CHECK, part);
                     command.push(self.limits[3].clone());
                     self.ask(&command, Awaited::Counts(part.to_vec()), out);
                 }
@@ -147,7 +152,14 @@ impl Requests {
         }
     }
 
-    fn add(&mut self, channel: &Name, entry: &Entry, announces: bool, out: &mut Vec<u8>) {
+    fn add(
+        &mut self,
+        channel: &Name,
+        entry: &Entry,
+        announces: bool,
+        sent: Option<Sent>,
+        out: &mut Vec<u8>,
+    ) {
         let is_open = |batch: &Batch| {
             batch.channel == *channel && batch.entries < BATCH_ENTRIES && batch.bytes < BATCH_BYTES
         };
@@ -158,13 +170,14 @@ impl Requests {
         let stored = [entry::head(entry).as_bytes(), &entry.frame.payload].concat();
         let uid = if announces { &*entry.uid } else { "" };
         batch.entries += 1;
-        batch.bytes += stored.len() + uid.len();
-        batch.command.extend([stored, uid.into()]);
+        let sent = sent.map_or(String::new(), |sent| entry::sent_element(entry, sent));
+        batch.bytes += stored.len() + uid.len() + sent.len();
+        batch.command.extend([stored, uid.into(), sent.into()]);
         self.batch = Some(batch);
     }
 
     fn new_batch(&self, channel: &Name) -> Batch {
-        let mut command = self.script(ADD, &KEYS, slice::from_ref(channel));
+        let mut command = self.script(ADD, slice::from_ref(channel));
         command.push(self.topic(channel).into());
         command.extend_from_slice(&self.limits);
         Batch {
@@ -186,19 +199,19 @@ impl Requests {
     /// Appends the command that corrects dates which are more than an hour ahead of `now`, in microseconds since 1970.
     pub(crate) fn correct_dates(&mut self, channel: &Name, now: u64, out: &mut Vec<u8>) {
         self.finish_batch(out);
-        let mut command = self.script(CORRECT, &KEYS, slice::from_ref(channel));
+        let mut command = self.script(CORRECT, slice::from_ref(channel));
         command.extend([now, now + AHEAD_MAX].map(|date| entry::number(date).into()));
         self.ask(&command, Awaited::Count(0), out);
     }
 
-    /// The command that runs one of [`SCRIPTS`] with these keys of each channel. The script's own arguments follow.
-    fn script(&self, script: usize, keys: &[&str], channels: &[Name]) -> Command {
-        let count = (keys.len() * channels.len()).to_string();
+    /// The command that runs one of [`SCRIPTS`] with the keys of each channel. The script's own arguments follow.
+    fn script(&self, script: usize, channels: &[Name]) -> Command {
+        let count = (KEYS.len() * channels.len()).to_string();
         let start = ["EVALSHA", &self.greeting.scripts[script], &count];
         let mut command = Vec::from(start.map(Vec::from));
         for channel in channels {
             let name = |key| format!("{{mles:{channel}}}:{key}").into();
-            command.extend(keys.iter().map(name));
+            command.extend(KEYS.iter().map(name));
         }
         command
     }
@@ -207,6 +220,12 @@ impl Requests {
     fn ask(&mut self, command: &[impl AsRef<[u8]>], answer: Awaited, out: &mut Vec<u8>) {
         request(out, command);
         self.awaited.push_back((Instant::now(), answer));
+    }
+
+    /// Appends a command for both topics of a channel.
+    fn name_topics(&self, command: &str, channel: &Name, out: &mut Vec<u8>) {
+        let topic = self.topic(channel);
+        request(out, &[command, &topic, &format!("{topic}{SENT_TOPIC}")]);
     }
 
     fn topic(&self, channel: &Name) -> String {
@@ -232,7 +251,7 @@ impl Requests {
             }
             (Awaited::Snapshot(channel), Value::List(parts)) => {
                 self.reads -= 1;
-                let (snapshot, size) = snapshot(&parts).ok_or(STRANGE)?;
+                let (snapshot, size) = snapshot(&parts, &mut self.sent).ok_or(STRANGE)?;
                 self.largest = self.largest.max(size).min(READS_MAX);
                 Ok(Some(Event::Read { channel, snapshot }))
             }
@@ -262,6 +281,10 @@ impl Requests {
         if &**kind != b"smessage" {
             return Ok(None);
         }
+        if topic.ends_with(SENT_TOPIC.as_bytes()) {
+            self.sent.extend(entry::parse_sent_element(message));
+            return Ok(None);
+        }
         let (count, is_last, mut entry) = entry::published(message).ok_or(STRANGE)?;
         // All parts come one after the other, because the script adds nothing else meanwhile.
         if !is_last || !self.parts.is_empty() {
@@ -283,9 +306,9 @@ impl Requests {
     }
 }
 
-/// The answer of `read.lua`, and its size.
-fn snapshot(parts: &[Value]) -> Option<(Snapshot, usize)> {
-    let [Value::List(state), Value::List(log)] = parts else {
+/// The answer of `read.lua`, and its size. It adds to `sent`.
+fn snapshot(parts: &[Value], sent: &mut SentById) -> Option<(Snapshot, usize)> {
+    let [Value::List(state), Value::List(log), Value::List(elements)] = parts else {
         return None;
     };
     let mut snapshot = Snapshot::default();
@@ -307,6 +330,10 @@ fn snapshot(parts: &[Value]) -> Option<(Snapshot, usize)> {
         };
         size += stored.len();
         snapshot.entries.push(entry::parse(stored.clone())?);
+    }
+    for element in elements.iter().map(Value::text) {
+        size += element.len();
+        sent.extend(entry::parse_sent_element(element.as_bytes()));
     }
     snapshot.have.sort_unstable();
     // Messages come first, then announcements.

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::{DateCorrection, Entry, Kind, Name};
+use mles_sansio::{DateCorrection, Kind, Name, Record};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 
@@ -116,6 +116,9 @@ impl Database {
         ))?;
         if !has_tables {
             connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
+        } else if !has_sent(&connection)? {
+            // Earlier versions name the columns that they use, so they can still use the file.
+            connection.execute_batch("ALTER TABLE entry ADD COLUMN sent TEXT")?;
         }
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
@@ -166,7 +169,7 @@ impl Database {
     }
 
     /// Passes all entries to `restore`, in the order of their arrival.
-    pub(crate) fn read(&self, restore: &mut dyn FnMut(Name, Entry)) -> Result<(), Trouble> {
+    pub(crate) fn read(&self, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {
         crate::read::read(&self.connection, "id", restore)
     }
 
@@ -198,8 +201,8 @@ impl Database {
         for entries in many.chunks(ROWS).chain(rest.chunks(1)) {
             let channels = entries.iter().map(|(channel, _)| self.channel(channel));
             let channels: Vec<i64> = channels.collect::<Result<_, _>>()?;
-            let insert = "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload) VALUES ";
-            let rows = vec!["(?, ?, ?, ?, ?, ?, ?)"; entries.len()].join(", ");
+            let insert = "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent) VALUES ";
+            let rows = vec!["(?, ?, ?, ?, ?, ?, ?, ?)"; entries.len()].join(", ");
             let mut insert = self.connection.prepare_cached(&format!("{insert}{rows}"))?;
             for (row, ((_, entry), channel)) in entries.iter().zip(channels).enumerate() {
                 self.last_id += 1;
@@ -207,7 +210,7 @@ impl Database {
                     Kind::Text => ValueRef::Text(&entry.frame.payload),
                     Kind::Binary => ValueRef::Blob(&entry.frame.payload),
                 });
-                let values: [&dyn ToSql; 7] = [
+                let values: [&dyn ToSql; 8] = [
                     &self.last_id,
                     &channel,
                     &entry.origin.0.to_be_bytes(),
@@ -215,6 +218,7 @@ impl Database {
                     &(entry.ts as i64),
                     &&*entry.uid,
                     &payload,
+                    &entry.sent.map(|sent| sent.to_string()),
                 ];
                 for (column, value) in values.iter().enumerate() {
                     insert.raw_bind_parameter(row * values.len() + column + 1, value)?;
@@ -368,6 +372,12 @@ pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
             "it is the database of another program".to_owned(),
         )),
     }
+}
+
+/// Whether entries have the column `sent`. Files of earlier versions lack it.
+pub(crate) fn has_sent(connection: &Connection) -> Result<bool, Trouble> {
+    let select = "SELECT count(*) FROM pragma_table_info('entry') WHERE name = 'sent'";
+    Ok(number(connection, select)? > 0)
 }
 
 /// Renames a damaged file and its write-ahead log to the first free name, and returns that.

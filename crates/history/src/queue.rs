@@ -5,11 +5,11 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::{BATCH, DateCorrection, Entry, Name, StoredAt};
+use mles_sansio::{BATCH, DateCorrection, Name, Record, StoredAt};
 use mles_server::Node;
 
 /// An entry and its channel.
-pub(crate) type Stored = (Name, Entry);
+pub(crate) type Stored = (Name, Record);
 
 /// Its mutex is held for moments only: the node never waits for the disk.
 #[derive(Debug, Default)]
@@ -69,7 +69,7 @@ impl Queue {
     pub(crate) fn correct(&self, corrections: &[DateCorrection]) {
         let mut waiting = lock(&self.waiting);
         let Waiting { new, listed, .. } = &mut *waiting;
-        for (channel, entry) in new.iter_mut().chain(listed) {
+        for (channel, Record { entry, .. }) in new.iter_mut().chain(listed) {
             let own = corrections.iter().filter(|it| it.channel == *channel);
             own.for_each(|correction| entry.ts = correction.apply(entry.ts));
         }
@@ -96,7 +96,7 @@ impl Queue {
         if !waiting.listed.is_empty() {
             return;
         }
-        for (at, channel, entry) in node.stored_after(waiting.last_listed).take(BATCH) {
+        for (at, channel, entry) in node.records_after(waiting.last_listed).take(BATCH) {
             waiting.listed.push((channel.clone(), entry.clone()));
             waiting.last_listed = Some(at);
         }

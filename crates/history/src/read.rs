@@ -4,14 +4,14 @@ use std::collections::{HashMap, HashSet};
 use std::fs::File;
 use std::path::Path;
 
-use mles_sansio::{Entry, Frame, Name, NodeId};
+use mles_sansio::{Entry, Frame, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, Row};
 
-use crate::database::{BUSY_TIMEOUT, Trouble, has_tables};
+use crate::database::{BUSY_TIMEOUT, Trouble, has_sent, has_tables};
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
-pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Name, Entry)) -> Result<(), Trouble> {
+pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {
     let connection = open_to_read(path)?;
     // Backwards, a damaged file has the newest entries: the node takes each only once.
     read(&connection, "id", restore).or_else(|_| read(&connection, "id DESC", restore))
@@ -45,7 +45,7 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
 pub(crate) fn read(
     connection: &Connection,
     order: &str,
-    restore: &mut dyn FnMut(Name, Entry),
+    restore: &mut dyn FnMut(Name, Record),
 ) -> Result<(), Trouble> {
     let mut channels: HashMap<i64, Name> = HashMap::new();
     let mut select = connection.prepare("SELECT id, name FROM channel")?;
@@ -56,14 +56,22 @@ pub(crate) fn read(
         }
     }
     let mut uids = HashSet::new();
-    let select = "SELECT channel, origin, seq, ts, uid, payload FROM entry ORDER BY ";
-    let mut select = connection.prepare(&format!("{select}{order}"))?;
+    let sent = if has_sent(connection)? {
+        "sent"
+    } else {
+        "NULL"
+    };
+    let select = format!(
+        "SELECT channel, origin, seq, ts, uid, payload, {sent} FROM entry ORDER BY {order}"
+    );
+    let mut select = connection.prepare(&select)?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
         // Rows that no server has written are left out.
         if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids)) {
-            restore(channel.clone(), entry);
+            let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
+            restore(channel.clone(), Record { entry, sent });
         }
     }
     Ok(())

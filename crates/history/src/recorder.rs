@@ -1,11 +1,12 @@
 //! The side of the node's thread.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use mles_sansio::{DateCorrection, Entry, Event, Name};
+use mles_sansio::{DateCorrection, Entry, Event, Name, Record, Sent};
 use mles_server::Node;
 use mles_server::program::startup::Startup;
 
@@ -16,6 +17,8 @@ use crate::queue::{Queue, Stored};
 pub struct Recorder {
     /// `None` without `--history-file`.
     pub(crate) writer: Option<WriterHandle>,
+    /// For each restored entry that the node has not handled yet, what its event has no place for.
+    pub(crate) restored_sent: VecDeque<Option<Sent>>,
 }
 
 #[derive(Debug)]
@@ -56,9 +59,9 @@ impl Recorder {
     }
 
     /// Takes an entry that the node has emitted with [`StoreHistory`](mles_sansio::Action::StoreHistory).
-    pub fn store(&mut self, channel: Name, entry: Entry) {
+    pub fn store(&mut self, channel: Name, entry: impl Into<Record>) {
         if let Some(writer) = &mut self.writer {
-            writer.new.push((channel, entry));
+            writer.new.push((channel, entry.into()));
         }
     }
 
@@ -82,11 +85,19 @@ impl Recorder {
     }
 
     /// Adds events for the node. Call it at the start of each iteration of the node's loop.
-    pub fn take_events(&self, events: &mut Vec<Event>) {
+    pub fn take_events(&mut self, events: &mut Vec<Event>) {
         let writer = self.writer.iter();
         let restored = writer.filter_map(|writer| writer.restored.try_recv().ok());
-        let entries = restored.flatten();
-        events.extend(entries.map(|(channel, entry)| Event::Restored { channel, entry }));
+        for (channel, Record { entry, sent }) in restored.flatten() {
+            self.restored_sent.push_back(sent);
+            events.push(Event::Restored { channel, entry });
+        }
+    }
+
+    /// Completes the entry of the next [`Event::Restored`] from [`take_events`](Self::take_events).
+    pub fn restored_record(&mut self, entry: Entry) -> Record {
+        let sent = self.restored_sent.pop_front().flatten();
+        Record { entry, sent }
     }
 
     /// Passes the entries on. Call it at the end of each iteration of the node's loop.

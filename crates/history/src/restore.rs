@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::clock::Clock;
 use mles_common::io::file::with_suffix;
-use mles_sansio::{Action, Entry, Event, Name, Notice, Now};
+use mles_sansio::{Action, Name, Notice, Now, Record};
 use mles_server::Node;
 
 use crate::database::{Database, Trouble, set_aside};
@@ -19,7 +19,7 @@ use crate::recorder::HOUR;
 pub(crate) fn open(
     path: &Path,
     patience: Duration,
-    restore: &mut dyn FnMut(Name, Entry),
+    restore: &mut dyn FnMut(Name, Record),
 ) -> Result<Database, Trouble> {
     let opened = Database::open(path, patience).and_then(|database| {
         database.read(restore)?;
@@ -67,11 +67,11 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
     let mono = mles_sansio::Instant::default();
     let unix = Clock::new().now().unix;
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
-    let mut restore = |channel, entry: Entry| {
+    let mut restore = |channel, entry: Record| {
         start.get_or_insert_with(Instant::now);
         entries += 1;
         newest = newest.max(entry.ts);
-        for action in node.handle(Now { mono, unix }, Event::Restored { channel, entry }) {
+        for action in node.restore(Now { mono, unix }, &channel, entry) {
             let is_skipped = matches!(action, Action::Notice(Notice::NotRestored { .. }));
             skipped += u64::from(is_skipped);
         }

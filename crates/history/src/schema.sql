@@ -14,7 +14,8 @@ CREATE TABLE entry (
     seq INTEGER NOT NULL,
     ts INTEGER NOT NULL,
     uid TEXT NOT NULL,
-    payload BLOB NOT NULL
+    payload BLOB NOT NULL,
+    sent TEXT
 );
 
 -- Channels deleted while a server runs, whose memory has them still.

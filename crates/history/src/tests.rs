@@ -520,7 +520,7 @@ fn stored(number: u64, bytes: usize) -> Stored {
             payload: vec![0; bytes].into(),
         },
     };
-    ("room".into(), entry)
+    ("room".into(), entry.into())
 }
 
 /// Without room, the node does not wait. What came first goes on to the file.
@@ -559,7 +559,7 @@ fn a_list_starts_over_when_dates_are_corrected() {
     let mono = mles_sansio::Instant::default();
     for number in 1..=BATCH as u64 {
         let (channel, entry) = stored(number, 1);
-        let _ = node.handle(Now { mono, unix: 1 }, Event::Restored { channel, entry });
+        let _ = node.restore(Now { mono, unix: 1 }, &channel, entry);
     }
     let correction = DateCorrection {
         channel: "room".into(),

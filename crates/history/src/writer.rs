@@ -66,7 +66,10 @@ pub(crate) fn start(
         new: Vec::new(),
         no_warning_before: None,
     });
-    Ok(Recorder { writer })
+    Ok(Recorder {
+        writer,
+        ..Recorder::default()
+    })
 }
 
 struct Writer {

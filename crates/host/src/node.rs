@@ -1,7 +1,7 @@
 //! The node, and whatever its actions concern beside sessions.
 
 use mles_history::Recorder;
-use mles_sansio::{Action, Event, Notice, Now};
+use mles_sansio::{Action, Event, Notice, Now, Record};
 use mles_server::Node;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;
@@ -30,7 +30,13 @@ pub struct NodeHost<'a> {
 impl NodeHost<'_> {
     /// Handles an event. `execute` gets the actions that concern sessions, in order.
     pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Action)) {
-        for action in self.node.handle(now, event) {
+        let actions = if let Event::Restored { channel, entry } = event {
+            let record = self.history.restored_record(entry);
+            self.node.restore(now, &channel, record)
+        } else {
+            self.node.handle(now, event)
+        };
+        for (action, sent) in actions.with_sent() {
             if let Action::Close { why, .. } = &action {
                 self.meter.count_close(*why);
             }
@@ -39,7 +45,7 @@ impl NodeHost<'_> {
             } else if let Some(target) = DialTarget::of(&action) {
                 (self.run_side_effect)(SideEffect::Dial(target));
             } else if let Action::StoreHistory { channel, entry } = action {
-                self.history.store(channel, entry);
+                self.history.store(channel, Record { entry, sent });
             } else {
                 execute(action);
             }

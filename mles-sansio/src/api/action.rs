@@ -4,7 +4,8 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 use crate::api::{
-    BridgeId, Closing, ConnId, DialId, Entry, Frame, Frames, GroupId, Name, Notice, PeerId,
+    BridgeId, Closing, ConnId, DialId, Entry, EntryId, Frame, Frames, GroupId, Name, Notice,
+    PeerId, Sent,
 };
 
 /// One thing for the runtime to do.
@@ -121,17 +122,35 @@ pub enum Action {
 /// these are taken.
 #[derive(Debug)]
 #[must_use = "actions that are not executed are lost to the clients"]
-pub struct Actions<'a>(pub(crate) &'a mut VecDeque<Action>);
+pub struct Actions<'a> {
+    pub(crate) queue: &'a mut VecDeque<Action>,
+    /// The entry to store that has a [`Sent`]. An event brings one at most.
+    pub(crate) sent: Option<(EntryId, Sent)>,
+}
+
+impl Actions<'_> {
+    /// The same actions, each [`Action::StoreHistory`] with the [`Sent`] of its entry (E3.6).
+    pub fn with_sent(self) -> impl Iterator<Item = (Action, Option<Sent>)> {
+        let known = self.sent;
+        self.map(move |action| {
+            let is_its = |(id, _): &(EntryId, Sent)| {
+                matches!(&action, Action::StoreHistory { entry, .. } if entry.id() == *id)
+            };
+            let sent = known.filter(is_its).map(|(_, sent)| sent);
+            (action, sent)
+        })
+    }
+}
 
 impl Iterator for Actions<'_> {
     type Item = Action;
 
     fn next(&mut self) -> Option<Action> {
-        self.0.pop_front()
+        self.queue.pop_front()
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
-        (self.0.len(), Some(self.0.len()))
+        (self.queue.len(), Some(self.queue.len()))
     }
 }
 

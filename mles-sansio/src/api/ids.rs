@@ -36,5 +36,12 @@ pub struct DialId(pub u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupId(pub u64);
 
+impl GroupId {
+    /// The second group of a channel: its members that get envelopes (E1.3).
+    pub(crate) fn with_envelopes(self) -> Self {
+        Self(self.0 | 1 << 63)
+    }
+}
+
 /// Identifies one channel on one bridge.
 pub(crate) type BridgedChannelId = (BridgeId, GroupId);

@@ -79,7 +79,8 @@ impl Bridges {
         };
         bridged.conn = Some((conn, client_conn));
         bridged.has_received = false;
-        bridged.begin_catch_up(channel.history.iter(), &bridge.name, &self.digest_key);
+        let history = channel.history.iter().map(|record| &record.entry);
+        bridged.begin_catch_up(history, &bridge.name, &self.digest_key);
         bridge.connections += 1;
         let first = bridge.connections == 1;
         // Only a message from the server will show whether it accepts this node.

@@ -2,6 +2,7 @@ use alloc::vec;
 
 use super::*;
 use crate::api::{Action, Config, Timer};
+use crate::channel::accept::NewMessage;
 use crate::wire::header;
 
 const CONN: ConnId = ConnId(1);
@@ -42,7 +43,12 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
     while let Some(Message { uid, frame, .. }) = bridges.next_message(&mut cx) {
         messages.push((uid.clone(), frame.clone()));
         cx.channels.update(room, |it| {
-            it.accept_own(cx.now, cx.node_id, uid, frame, &cx.config)
+            let message = NewMessage {
+                uid,
+                frame,
+                sent: None,
+            };
+            it.accept_own(cx.now, cx.node_id, message, &cx.config)
         });
     }
     assert_eq!(messages, [("bob".into(), bob), ("there".into(), hello)]);
@@ -79,11 +85,17 @@ fn the_first_comparison_sends_nothing_back_that_came_from_the_server() {
     let (mut cx, room) = Context::with_member(Config::default());
     for uid in ["there", "alice"] {
         cx.channels.update(room, |it| {
-            it.accept_own(cx.now, cx.node_id, uid.into(), uid.into(), &cx.config)
+            let (uid, frame, sent) = (uid.into(), uid.into(), None);
+            it.accept_own(
+                cx.now,
+                cx.node_id,
+                NewMessage { uid, frame, sent },
+                &cx.config,
+            )
         });
     }
     let channel = cx.channels.get(room).unwrap();
-    let history = channel.history.iter();
+    let history = channel.history.iter().map(|record| &record.entry);
     let comparison = catch_up::CatchingUp::new(history, &channel.name, &"there".into(), &[0; 16]);
     assert_eq!(comparison.missing(), [Frame::text("alice")]);
 }

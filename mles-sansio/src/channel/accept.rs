@@ -2,38 +2,49 @@
 
 use super::{Channel, Dropped};
 use crate::api::limits::NUMBER_MAX;
-use crate::api::{Action, Config, Entry, Frame, Frames, Name, NodeId, Now};
+use crate::api::{Action, Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
+
+/// A message that this node is the first to accept.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NewMessage {
+    pub(crate) uid: Name,
+    pub(crate) frame: Frame,
+    pub(crate) sent: Option<Sent>,
+}
 
 /// An accepted message with all that its distribution needs.
 pub(crate) struct Accepted {
     pub(crate) frames: Frames,
+    /// Number of members without a token, and with one.
     pub(crate) members: usize,
+    pub(crate) members_with_token: usize,
     pub(crate) stored: Option<Action>,
-    /// A copy for links and bridges, if the channel has any.
-    pub(crate) for_peers: Option<Entry>,
+    pub(crate) sent: Option<Sent>,
+    /// A copy for links, bridges and members with a token, if the channel has any.
+    pub(crate) record: Option<Record>,
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
     pub(crate) waiting_costs_too_much: bool,
 }
 
 impl Channel {
-    /// Accepts a message that has no sequence number yet (M1.4). Returns uid and frame if the
-    /// numbers of this node are used up.
+    /// Accepts a message that has no sequence number yet (M1.4). Returns it if the numbers
+    /// of this node are used up.
     pub(crate) fn accept_own(
         &mut self,
         now: Now,
         origin: NodeId,
-        uid: Name,
-        frame: Frame,
+        message: NewMessage,
         config: &Config,
-    ) -> Result<Accepted, (Name, Frame)> {
+    ) -> Result<Accepted, NewMessage> {
         // S1.4: the node has to take a new id.
         if self.seq + 1 >= NUMBER_MAX {
-            return Err((uid, frame)); // S1.4
+            return Err(message); // S1.4
         }
         self.seq += 1; // M3.11
         self.last_ts = next_timestamp(now, self.last_timestamp(now));
         self.own_ts = self.last_ts;
+        let NewMessage { uid, frame, sent } = message;
         let entry = Entry {
             origin,
             seq: self.seq,
@@ -41,7 +52,7 @@ impl Channel {
             uid,
             frame,
         };
-        Ok(self.accept(entry, config))
+        Ok(self.accept(Record { entry, sent }, config))
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
@@ -49,11 +60,12 @@ impl Channel {
     pub(crate) fn accept_numbered(
         &mut self,
         own: NodeId,
-        mut entry: Entry,
+        mut record: Record,
         origins: usize,
         config: &Config,
     ) -> Option<Accepted> {
-        if self.has_accepted(own, &entry) {
+        let entry = &mut record.entry;
+        if self.has_accepted(own, entry) {
             return None;
         }
         let (origin, seq, ts) = (entry.origin, entry.seq, entry.ts);
@@ -65,27 +77,29 @@ impl Channel {
             entry.ts = self.versions.record(origin, seq, ts, origins);
         }
         self.last_ts = self.last_ts.max(entry.ts);
-        Some(self.accept(entry, config))
+        Some(self.accept(record, config))
     }
 
     /// Stores a new message in the history.
-    fn accept(&mut self, entry: Entry, config: &Config) -> Accepted {
+    fn accept(&mut self, record: Record, config: &Config) -> Accepted {
         let stored = config.store_history.then(|| Action::StoreHistory {
             channel: self.name.clone(),
-            entry: entry.clone(),
+            entry: record.entry.clone(),
         });
-        let frame = entry.frame.clone();
-        let frames = match self.take_left_out(&entry.uid) {
+        let frame = record.frame.clone();
+        let frames = match self.take_left_out(&record.uid) {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
             Some(_) | None => frame.into(),
         };
-        let leaves = !self.links.is_empty() || self.bridges > 0;
+        let is_needed = !self.links.is_empty() || self.bridges > 0 || self.members_with_token > 0;
         Accepted {
             frames,
-            members: self.members.len(),
+            members: self.members.len() - self.members_with_token,
+            members_with_token: self.members_with_token,
             stored,
-            for_peers: leaves.then(|| entry.clone()),
-            dropped: self.store(entry, config),
+            sent: record.sent,
+            record: is_needed.then(|| record.clone()),
+            dropped: self.store(record, config),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
         }
     }

@@ -5,7 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use crate::api::{Config, ConnId, Entry, GroupId, Instant, Name, NodeId, Now};
+use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
 use crate::channel::{Channel, DateCorrection};
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
@@ -41,7 +41,7 @@ pub(crate) struct Channels {
 /// The result of one step towards the byte budget.
 pub(crate) enum Eviction {
     /// An entry of a channel was evicted (M3.7). `None`: only the index was updated.
-    Progress(Option<(GroupId, Entry)>),
+    Progress(Option<(GroupId, Record)>),
     /// No more history can be evicted, and the replay of this connection pins evicted entries
     /// (L3.9).
     PinnedBy(ConnId),

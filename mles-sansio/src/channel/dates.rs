@@ -48,7 +48,7 @@ mod tests {
                 frame,
             };
             cx.channels.update(room, |channel| {
-                channel.accept_numbered(cx.node_id, entry, 8, &cx.config)
+                channel.accept_numbered(cx.node_id, entry.into(), 8, &cx.config)
             });
         };
         let now = cx.now.unix;

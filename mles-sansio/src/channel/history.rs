@@ -3,6 +3,7 @@
 //! A replay pins the entries that it sends: they count in the budget until it ends, even if they
 //! are evicted before.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -10,7 +11,11 @@ use core::hash::{Hash, Hasher};
 use core::ops::Bound;
 
 use super::dates::DateCorrection;
-use crate::api::{ConnId, Entry, Frame, Instant, Name, NodeId};
+use crate::api::{ConnId, Entry, Frame, Instant, Name, NodeId, Record};
+
+mod replay_content;
+
+pub(crate) use replay_content::{Form, ReplayContent};
 
 /// Overhead of a stored entry, in bytes, besides its payload and uid (M3.5).
 const ENTRY_COST: u64 = 64;
@@ -41,25 +46,25 @@ impl Bounds {
 /// Entries that were evicted or not stored. Mostly there is just one, which needs no allocation.
 #[derive(Debug, Default)]
 pub(crate) struct Dropped {
-    first: Option<Entry>,
-    more: Vec<Entry>,
+    first: Option<Record>,
+    more: Vec<Record>,
 }
 
 impl Dropped {
-    fn push(&mut self, entry: Entry) {
+    fn push(&mut self, entry: Record) {
         match self.first {
             None => self.first = Some(entry),
             Some(_) => self.more.push(entry),
         }
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Record> {
         self.first.iter().chain(&self.more)
     }
 }
 
-impl From<Entry> for Dropped {
-    fn from(entry: Entry) -> Self {
+impl From<Record> for Dropped {
+    fn from(entry: Record) -> Self {
         let (first, more) = (Some(entry), Vec::new());
         Self { first, more }
     }
@@ -109,7 +114,9 @@ const LARGE: Pair = [1, 3];
 
 #[derive(Clone, Debug)]
 struct Stored {
-    entry: Entry,
+    record: Record,
+    /// The frame with its envelope, once a replay has needed it. The payload is a part of it.
+    enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
 }
@@ -136,7 +143,7 @@ impl History {
     /// Inserts an entry in history order and evicts what exceeds the limits. `announces` says
     /// whether the entry announces its sender. Returns evicted entries, and `entry` itself if it is
     /// not stored.
-    pub(crate) fn insert(&mut self, entry: Entry, announces: bool, bounds: Bounds) -> Dropped {
+    pub(crate) fn insert(&mut self, entry: Record, announces: bool, bounds: Bounds) -> Dropped {
         let mut dropped = Dropped::default();
         if bounds.limit == 0 || entry.cost() > bounds.largest {
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
@@ -146,7 +153,7 @@ impl History {
         let alike = if announces {
             // J3.6: only the latest announcement of a uid is kept.
             if let Some((list, at)) = self.find_announcement(&entry.uid) {
-                if self.lists[list][at].entry.order() >= entry.order() {
+                if self.lists[list][at].record.order() >= entry.order() {
                     return entry.into();
                 }
                 if let Some(old) = self.lists[list].remove(at) {
@@ -162,8 +169,8 @@ impl History {
         let list = &mut self.lists[alike[usize::from(is_large)]];
         // New entries belong at the end. Only restored and merged ones need a search.
         let at = match list.back() {
-            Some(last) if last.entry.order() >= entry.order() => {
-                let found = list.binary_search_by(|s| s.entry.order().cmp(&entry.order()));
+            Some(last) if last.record.order() >= entry.order() => {
+                let found = list.binary_search_by(|s| s.record.order().cmp(&entry.order()));
                 match found {
                     Ok(_) => return dropped, // A duplicate.
                     Err(at) => at,
@@ -176,7 +183,14 @@ impl History {
         if list.is_empty() {
             list.reserve_exact(1); // Many channels never have more.
         }
-        list.insert(at, Stored { entry, inserted_at });
+        list.insert(
+            at,
+            Stored {
+                record: entry,
+                enveloped: None,
+                inserted_at,
+            },
+        );
         let exceeds = self.count(alike) > bounds.limit; // M3.3
         if exceeds && let Some(oldest) = self.evict_oldest(alike) {
             dropped.push(oldest);
@@ -191,13 +205,13 @@ impl History {
     }
 
     /// Evicts the oldest large entry, or the oldest of all if none is large (M3.12).
-    pub(crate) fn evict(&mut self) -> Option<Entry> {
+    pub(crate) fn evict(&mut self) -> Option<Record> {
         self.evict_oldest(LARGE)
             .or_else(|| self.evict_oldest(SMALL))
     }
 
-    fn evict_oldest(&mut self, [one, other]: Pair) -> Option<Entry> {
-        let first = |list: usize| self.lists[list].front().map(|it| it.entry.order());
+    fn evict_oldest(&mut self, [one, other]: Pair) -> Option<Record> {
+        let first = |list: usize| self.lists[list].front().map(|it| it.record.order());
         let from = match (first(one), first(other)) {
             (Some(first), Some(second)) if second < first => other,
             (None, _) => other,
@@ -215,7 +229,9 @@ impl History {
     /// The list and the index of a uid's announcement.
     fn find_announcement(&self, uid: &str) -> Option<(usize, usize)> {
         ANNOUNCEMENTS.into_iter().find_map(|list| {
-            let at = self.lists[list].iter().position(|it| *it.entry.uid == *uid);
+            let at = self.lists[list]
+                .iter()
+                .position(|it| *it.record.uid == *uid);
             Some((list, at?))
         })
     }
@@ -229,16 +245,16 @@ impl History {
     ) -> BTreeMap<Name, Position> {
         let [small, large] = MESSAGES.map(|list| &self.lists[list]);
         let is_outlived = |stored: &Stored| {
-            let order = stored.entry.order();
+            let order = stored.record.order();
             let later = |list: &VecDeque<Stored>| {
-                list.len() - list.partition_point(|it| it.entry.order() < order)
+                list.len() - list.partition_point(|it| it.record.order() < order)
             };
             2 * (later(small) + later(large)) >= limit // J2.9
         };
         let mut obsolete = BTreeMap::new();
         for list in ANNOUNCEMENTS.map(|list| &self.lists[list]) {
             let outlived = list.range(..list.partition_point(is_outlived));
-            for entry in outlived.map(|stored| &stored.entry) {
+            for entry in outlived.map(|stored| &stored.record) {
                 // J2.9
                 if !may_be_member(&entry.uid) {
                     obsolete.insert(entry.uid.clone(), entry.order());
@@ -249,54 +265,33 @@ impl History {
             if obsolete.is_empty() {
                 break;
             }
-            if message.entry.uid.starts_with(BRIDGED) {
+            if message.record.uid.starts_with(BRIDGED) {
                 obsolete.clear(); // J2.9
             }
-            obsolete.remove(&message.entry.uid);
+            obsolete.remove(&message.record.uid);
         }
         obsolete
     }
 
-    /// Starts a replay to `conn`. Returns its id for `end_replay` and its frames, oldest first;
-    /// `None` if there are none. `more` has the entries evicted since the joiner began to wait.
-    /// Entries for which `is_excluded` is true were sent by the joiner and are left out (W1.3,
-    /// W1.4).
-    pub(crate) fn start_replay<'a>(
+    /// Starts a replay to `conn`. Returns its id for `end_replay` and its frames; `None` if there
+    /// are none.
+    pub(crate) fn start_replay(
         &mut self,
         conn: ConnId,
         deadline: Instant,
-        more: impl Iterator<Item = &'a Entry>,
-        is_excluded: impl Fn(&Entry) -> bool,
+        content: ReplayContent,
     ) -> Option<(u64, Arc<[Frame]>)> {
-        let mut more = more.peekable();
-        let mut frames = Vec::new();
-        let mut extra = 0;
-        let mut put = |entry: &Entry| {
-            if !is_excluded(entry) {
-                frames.push(entry.frame.clone()); // J2.2
-                return entry.cost();
-            }
-            0
-        };
-        for entry in self.iter() {
-            while let Some(dropped) = more.next_if(|more| more.order() < entry.order()) {
-                extra += put(dropped);
-            }
-            put(entry);
-        }
-        extra += more.map(put).sum::<u64>();
-        if frames.is_empty() {
+        if content.frames.is_empty() {
             return None;
         }
-        let frames: Arc<[Frame]> = frames.into();
         self.changes += 1;
-        let cost = frames.len() as u64 * REPLAY_COST;
-        self.pinned_cost += cost + extra;
+        let cost = content.frames.len() as u64 * REPLAY_COST + content.receipts_cost;
+        self.pinned_cost += cost + content.evicted_cost;
         let mut pinned = Vec::new();
-        if extra > 0 {
+        if content.evicted_cost > 0 {
             // No other replay contains these entries.
             self.pinning.insert(self.changes);
-            let (removed_at, cost) = (self.changes, extra);
+            let (removed_at, cost) = (self.changes, content.evicted_cost);
             pinned.push(Pinned { removed_at, cost });
         }
         let replay = Replay {
@@ -306,7 +301,7 @@ impl History {
             pinned,
         };
         self.replays.insert(self.changes, replay);
-        Some((self.changes, frames))
+        Some((self.changes, content.frames.into()))
     }
 
     /// Ends a replay and unpins what no other replay contains.
@@ -337,7 +332,7 @@ impl History {
     }
 
     /// All entries in history order.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Record> {
         self.iter_from((0, NodeId(0), 0))
     }
 
@@ -354,29 +349,30 @@ impl History {
         self.stored_cost + self.pinned_cost
     }
 
-    pub(crate) fn get(&self, order: Position) -> Option<&Entry> {
+    pub(crate) fn get(&self, order: Position) -> Option<&Record> {
         self.lists.iter().find_map(|list| {
-            let found = list.binary_search_by(|s| s.entry.order().cmp(&order));
-            Some(&list[found.ok()?].entry)
+            let found = list.binary_search_by(|s| s.record.order().cmp(&order));
+            Some(&list[found.ok()?].record)
         })
     }
 
     /// The entries from a position on, in history order.
-    pub(crate) fn iter_from(&self, from: Position) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter_from(&self, from: Position) -> impl Iterator<Item = &Record> {
         merged(self.lists.each_ref().map(|list| {
-            let begin = list.partition_point(|s| s.entry.order() < from);
-            list.range(begin..).map(|stored| &stored.entry)
+            let begin = list.partition_point(|s| s.record.order() < from);
+            list.range(begin..).map(|stored| &stored.record)
         }))
     }
 
     pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
         for list in &mut self.lists {
             for stored in list.iter_mut() {
-                stored.entry.ts = correction.apply(stored.entry.ts);
+                stored.record.entry.ts = correction.apply(stored.record.ts);
+                stored.enveloped = None;
             }
             // Entries of several origins may have the same date now.
             list.make_contiguous()
-                .sort_by_key(|stored| stored.entry.order());
+                .sort_by_key(|stored| stored.record.order());
         }
     }
 
@@ -385,17 +381,17 @@ impl History {
     pub(crate) fn is_sorted(&self) -> bool {
         self.lists.iter().all(|list| {
             let latest = list.range(list.len().saturating_sub(100)..);
-            latest.is_sorted_by_key(|it| it.entry.order())
+            latest.is_sorted_by_key(|it| it.record.order())
         })
     }
 
     /// Accounts for an entry that leaves the history, and pins it if a replay contains it.
-    fn remove(&mut self, old: Stored) -> Entry {
-        let cost = old.entry.cost();
+    fn remove(&mut self, old: Stored) -> Record {
+        let cost = old.record.cost();
         self.stored_cost -= cost;
         let removed_at = self.changes;
         self.pin(old.inserted_at, Pinned { removed_at, cost });
-        old.entry
+        old.record
     }
 
     /// Pins an evicted entry to the first replay that contains it: the first one after `since`.
@@ -410,10 +406,12 @@ impl History {
 }
 
 /// Merges lists in history order.
-fn merged<'a>(mut lists: [impl Iterator<Item = &'a Entry>; 4]) -> impl Iterator<Item = &'a Entry> {
+fn merged<'a>(
+    mut lists: [impl Iterator<Item = &'a Record>; 4],
+) -> impl Iterator<Item = &'a Record> {
     let mut heads = lists.each_mut().map(Iterator::next);
     core::iter::from_fn(move || {
-        let mut first: Option<(usize, &Entry)> = None;
+        let mut first: Option<(usize, &Record)> = None;
         for (list, head) in heads.iter().enumerate() {
             if let Some(head) = *head
                 && first.is_none_or(|(_, first)| head.order() < first.order())
@@ -434,7 +432,7 @@ impl Hash for History {
         for list in &self.lists {
             list.len().hash(state);
             for stored in list {
-                stored.entry.hash(state);
+                stored.record.hash(state);
                 rank(stored.inserted_at).hash(state);
             }
         }

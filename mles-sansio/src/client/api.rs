@@ -5,6 +5,7 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::api::{ConnId, Frame, Key, Kind, Name};
+use crate::wire::envelope::Envelope;
 
 /// Settings of a [`Client`](super::Client).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -295,13 +296,20 @@ impl fmt::Display for End {
 /// The actions of one event, in order; see [`Actions`](crate::Actions).
 #[derive(Debug)]
 #[must_use = "actions that are not executed are lost"]
-pub struct ClientActions<'a>(pub(super) &'a mut VecDeque<ClientAction>);
+pub struct ClientActions<'a>(pub(super) &'a mut VecDeque<(ClientAction, Option<Envelope>)>);
+
+impl ClientActions<'_> {
+    /// The same actions, each [`ClientAction::Deliver`] with its envelope if the server has entries.
+    pub fn with_envelopes(self) -> impl Iterator<Item = (ClientAction, Option<Envelope>)> {
+        self.0.drain(..)
+    }
+}
 
 impl Iterator for ClientActions<'_> {
     type Item = ClientAction;
 
     fn next(&mut self) -> Option<ClientAction> {
-        self.0.pop_front()
+        self.0.pop_front().map(|(action, _)| action)
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {

@@ -173,12 +173,7 @@ impl Client {
         {
             session.liveness.last_received = now.mono;
             session.liveness.ping = Ping::None;
-            session.written.retain(|(number, _)| *number > messages);
-            let given = session.first_written;
-            if self.proved_until >= given {
-                self.proved_until = self.proved_until.max(messages);
-            }
-            self.confirm(messages);
+            self.confirm_proved(now.mono, messages);
             self.update_output(now.mono);
         }
         ClientActions(&mut self.actions)

@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use super::session::Stage;
 use super::{Client, ClientAction, ClientNotice, End, Goodbye, State, close_codes};
 use crate::api::{ConnId, Instant, Name, micros};
 use crate::wire::header;
@@ -37,8 +38,11 @@ impl Client {
         let (opened, closing) = (session.opened, session.close_deadline.is_some());
         let (given, handed) = (session.first_written, session.next_to_write);
         if how != Goodbye::Close(4002) {
-            self.was_member |= session.replay.is_none() || self.seen.received.end() > 0;
+            self.was_member |= session.replay.is_none()
+                || session.stage == Stage::Entries
+                || self.seen.received.end() > 0;
         }
+        self.settle_kept(how, session.liveness.last_received);
         if closing && how == Goodbye::Close(1000) {
             self.queue.confirm(handed);
             if self.proved_until >= given {
@@ -100,6 +104,7 @@ impl Client {
         if let State::Open(session) = &self.state
             && let Some(replay) = &session.replay
             && replay.last_frame_at.is_none()
+            && matches!(session.stage, Stage::Bare | Stage::AwaitToken)
         {
             let first_unsent = session.first_new.max(self.queue.first());
             self.seen.sent.truncate(first_unsent);

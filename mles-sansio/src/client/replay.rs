@@ -9,12 +9,19 @@ use super::queue::cost;
 use super::recent_frames::{RecentFrames, ReplayCursor, Seen};
 use super::replay_match;
 use crate::api::{Frame, Instant, Name};
+use crate::wire::envelope::Envelope;
 
 /// A replay that may still continue.
 #[derive(Clone, Debug)]
 pub(crate) struct Replay {
     /// Whether frames are known from earlier connections.
     pub(crate) is_rejoin: bool,
+    /// Whether they have to be recognised by their payloads. Otherwise ids do that.
+    pub(crate) compares: bool,
+    /// What a server with entries has said: whether messages may be missing (E2.2).
+    has_gap: bool,
+    /// Number of own messages that its answer did not confirm.
+    pub(crate) resent: u64,
     /// Matches messages and announcements of others.
     received_cursor: ReplayCursor,
     /// Matches own messages in their order.
@@ -45,6 +52,7 @@ pub(crate) struct ReplayedFrame {
     pub(crate) digest: u64,
     /// The uid that the frame announces.
     pub(crate) joined: Option<Name>,
+    pub(crate) envelope: Option<Envelope>,
 }
 
 impl Replay {
@@ -55,6 +63,9 @@ impl Replay {
             held_frames: (again && marked).then(Vec::new),
             held_bytes: 0,
             is_rejoin: again,
+            compares: again,
+            has_gap: true,
+            resent: 0,
             received_cursor: ReplayCursor::new(&seen.received),
             sent_cursor: ReplayCursor::new(&seen.sent),
             sent_runs: Vec::new(),
@@ -65,6 +76,16 @@ impl Replay {
             has_own_announcement: false,
             gap_reported: false,
         }
+    }
+
+    /// Switches the comparison off, because the server leaves out what is known.
+    pub(crate) fn rely_on_ids(&mut self) {
+        (self.compares, self.held_frames) = (false, None);
+    }
+
+    /// Takes note of the answer to `sent` (E3.2).
+    pub(crate) fn answer(&mut self, has_gap: bool, resent: u64) {
+        (self.has_gap, self.resent) = (has_gap, resent);
     }
 
     /// Holds a frame until the end of the replay. Returns frames that have to be matched now, one
@@ -268,6 +289,9 @@ impl Replay {
     /// Whether messages may be missing between known and new ones. None are if the replay contains
     /// a known frame, or the own announcement and no messages.
     pub(crate) fn gap_possible(&self) -> bool {
+        if !self.compares {
+            return self.has_gap;
+        }
         !(self.received_cursor.has_match() || self.has_own_announcement && self.messages == 0)
     }
 }

@@ -2,6 +2,7 @@
 
 use super::queue::cost;
 use super::recent_frames::RecentFrame;
+use super::session::Stage;
 use super::{Client, ClientAction, Refusal, State, digest};
 use crate::api::Instant;
 
@@ -12,8 +13,13 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
-        // Whether messages of earlier connections may still turn up in the replay.
-        let in_doubt = session.replay.is_some() && session.next_to_write < self.seen.sent.end();
+        // Whether the answer to `sent`, or else the replay, may still confirm messages of earlier
+        // connections.
+        let may_confirm = match self.entries.has_sent() {
+            true => session.stage != Stage::Entries, // E4.2
+            false => session.replay.is_some(),
+        };
+        let in_doubt = may_confirm && session.next_to_write < self.seen.sent.end();
         if session.writing || session.close_deadline.is_some() || in_doubt {
             return;
         }
@@ -30,17 +36,22 @@ impl Client {
                 let item = RecentFrame::new(digest(&self.digest_key, &frame), &frame, false);
                 self.seen.sent.push(item, most);
             }
+            if session.stage != Stage::Bare {
+                self.entries.number(session.next_to_write, !goes);
+            }
             if goes {
                 frames += 1;
                 bytes += cost(&frame);
                 session.writing = true;
-                self.actions.push_back(ClientAction::Send { conn, frame });
+                self.actions
+                    .push_back((ClientAction::Send { conn, frame }, None));
             } else if let Some(item) = self.seen.sent.get_mut(session.next_to_write)
                 && !core::mem::replace(&mut item.may_be_missing, true)
             {
                 // A replay never contains it.
                 let why = Refusal::TooBig;
-                self.actions.push_back(ClientAction::Refused { frame, why });
+                self.actions
+                    .push_back((ClientAction::Refused { frame, why }, None));
                 if self.skips_too_big {
                     self.skipped.push(session.next_to_write);
                 }
@@ -59,7 +70,7 @@ impl Client {
         let unproved = session.replay.is_some() && self.proved_until < session.first_written;
         if frames == 0 && (self.finishing || full) && !unproved {
             session.close_deadline = Some(now + self.config.close_timeout);
-            self.actions.push_back(ClientAction::Close { conn });
+            self.actions.push_back((ClientAction::Close { conn }, None));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -9,7 +10,8 @@ use super::liveness::Liveness;
 use super::recent_frames::{RecentFrame, RecentFrames, Seen};
 use super::replay::{Replay, ReplayedFrame};
 use super::{Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, State, digest};
-use crate::api::{ConnId, Frame, Instant};
+use crate::api::{ConnId, Frame, Instant, Kind, Name};
+use crate::wire::envelope::Envelope;
 use crate::wire::header;
 
 /// The state of an open connection.
@@ -18,6 +20,7 @@ pub(super) struct Session {
     pub(super) conn: ConnId,
     pub(super) liveness: Liveness,
     pub(super) opened: Instant,
+    pub(super) stage: Stage,
     /// Whether the server marks the end of the replay (J2.7).
     end_is_marked: bool,
     /// Whether the runtime reports signs of life and sends pings.
@@ -36,6 +39,19 @@ pub(super) struct Session {
     pub(super) replay: Option<Box<Replay>>,
     /// When the answer to the close frame is due, if one was sent.
     pub(super) close_deadline: Option<Instant>,
+}
+
+/// What the next frame is, apart from the mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// A message without an envelope.
+    Bare,
+    /// The token (E1.1).
+    AwaitToken,
+    /// The answer to `sent` (E3.2).
+    AwaitAnswer,
+    /// An entry or a receipt.
+    Entries,
 }
 
 impl Session {
@@ -99,7 +115,8 @@ impl Session {
                 .liveness
                 .reading_paused_at
                 .is_none_or(|unread| unread <= at);
-        (heard_since && !pong_comes).then_some((number, at + config.settle))
+        (self.stage == Stage::Bare && heard_since && !pong_comes)
+            .then_some((number, at + config.settle))
     }
 
     /// When a ping or the dropping of the connection is due. After a close frame, only its answer
@@ -123,7 +140,7 @@ impl State {
     }
 
     /// The replay, while one is arriving.
-    fn replay(&mut self) -> Option<&mut Replay> {
+    pub(super) fn replay(&mut self) -> Option<&mut Replay> {
         let Self::Open(session) = self else {
             return None;
         };
@@ -140,12 +157,21 @@ impl Client {
             }
         };
         let header = match self.server_marks_replay_end {
-            Some(true) => header::with_mark(&self.header, &self.end_mark),
+            Some(true) => {
+                header::with_members(&self.header, &format!(r#""live":"{}""#, self.end_mark))
+            }
             Some(false) | None => None,
         };
         let marked = header.is_some();
         let mut replay = Replay::new(self.has_joined, marked, self.queue.first(), &self.seen);
         replay.gap_reported = !self.was_member;
+        let (stage, header) = match self.ask_for_entries(header.as_ref()) {
+            Some(header) => (Stage::AwaitToken, Some(header)),
+            None => (Stage::Bare, header),
+        };
+        if self.entries.has_all_ids {
+            replay.rely_on_ids();
+        }
         if self.server_marks_replay_end.is_some() && !marked {
             // A dial takes several round trips.
             let dialing = self.config.dial_timeout.saturating_sub(deadline.since(now));
@@ -158,6 +184,7 @@ impl Client {
             liveness: Liveness::new(now, marked && self.liveness_reported),
             liveness_reported: self.liveness_reported,
             opened: now,
+            stage,
             end_is_marked: marked,
             first_new: self.seen.sent.end(),
             first_written: self.queue.first(),
@@ -173,19 +200,40 @@ impl Client {
     }
 
     pub(super) fn handle_frame(&mut self, now: Instant, conn: ConnId, frame: Frame) {
-        let joined = header::announced(&frame, &self.config.channel);
-        let digest = digest(&self.digest_key, &frame);
         let Some(session) = self.state.session(conn) else {
             return;
         };
-        if session.end_is_marked && frame == self.end_mark {
-            return self.end_marked_replay(); // J2.7
+        if session.stage != Stage::Bare {
+            session.liveness.last_received = now;
         }
+        if session.end_is_marked && frame.kind == Kind::Text && frame.payload == self.end_mark {
+            self.end_marked_replay(); // J2.7
+        } else if session.stage == Stage::Bare {
+            let joined = header::announced(&frame, &self.config.channel);
+            self.handle_message(now, frame, joined, None);
+        } else {
+            self.handle_enveloped(now, &frame);
+        }
+    }
+
+    /// Handles a message, or the announcement of `joined`.
+    pub(super) fn handle_message(
+        &mut self,
+        now: Instant,
+        frame: Frame,
+        joined: Option<Name>,
+        envelope: Option<Envelope>,
+    ) {
+        let State::Open(session) = &mut self.state else {
+            return;
+        };
         let age = session.age(now, &self.config);
         let it = ReplayedFrame {
+            // With entries too, as the next server may lack them.
+            digest: digest(&self.digest_key, &frame),
             frame,
-            digest,
             joined,
+            envelope,
         };
         let Some(replay) = &mut session.replay else {
             return self.deliver(it, age);
@@ -200,7 +248,9 @@ impl Client {
     fn deliver_replayed_frame(&mut self, it: ReplayedFrame, age: Age) {
         let own_join = it.joined.as_ref() == Some(&self.config.uid);
         let replay = self.state.replay().filter(|replay| replay.is_rejoin);
-        let known = replay.is_some_and(|replay| own_join || replay.match_frame(&it, &self.seen));
+        let known = replay.is_some_and(|replay| {
+            own_join || replay.compares && replay.match_frame(&it, &self.seen)
+        });
         self.deliver_if_new(it, age, known);
     }
 
@@ -259,12 +309,13 @@ impl Client {
         let (frame, joined) = (it.frame, it.joined);
         let item = RecentFrame::new(it.digest, &frame, joined.is_some());
         self.seen.received.push(item, self.config.remember);
-        self.emit(ClientAction::Deliver(Delivery { frame, age, joined }));
+        let action = ClientAction::Deliver(Delivery { frame, age, joined });
+        self.actions.push_back((action, it.envelope));
     }
 
     /// Confirms the unconfirmed messages early if the replay contains the last of them.
     fn confirm_from_replay(&mut self) {
-        let Some(replay) = self.state.replay() else {
+        let Some(replay) = self.state.replay().filter(|_| !self.entries.has_sent()) else {
             return;
         };
         let first = self.queue.first();
@@ -320,7 +371,10 @@ impl Client {
         session.liveness.written(now);
         if session.writing {
             session.writing = false;
-            session.written.push_back((session.next_to_write, now));
+            // Receipts may have come first.
+            if session.next_to_write > self.queue.first() {
+                session.written.push_back((session.next_to_write, now));
+            }
         }
     }
 
@@ -352,13 +406,14 @@ impl Client {
             return;
         };
         let (next_to_write, first_new) = (session.next_to_write, session.first_new);
+        self.entries.has_all_ids = session.stage != Stage::Bare;
         if !replay.gap_reported {
             let gap_possible = replay.gap_possible();
             self.notice(ClientNotice::Resumed { gap_possible });
         }
-        let mut resent = 0;
+        let mut resent = replay.resent;
         // While messages of earlier connections are unconfirmed, nothing is written.
-        if next_to_write < self.seen.sent.end() {
+        if next_to_write < self.seen.sent.end() && !self.entries.has_sent() {
             let accepted = replay.accepted(self.queue.first());
             self.confirm(accepted);
             resent = self.seen.sent.end().saturating_sub(self.queue.first());

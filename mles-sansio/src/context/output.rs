@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::timers::Timers;
-use crate::api::{Action, Closing, ConnId, Notice, Stats, Violation};
+use crate::api::{Action, Closing, ConnId, EntryId, Notice, Sent, Stats, Violation};
 use crate::channel::DateCorrection;
 
 #[derive(Clone, Debug, Default)]
@@ -14,6 +14,8 @@ pub(crate) struct Output {
     pub(crate) stats: Stats,
     /// Corrections by the current event.
     pub(crate) date_corrections: Vec<DateCorrection>,
+    /// The entry with a [`Sent`] that the current event stores.
+    pub(crate) stored_sent: Option<(EntryId, Sent)>,
 }
 
 impl Output {

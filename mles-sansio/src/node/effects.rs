@@ -4,17 +4,19 @@ use alloc::collections::BTreeSet;
 
 use super::Node;
 use crate::api::limits::BATCH;
-use crate::api::{Action, BridgeId, Closing, ConnId, Frame, GroupId, Name, NodeId, Notice};
-use crate::channel::accept::Accepted;
+use crate::api::{Action, BridgeId, Closing, ConnId, GroupId, NodeId, Notice};
+use crate::channel::accept::{Accepted, NewMessage};
 use crate::context::Input;
 use crate::session::Joiner;
-use crate::wire::header;
+use crate::wire::{envelope, header};
 use crate::{peering, session};
 
 /// Where a message came from. It is not sent back there.
 #[derive(Clone, Copy, Debug)]
 enum Sender {
     Session(ConnId),
+    /// The message is the announcement of this session.
+    Joiner(ConnId),
     Link(ConnId),
     Bridge(BridgeId),
 }
@@ -42,10 +44,9 @@ impl Node {
             Message {
                 conn,
                 group,
-                uid,
-                frame,
+                message,
             } => {
-                self.accept(group, uid, frame, Sender::Session(conn)); // M1.1
+                self.accept(group, message, Sender::Session(conn)); // M1.1
             }
             Left(group) => {
                 self.peering.links.check_interest(cx, group);
@@ -63,7 +64,9 @@ impl Node {
     pub(super) fn settle(&mut self) {
         while let Some(message) = self.bridges.next_message(&mut self.cx) {
             let (bridge, group) = message.from;
-            self.accept(group, message.uid, message.frame, Sender::Bridge(bridge));
+            let (uid, frame, sent) = (message.uid, message.frame, None);
+            let message = NewMessage { uid, frame, sent };
+            self.accept(group, message, Sender::Bridge(bridge));
         }
         while let Some(effect) = self.peering.next_effect() {
             match effect {
@@ -90,23 +93,27 @@ impl Node {
         let waits = !self.peering.links.is_synced(group); // W1.1
         self.sessions.join(&mut self.cx, group, joiner, waits);
         self.peering.links.join_upstream(&mut self.cx, group); // C1.1
-        let announcement = header::announcement(&uid, &channel);
-        self.accept(group, uid.clone(), announcement, Sender::Session(conn)); // J3.3, J3.5
+        let announcement = NewMessage {
+            uid: uid.clone(),
+            frame: header::announcement(&uid, &channel),
+            sent: None,
+        };
+        self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
         self.cx.out.emit(Action::Resume { conn, link: false });
         self.cx.out.notice(Notice::Joined { conn, uid, channel });
     }
 
     /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
-    fn accept(&mut self, group: GroupId, uid: Name, frame: Frame, sender: Sender) {
+    fn accept(&mut self, group: GroupId, message: NewMessage, sender: Sender) {
         let cx = &mut self.cx;
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_own(cx.now, cx.node_id, uid, frame, &cx.config)
+            channel.accept_own(cx.now, cx.node_id, message, &cx.config)
         });
         match accepted {
             Some(Ok(accepted)) => self.distribute(group, accepted, sender),
-            Some(Err((uid, frame))) => {
+            Some(Err(message)) => {
                 self.take_new_node_id();
-                self.accept(group, uid, frame, sender);
+                self.accept(group, message, sender);
             }
             None => panic!("a sender's channel exists as long as the sender does"),
         }
@@ -115,11 +122,30 @@ impl Node {
     /// Distributes an accepted message to everybody except its sender.
     fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
-        let (member, link, bridge) = match sender {
-            Sender::Session(conn) => (Some(conn), None, None),
+        let (mut member, link, bridge) = match sender {
+            Sender::Session(conn) | Sender::Joiner(conn) => (Some(conn), None, None),
             Sender::Link(conn) => (None, Some(conn), None),
             Sender::Bridge(bridge) => (None, None, Some(bridge)),
         };
+        if let Some(record) = &accepted.record
+            && accepted.members_with_token > 0
+        {
+            let author = self.sessions.author_with_token(cx, group, member, record);
+            if accepted.members_with_token > usize::from(author.is_some()) {
+                cx.out.emit(Action::Broadcast {
+                    group: group.with_envelopes(),
+                    except: author,
+                    frames: envelope::entry(record).into(),
+                });
+            }
+            if let Some(author) = author {
+                member = None;
+                // E3.1: a join has no receipt.
+                if !matches!(sender, Sender::Joiner(_)) {
+                    self.sessions.send_receipt(cx, author, record); // E3.1
+                }
+            }
+        }
         if accepted.members > usize::from(member.is_some()) {
             cx.out.emit(Action::Broadcast {
                 group,
@@ -128,11 +154,14 @@ impl Node {
             });
         }
         if let Some(stored) = accepted.stored {
+            if let (Action::StoreHistory { entry, .. }, Some(sent)) = (&stored, accepted.sent) {
+                cx.out.stored_sent = Some((entry.id(), sent)); // E3.6
+            }
             cx.out.emit(stored);
         }
-        if let Some(entry) = accepted.for_peers {
-            links.send(cx, group, &entry, link, &accepted.dropped); // S1.2
-            self.bridges.send(cx, group, &entry, bridge);
+        if let Some(record) = accepted.record {
+            links.send(cx, group, &record, link, &accepted.dropped); // S1.2
+            self.bridges.send(cx, group, &record, bridge);
         }
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(cx, &[group]); // W1.5

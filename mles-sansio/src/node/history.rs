@@ -1,7 +1,7 @@
 //! History of all channels: restored from a store, evicted over budget (spec: M3, L3).
 
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
-use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Timer};
+use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record, Timer};
 use crate::channel::channels::Eviction;
 use crate::node::Node;
 
@@ -20,6 +20,15 @@ impl Node {
         &self,
         last: Option<StoredAt>,
     ) -> impl Iterator<Item = (StoredAt, &Name, &Entry)> {
+        let records = self.records_after(last);
+        records.map(|(at, channel, record)| (at, channel, &record.entry))
+    }
+
+    /// The same, for a store that keeps [`Sent`](crate::Sent), too.
+    pub fn records_after(
+        &self,
+        last: Option<StoredAt>,
+    ) -> impl Iterator<Item = (StoredAt, &Name, &Record)> {
         let from = last.map_or(GroupId(0), |last| last.group);
         let channels = self.cx.channels.iter_from(from);
         let entries = channels.flat_map(move |(group, channel)| {
@@ -34,7 +43,7 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Entry) {
+    pub(super) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Record) {
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
             return self.cx.out.notice(Notice::NotRestored {

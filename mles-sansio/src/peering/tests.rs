@@ -1,6 +1,7 @@
 use alloc::vec;
 
 use super::*;
+use crate::channel::accept::NewMessage;
 
 const LINK: ConnId = ConnId(1);
 const NONCES: Nonces = Nonces {
@@ -32,14 +33,20 @@ impl End {
     fn handle(&mut self, input: Input) {
         let accepted = self.peering.handle(&mut self.cx, LINK, input);
         self.accepted
-            .extend(accepted.map(|(_, it)| it.for_peers.unwrap().frame));
+            .extend(accepted.map(|(_, it)| it.record.unwrap().entry.frame));
     }
 
     /// Adds a message to the history.
     fn say(&mut self, text: &str) {
         let cx = &mut self.cx;
         cx.channels.update(self.room, |it| {
-            it.accept_own(cx.now, cx.node_id, "bob".into(), text.into(), &cx.config)
+            let (uid, frame, sent) = ("bob".into(), text.into(), None);
+            it.accept_own(
+                cx.now,
+                cx.node_id,
+                NewMessage { uid, frame, sent },
+                &cx.config,
+            )
         });
     }
 

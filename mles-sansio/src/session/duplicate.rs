@@ -27,7 +27,7 @@ impl Sessions {
         cx.out.timers.arm(deadline, Timer::Probe(conn));
         let state = AwaitIncumbent {
             incumbent,
-            end_mark: joiner.mark,
+            extensions: joiner.extensions.into(),
             deadline,
             incumbent_alive: false,
         };

@@ -7,7 +7,12 @@ use crate::api::Instant;
 
 impl Sessions {
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (self.conns.len(), &self.released_channels).hash(state);
+        (
+            self.conns.len(),
+            &self.released_channels,
+            &self.ended_senders,
+        )
+            .hash(state);
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
@@ -18,13 +23,13 @@ impl Sessions {
                 Conn::AwaitIncumbent(waiting) => {
                     let left = waiting.deadline.micros_since(now);
                     (1, waiting.incumbent, left, waiting.incumbent_alive).hash(state);
-                    waiting.end_mark.hash(state);
+                    waiting.extensions.hash(state);
                 }
                 Conn::Joined(session) => {
                     let silent = now.micros_since(session.last_heard);
                     let wake = session.keep_alive_at.micros_since(now);
                     (2, session.group, &session.uid, session.newcomer).hash(state);
-                    (silent, session.unanswered_pings, wake).hash(state);
+                    (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
                     match &session.delivery {
                         DeliveryState::Live => 0.hash(state),
                         DeliveryState::Lagging => 1.hash(state),
@@ -33,7 +38,7 @@ impl Sessions {
                         }
                         DeliveryState::AwaitHistory(wait) => {
                             let left = wait.deadline.micros_since(now);
-                            (3, left, wait.seq_at_join, &wait.mark).hash(state);
+                            (3, left, wait.seq_at_join, &wait.extensions).hash(state);
                         }
                     }
                 }

@@ -2,7 +2,9 @@
 
 use alloc::boxed::Box;
 
-use super::{Conn, DeliveryState, Effect, HistoryWait, Joiner, PeerUpgrade, Session, Sessions};
+use super::{
+    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, PeerUpgrade, Session, Sessions,
+};
 use crate::api::{Closing, ConnId, Frame, GroupId, Notice, Timer};
 use crate::context::Context;
 use crate::wire::{auth, header};
@@ -15,7 +17,7 @@ impl Sessions {
         upgrade: PeerUpgrade,
         frame: Frame,
     ) -> Option<Effect> {
-        let (header, mark) = match header::parse_all(&frame) {
+        let (header, extensions) = match header::parse_all(&frame) {
             Ok(header) => header,
             Err(violation) => return self.close_for_violation(cx, conn, violation),
         };
@@ -35,49 +37,51 @@ impl Sessions {
             conn,
             uid: header.uid,
             channel: header.channel,
-            mark: mark.map(Box::new),
+            extensions,
         };
         self.claim_uid(cx, joiner)
     }
 
     /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream's history.
     pub(crate) fn join(&mut self, cx: &mut Context, group: GroupId, joiner: Joiner, waits: bool) {
-        let (conn, uid, mut mark) = (joiner.conn, joiner.uid, joiner.mark);
+        let (conn, uid, extensions) = (joiner.conn, joiner.uid, joiner.extensions);
+        let numbering = extensions.entries.as_ref().map(Numbering::new);
         let seq_at_join = cx.channels.update(group, |channel| {
             channel.members.insert(uid.clone(), conn);
+            channel.members_with_token += usize::from(numbering.is_some());
             if waits {
                 channel.start_waiting(conn);
             }
             channel.seq
         });
-        let delivery = if waits {
-            let deadline = cx.now.mono + cx.config.peering.history_wait;
-            cx.out.timers.arm(deadline, Timer::History(conn)); // W1.1
-            DeliveryState::AwaitHistory(HistoryWait {
-                deadline,
-                seq_at_join: seq_at_join.unwrap_or_default(),
-                mark: mark.take(),
-            })
-        } else {
-            DeliveryState::Live
-        };
+        let seq_at_join = seq_at_join.unwrap_or_default();
         let keep_alive_at = cx.now.mono + cx.config.ping_interval;
         cx.out.timers.arm(keep_alive_at, Timer::KeepAlive(conn)); // K1.1
-        let session = Session {
+        let mut session = Session {
             group,
             uid,
             last_heard: cx.now.mono,
             unanswered_pings: 0,
             keep_alive_at,
-            delivery,
+            delivery: DeliveryState::Live,
             newcomer: None,
+            numbering: numbering.map(Box::new),
         };
-        self.conns.insert(conn, Conn::Joined(session));
+        if waits {
+            let deadline = cx.now.mono + cx.config.peering.history_wait;
+            cx.out.timers.arm(deadline, Timer::History(conn)); // W1.1
+            session.delivery = DeliveryState::AwaitHistory(Box::new(HistoryWait {
+                deadline,
+                seq_at_join,
+                extensions,
+            }));
+            self.conns.insert(conn, Conn::Joined(session));
+        } else {
+            self.conns.insert(conn, Conn::Joined(session));
+            self.start_replay(cx, conn, seq_at_join, extensions); // J2.5
+        }
         cx.out.stats.sessions += 1;
         cx.out.stats.joins += 1;
-        if !waits {
-            self.start_replay(cx, conn, mark); // J2.5
-        }
     }
 
     /// Removes a session from its channel (L1.1). A newcomer that waits for its uid joins (J1.6).
@@ -96,11 +100,15 @@ impl Sessions {
         cx.out.stats.lagging -= u64::from(session.is_lagging());
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.uid);
+            channel.members_with_token -= usize::from(session.numbering.is_some());
             channel.name.clone()
         });
         let Some(channel) = left else {
             panic!("a session's channel exists as long as the session does");
         };
+        if let Some(numbering) = &session.numbering {
+            self.ended_senders.remember(cx, &channel, numbering); // E3.5
+        }
         cx.out.notice(Notice::Left {
             conn,
             uid: session.uid.clone(),
@@ -121,7 +129,7 @@ impl Sessions {
             conn,
             uid: session.uid,
             channel,
-            mark: waiting.end_mark,
+            extensions: *waiting.extensions,
         }))
     }
 }

@@ -13,7 +13,7 @@ impl Sessions {
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
         session.delivery = DeliveryState::Lagging;
-        let group = session.group;
+        let group = session.delivery_group();
         cx.out.stats.lagging += 1;
         cx.out.stats.lagged += 1;
         cx.out.emit(Action::Leave { conn, group });

@@ -1,32 +1,86 @@
-//! The replay of the history to a joiner, and the wait for it (spec: J2, L3, W1).
+//! The replay of the history to a joiner, and the wait for it (spec: J2, L3, W1, E2).
 
 use alloc::vec::Vec;
+use core::mem::take;
 
-use super::{Conn, DeliveryState, EndMark, Session, Sessions};
+use super::{Conn, DeliveryState, Session, Sessions};
 use crate::api::limits::REPLAY_BATCH;
-use crate::api::{Action, ConnId, Entry, Frames, GroupId, Timer};
+use crate::api::{Action, ConnId, Frame, GroupId, Record, Timer};
+use crate::channel::Form;
 use crate::context::Context;
+use crate::wire::envelope;
+use crate::wire::header::{Extensions, announces};
 
 impl Sessions {
-    /// Sends a session its replay. From then on it also gets live messages (J2.3, W1.3).
-    pub(crate) fn start_replay(&mut self, cx: &mut Context, conn: ConnId, mut mark: EndMark) {
+    /// Ends the wait of a session for the upstream's history, if it waits.
+    pub(crate) fn end_wait(&mut self, cx: &mut Context, conn: ConnId) {
+        if let Some(session) = self.session_mut(conn)
+            && let DeliveryState::AwaitHistory(wait) = &mut session.delivery
+        {
+            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
+            let (seq_at_join, extensions) = (wait.seq_at_join, take(&mut wait.extensions));
+            self.start_replay(cx, conn, seq_at_join, extensions);
+        }
+    }
+
+    /// Sends a session its replay. From then on it also gets live messages (J2.3, W1.3). Its own
+    /// entries have sequence numbers above `seq_at_join`.
+    pub(super) fn start_replay(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        seq_at_join: u64,
+        extensions: Extensions,
+    ) {
         let deadline = cx.now.mono + cx.config.replay_timeout;
-        let node = cx.node_id;
+        let (node, limit) = (cx.node_id, cx.config.history_limit);
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
         let (group, uid) = (session.group, &session.uid);
-        let mut seq_at_join = u64::MAX;
-        if let DeliveryState::AwaitHistory(wait) = &mut session.delivery {
-            (seq_at_join, mark) = (wait.seq_at_join, wait.mark.take());
-            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
-        }
         // W1.4: a joiner does not get its own announcement.
-        let its_own = |it: &Entry| it.origin == node && it.seq > seq_at_join && it.uid == *uid;
-        let limit = cx.config.history_limit;
+        let its_own = |it: &Record| it.origin == node && it.seq > seq_at_join && it.uid == *uid;
+        let mut since = None;
+        if let (Some(request), Some(numbering)) = (extensions.entries, &mut session.numbering) {
+            since = request.since;
+            let mut send = |frame: Frame| {
+                cx.out.emit(Action::Send {
+                    conn,
+                    frames: frame.into(),
+                })
+            };
+            send(Frame::text(request.token)); // E1.1
+            if request.sent.is_some()
+                && let Some(channel) = cx.channels.get(group)
+            {
+                let has_gap = since.as_ref().is_some_and(|since| {
+                    let mut earlier = channel.known_entries().filter(|it| !its_own(it));
+                    let was_member = earlier
+                        .any(|it| it.uid == *uid && announces(&it.frame, uid, &channel.name));
+                    !channel.history.reaches_back(since, limit, was_member)
+                });
+                let accepted = numbering.base(&cx.seed, channel, &self.ended_senders);
+                send(envelope::answer(accepted, has_gap)); // E3.2
+            }
+        }
+        let numbering = session.numbering.as_deref();
+        let form = |it: &Record| {
+            // E2.1
+            if since.as_ref().is_some_and(|since| since.covers(it.id())) {
+                return Form::Omitted;
+            }
+            match numbering.and_then(|numbering| numbering.number_of(it, node)) {
+                Some(number) => Form::Receipt(number), // E3.4
+                None if its_own(it) => Form::Omitted,
+                None => Form::Entry,
+            }
+        };
         let replay = cx.channels.update(group, |channel| {
-            channel.start_replay(conn, deadline, limit, its_own) // W1.4
+            channel.start_replay(conn, deadline, limit, numbering.is_some(), form)
         });
+        if let Some(numbering) = &mut session.numbering {
+            numbering.during_wait = Vec::new();
+        }
         session.delivery = match replay.flatten() {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
@@ -37,10 +91,11 @@ impl Sessions {
             }
             None => DeliveryState::Live,
         };
-        if let Some(mark) = mark {
-            let frames = Frames::One(*mark);
+        if let Some(mark) = extensions.mark {
+            let frames = mark.into();
             cx.out.emit(Action::Send { conn, frames }); // J2.7
         }
+        let group = session.delivery_group();
         cx.out.emit(Action::Join { conn, group }); // J2.3
     }
 
@@ -64,17 +119,14 @@ impl Sessions {
             if self.has_replayed_enough() {
                 return cx.out.timers.arm(cx.now.mono, Timer::Relief);
             }
-            self.start_replay(cx, conn, None);
+            self.end_wait(cx, conn);
         }
     }
 
     /// Starts the replays of all members that wait, whatever that costs.
     pub(crate) fn end_all_waiting(&mut self, cx: &mut Context) {
         for conn in self.connections().collect::<Vec<_>>() {
-            let delivery = self.session(conn).map(|it| &it.delivery);
-            if let Some(DeliveryState::AwaitHistory(_)) = delivery {
-                self.start_replay(cx, conn, None);
-            }
+            self.end_wait(cx, conn);
         }
     }
 

@@ -4,6 +4,7 @@ use alloc::string::String;
 
 use crate::api::{Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
+use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
 use crate::wire::{auth, json};
 
@@ -33,8 +34,16 @@ pub fn parse(frame: &Frame) -> Result<Header, Violation> {
     parse_all(frame).map(|(header, _)| header)
 }
 
-/// Also returns the frame that marks the end of the replay, if the client asks for one (J2.7).
-pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Option<Frame>), Violation> {
+/// The optional members of a header.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Extensions {
+    /// The frame that marks the end of the replay (J2.7).
+    pub(crate) mark: Option<Frame>,
+    pub(crate) entries: Option<Request>,
+}
+
+/// Also returns the optional members.
+pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation> {
     if frame.payload.len() > HEADER_MAX {
         return Err(Violation::HeaderTooBig); // H2.1
     }
@@ -43,8 +52,10 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Option<Frame>), Violat
     }
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
     // Unknown and reserved members are ignored (H1.6, H4.1).
-    let names = ["uid", "channel", "auth", "peer", "live"];
-    let [uid, channel, auth, peer, live] = json::members(text, names)?;
+    let names = [
+        "uid", "channel", "auth", "peer", "live", "entries", "since", "sent",
+    ];
+    let [uid, channel, auth, peer, live, entries @ ..] = json::members(text, names)?;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -61,11 +72,11 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Option<Frame>), Violat
         auth: auth.map(|auth| Auth(auth.into_string().unwrap_or_default())),
         peer,
     };
-    let mark = match live {
-        Some(Value::Text(text)) => text.into_string().map(Frame::text),
-        Some(Value::Bool(_) | Value::Other(_)) | None => None, // H1.6
+    let extensions = Extensions {
+        mark: live.and_then(Value::into_string).map(Frame::text),
+        entries: Request::parse(entries),
     };
-    Ok((header, mark))
+    Ok((header, extensions))
 }
 
 fn string(value: Option<Value<'_>>) -> Result<Option<json::Text>, Violation> {
@@ -100,11 +111,10 @@ pub fn compose(uid: &str, channel: &str, key: Option<&Key>) -> Frame {
     Frame::text(with_auth(uid, channel, auth.as_deref()))
 }
 
-/// Adds a request for `mark`, a text of hexadecimal digits, at the end of the replay (J2.7). `None`
-/// if the header would be too long.
-pub(crate) fn with_mark(header: &Frame, mark: &Frame) -> Option<Frame> {
-    let start = header.payload.strip_suffix(CLOSE.as_bytes())?;
-    let text = [start, LIVE.as_bytes(), &mark.payload, CLOSE.as_bytes()].concat();
+/// Adds members to a header. `None` if it would be too long.
+pub(crate) fn with_members(header: &Frame, members: &str) -> Option<Frame> {
+    let start = header.payload.strip_suffix(b"}")?;
+    let text = [start, b",", members.as_bytes(), b"}"].concat();
     (text.len() <= HEADER_MAX).then(|| Frame::text(text))
 }
 
@@ -146,7 +156,6 @@ pub fn announces(frame: &Frame, uid: &str, channel: &str) -> bool {
 const OPEN: &str = r#"{"uid":""#;
 const BETWEEN: &str = r#"","channel":""#;
 const AUTH: &str = r#"","auth":""#;
-const LIVE: &str = r#"","live":""#;
 const CLOSE: &str = r#""}"#;
 
 fn canonical(uid: &str, channel: &str) -> String {

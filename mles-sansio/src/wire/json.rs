@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 
 use crate::api::Violation;
+use crate::api::limits::NUMBER_MAX;
 
 /// Nesting limit for the value of a member (H1.7).
 const DEPTH_MAX: usize = 16;
@@ -20,6 +21,25 @@ pub(crate) enum Value<'a> {
     Other(&'a str),
 }
 
+impl Value<'_> {
+    /// The string, unless it is another type or contains a lone surrogate.
+    pub(crate) fn into_string(self) -> Option<String> {
+        match self {
+            Self::Text(text) => text.into_string(),
+            Self::Bool(_) | Self::Other(_) => None,
+        }
+    }
+
+    /// The whole number, if it is one below 2^53.
+    pub(crate) fn into_number(self) -> Option<u64> {
+        match self {
+            // `parse` accepts a plus sign, but valid JSON has none.
+            Self::Other(digits) => digits.parse().ok().filter(|number| *number < NUMBER_MAX),
+            Self::Text(_) | Self::Bool(_) => None,
+        }
+    }
+}
+
 /// An unescaped string. It is UTF-8, except that a lone surrogate is encoded in three bytes like
 /// any other code point of its size. Equal strings have equal bytes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +49,10 @@ impl Text {
     /// The string, unless it contains a lone surrogate.
     pub(crate) fn into_string(self) -> Option<String> {
         String::from_utf8(self.0).ok()
+    }
+
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.0
     }
 }
 

@@ -10,7 +10,7 @@ mod parse;
 #[cfg(test)]
 mod tests;
 
-pub use parse::{hex128, parse};
+pub use parse::{hex128, parse, parse_with_sent};
 
 /// Size limit of a header frame on a link, in bytes of payload (F1.1).
 pub const LINK_HEADER_MAX: usize = 64 * 1024;

@@ -140,34 +140,51 @@ impl DirectQueue {
     /// The next bytes. With `one`, they end with the first frame.
     pub(super) fn next<'a>(&'a self, one: bool, scratch: &'a mut Vec<u8>) -> &'a [u8] {
         match self.items.front() {
-            Some(Item::Piece { bytes, .. }) => bytes,
+            Some(Item::Piece { bytes, .. }) if one || bytes.len() > RECORD / 2 => bytes,
+            // Small pieces, such as receipts, share a TLS record.
+            Some(Item::Piece { .. }) => {
+                scratch.clear();
+                for item in &self.items {
+                    match item {
+                        Item::Piece { bytes, .. } if scratch.len() + bytes.len() <= RECORD => {
+                            scratch.extend_from_slice(bytes);
+                        }
+                        Item::Piece { .. } | Item::Replay(_) => break,
+                    }
+                }
+                scratch
+            }
             Some(Item::Replay(replay)) => replay.next(one, scratch),
             None => &[],
         }
     }
 
     /// `taken` bytes from `next` were written. Returns whether a replay is complete.
-    pub(super) fn advance(&mut self, taken: usize) -> bool {
-        if !self.begun {
-            self.begin();
-        }
-        match self.items.front_mut() {
-            Some(Item::Piece { bytes, last }) => {
-                let _ = bytes.split_to(taken);
-                if bytes.is_empty() {
-                    self.begun = !*last;
-                    self.items.pop_front();
-                }
-                false
+    pub(super) fn advance(&mut self, mut taken: usize) -> bool {
+        loop {
+            if !self.begun {
+                self.begin();
             }
-            Some(Item::Replay(replay)) => {
-                let over = replay.advance(taken);
-                if over {
-                    self.items.pop_front();
+            match self.items.front_mut() {
+                Some(Item::Piece { bytes, last }) => {
+                    taken -= bytes.split_to(taken.min(bytes.len())).len();
+                    if bytes.is_empty() {
+                        self.begun = !*last;
+                        self.items.pop_front();
+                    }
+                    if taken == 0 {
+                        return false;
+                    }
                 }
-                over
+                Some(Item::Replay(replay)) => {
+                    let over = replay.advance(taken);
+                    if over {
+                        self.items.pop_front();
+                    }
+                    return over;
+                }
+                None => return false,
             }
-            None => false,
         }
     }
 

@@ -262,7 +262,10 @@ impl Run {
         };
         let unit = Unit::of(frames);
         let (bytes, units) = model.waiting();
-        let full = model.is_open() && units > 0 && bytes + unit.bytes.len() > OUTBOX;
+        let full = model.is_open()
+            && model.group.is_none()
+            && units > 0
+            && bytes + unit.bytes.len() > OUTBOX;
         if full {
             model.drop_waiting();
             model.state = Some(State::Overrun);

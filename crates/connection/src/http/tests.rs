@@ -24,6 +24,7 @@ const SWITCHING: &str = "HTTP/1.1 101 Switching Protocols\r\n\
     Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\
     Sec-WebSocket-Protocol: mles-websocket\r\n\
     Mles-Live: 1\r\n\
+    Mles-Entries: 1\r\n\
     \r\n";
 
 /// As Chromium sends it through a proxy.

@@ -37,7 +37,8 @@ impl Real {
     }
 
     fn ask(&mut self, action: &Action) -> (Value, Option<Event>) {
-        self.requests.send(action, &mut self.connection.output);
+        self.requests
+            .send(action, None, &mut self.connection.output);
         self.answer()
     }
 
@@ -56,7 +57,8 @@ impl Real {
                 entry,
                 announces,
             };
-            self.requests.send(&action, &mut self.connection.output);
+            self.requests
+                .send(&action, None, &mut self.connection.output);
         }
         let (count, _) = self.answer();
         if count == Value::Null {

@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::hash::{Hash, Hasher};
 
-use crate::api::{Entry, Instant, NodeId};
+use crate::api::{Instant, NodeId, Record};
 use crate::channel::{DateCorrection, History, Position, VersionVector};
 
 /// The state of a channel on a link.
@@ -19,7 +19,7 @@ pub(crate) struct ChannelSync {
     /// that little is scanned twice.
     late: BTreeSet<Position>,
     /// Messages to send that are not in the history any more, or never were (S1.6).
-    retained: BTreeMap<Position, Entry>,
+    retained: BTreeMap<Position, Record>,
     /// Cost of `retained`, in bytes.
     retained_cost: u64,
     /// The channel's key in the link's queue.
@@ -89,9 +89,9 @@ impl ChannelSync {
     /// Follows a correction of dates, and starts over at the oldest entry.
     pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
         let retained = core::mem::take(&mut self.retained).into_values();
-        let retained = retained.map(|mut entry| {
-            entry.ts = correction.apply(entry.ts);
-            (entry.order(), entry)
+        let retained = retained.map(|mut record| {
+            record.entry.ts = correction.apply(record.ts);
+            (record.order(), record)
         });
         self.retained = retained.collect();
         self.scanned_to = START_POSITION;
@@ -120,7 +120,7 @@ impl ChannelSync {
     }
 
     /// Advances to the first entry that the other end lacks.
-    fn skip_known<'a>(&mut self, history: &'a History) -> Option<&'a Entry> {
+    fn skip_known<'a>(&mut self, history: &'a History) -> Option<&'a Record> {
         for entry in history.iter_from(self.scanned_to) {
             if is_new(&self.peer_versions, entry) {
                 return Some(entry);
@@ -131,7 +131,7 @@ impl ChannelSync {
     }
 
     /// Takes note of a newly accepted entry.
-    pub(crate) fn add_accepted(&mut self, entry: &Entry) {
+    pub(crate) fn add_accepted(&mut self, entry: &Record) {
         if entry.order() >= self.scanned_to {
             return;
         }
@@ -146,14 +146,14 @@ impl ChannelSync {
 
     /// Whether an evicted entry still has to be sent. Nothing is retained for a refused channel, as
     /// it would use the limit of the others.
-    pub(crate) fn needs(&self, entry: &Entry) -> bool {
+    pub(crate) fn needs(&self, entry: &Record) -> bool {
         !matches!(self.state, SyncState::Refused { .. })
             && (entry.order() >= self.scanned_to || self.late.contains(&entry.order()))
             && is_new(&self.peer_versions, entry) // S1.6
     }
 
     /// Retains an entry that is not in the history.
-    pub(crate) fn retain(&mut self, entry: Entry) {
+    pub(crate) fn retain(&mut self, entry: Record) {
         self.retained_cost += entry.cost();
         if let Some(same) = self.retained.insert(entry.order(), entry) {
             self.retained_cost -= same.cost();
@@ -167,7 +167,7 @@ impl ChannelSync {
     }
 
     /// The next message to send, in history order.
-    pub(crate) fn next_entry(&mut self, history: &History) -> Option<Entry> {
+    pub(crate) fn next_entry(&mut self, history: &History) -> Option<Record> {
         while let Some((order, entry)) = self.retained.first_key_value() {
             if is_new(&self.peer_versions, entry) {
                 break;
@@ -182,7 +182,7 @@ impl ChannelSync {
 
     /// The first entry that was accepted late, is still in the history, and is new to the other
     /// end.
-    fn next_late_entry<'a>(&mut self, history: &'a History) -> Option<&'a Entry> {
+    fn next_late_entry<'a>(&mut self, history: &'a History) -> Option<&'a Record> {
         while let Some(order) = self.late.first() {
             if let Some(entry) = history.get(*order)
                 && is_new(&self.peer_versions, entry)
@@ -195,7 +195,7 @@ impl ChannelSync {
     }
 
     /// Advances past a message that was sent, or that is too large to be sent.
-    pub(crate) fn mark_handled(&mut self, entry: &Entry, sent: bool) {
+    pub(crate) fn mark_handled(&mut self, entry: &Record, sent: bool) {
         self.release(entry.order());
         self.late.remove(&entry.order());
         self.scanned_to = self.scanned_to.max(position_after(entry));
@@ -233,14 +233,14 @@ impl ChannelSync {
     }
 }
 
-fn is_new(peer_versions: &BTreeMap<NodeId, u64>, entry: &Entry) -> bool {
+fn is_new(peer_versions: &BTreeMap<NodeId, u64>, entry: &Record) -> bool {
     peer_versions
         .get(&entry.origin)
         .is_none_or(|seq| entry.seq > *seq)
 }
 
 /// The position directly after an entry.
-fn position_after(entry: &Entry) -> Position {
+fn position_after(entry: &Record) -> Position {
     let (ts, origin, seq) = entry.order();
     (ts, origin, seq + 1)
 }

@@ -2,7 +2,7 @@
 
 use super::Links;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Violation};
+use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
 use crate::channel::Dropped;
 use crate::channel::accept::Accepted;
 use crate::context::Context;
@@ -14,7 +14,7 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        label: Label,
+        (label, sent): (Label, Option<Sent>),
         frame: Frame,
     ) -> Result<Option<(GroupId, Accepted)>, Closing> {
         let Some(link) = self.by_conn.get_mut(&conn) else {
@@ -63,7 +63,7 @@ impl Links {
             frame,
         };
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_numbered(own, entry, most, &cx.config)
+            channel.accept_numbered(own, Record { entry, sent }, most, &cx.config)
         });
         let Some(accepted) = accepted.flatten() else {
             cx.out.stats.link_duplicates += 1;
@@ -80,7 +80,7 @@ impl Links {
         &mut self,
         cx: &mut Context,
         group: GroupId,
-        entry: &Entry,
+        entry: &Record,
         from: Option<ConnId>,
         dropped: &Dropped,
     ) {

@@ -7,7 +7,7 @@ use super::Links;
 use super::channel_sync::SyncState;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Frame, GroupId, NodeId, Timer};
+use crate::api::{ConnId, Frame, GroupId, NodeId, Record, Timer};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::link_frame::{Label, LinkFrame};
@@ -152,6 +152,7 @@ impl Links {
                 cx.out.stats.link_too_big += 1; // F1.5
                 continue;
             }
+            let Record { entry, sent } = entry;
             let label = Label {
                 uid: entry.uid,
                 channel: name(),
@@ -159,7 +160,7 @@ impl Links {
                 seq: entry.seq,
                 ts: entry.ts,
             };
-            batch.put(LinkFrame::Message(label).compose());
+            batch.put(label.compose(sent));
             batch.put(entry.frame);
             cx.out.stats.link_sent += 1;
             link.sent += 1;

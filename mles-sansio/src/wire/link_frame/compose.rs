@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::LinkFrame;
-use crate::api::{Frame, NodeId};
+use super::{Label, LinkFrame};
+use crate::api::{Frame, NodeId, Sent};
 use crate::wire::json;
 
 impl LinkFrame {
@@ -40,14 +40,21 @@ impl LinkFrame {
                 let channel = quoted(channel);
                 format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
             }
-            Self::Message(it) => {
-                let (uid, channel) = (quoted(&it.uid), quoted(&it.channel));
-                let (node, seq, ts) = (it.origin, it.seq, it.ts);
-                format!(
-                    r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}}}"#
-                )
-            }
+            Self::Message(label) => return label.compose(None),
         })
+    }
+}
+
+impl Label {
+    /// Composes the header of a message, with `sent` if it has one (E3.6).
+    #[must_use]
+    pub fn compose(&self, sent: Option<Sent>) -> Frame {
+        let (uid, channel) = (quoted(&self.uid), quoted(&self.channel));
+        let (node, seq, ts) = (self.origin, self.seq, self.ts);
+        let sent = sent.map_or(String::new(), |sent| format!(r#","sent":"{sent}""#));
+        Frame::text(format!(
+            r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{sent}}}"#
+        ))
     }
 }
 

@@ -1,23 +1,34 @@
 //! Parses frames of a link (spec: F1).
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Handshake, LINK_HEADER_MAX, Label, LinkFrame};
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{Frame, Kind, Name, NodeId};
+use crate::api::{Frame, Kind, Name, NodeId, Sent};
 use crate::wire::auth::Auth;
+use crate::wire::envelope::parse_sent;
 use crate::wire::header::HEADER_MAX;
 use crate::wire::json::{self, Value};
 
 /// Parses a header frame; `None` if it is not valid (F1.4).
 #[must_use]
 pub fn parse(frame: &Frame) -> Option<LinkFrame> {
+    parse_with_sent(frame).map(|(frame, _)| frame)
+}
+
+/// Also returns the member `sent`, which the header of a message may have (E3.6).
+#[must_use]
+pub fn parse_with_sent(frame: &Frame) -> Option<(LinkFrame, Option<Sent>)> {
     if frame.kind != Kind::Text || frame.payload.len() > LINK_HEADER_MAX {
         return None;
     }
     let text = core::str::from_utf8(&frame.payload).ok()?;
     let mut values = json::members(text, NAMES).ok()?;
+    let [.., sent] = &mut values;
+    let sent = parse_sent(sent.take());
+    Some((from_members(&mut values)?, sent))
+}
+
+fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     let mut take = |name| values[NAMES.iter().position(|it| *it == name)?].take();
     if let Some(origin) = take("node") {
         let (uid, channel) = (name(take("uid")?)?, name(take("channel")?)?);
@@ -27,8 +38,8 @@ pub fn parse(frame: &Frame) -> Option<LinkFrame> {
             uid,
             channel,
             origin: node(origin)?,
-            seq: number(take("seq")?).filter(|seq| *seq > 0)?,
-            ts: number(take("ts")?).filter(|ts| *ts > 0)?,
+            seq: take("seq")?.into_number().filter(|seq| *seq > 0)?,
+            ts: take("ts")?.into_number().filter(|ts| *ts > 0)?,
         }));
     }
     let (uid, peer) = (node(take("uid")?)?, boolean(take("peer")?)?);
@@ -48,7 +59,7 @@ pub fn parse(frame: &Frame) -> Option<LinkFrame> {
         return boolean(done)?.then_some(LinkFrame::Done { uid, channel });
     }
     let auth = match take("auth") {
-        Some(auth) => Some(Auth(string(auth)?)),
+        Some(auth) => Some(Auth(auth.into_string()?)),
         None => None,
     };
     Some(LinkFrame::Handshake(Handshake {
@@ -56,27 +67,20 @@ pub fn parse(frame: &Frame) -> Option<LinkFrame> {
         channel,
         auth,
         path: path(take("path")?)?,
-        ts: number(take("ts")?)?,
-        max: number(take("max")?)?,
+        ts: take("ts")?.into_number()?,
+        max: take("max")?.into_number()?,
         probe: flag(take("probe"))?,
     }))
 }
 
 /// The names of the known members. Others are ignored (F1.1).
-const NAMES: [&str; 13] = [
+const NAMES: [&str; 14] = [
     "uid", "channel", "auth", "peer", "path", "ts", "max", "have", "done", "node", "seq", "probe",
-    "turn",
+    "turn", "sent",
 ];
 
-fn string(value: Value<'_>) -> Option<String> {
-    match value {
-        Value::Text(text) => text.into_string(),
-        Value::Bool(_) | Value::Other(_) => None,
-    }
-}
-
 fn name(value: Value<'_>) -> Option<Name> {
-    let name = string(value)?;
+    let name = value.into_string()?;
     (!name.is_empty() && !name.contains('\0')).then(|| name.into())
 }
 
@@ -92,17 +96,8 @@ fn flag(value: Option<Value<'_>>) -> Option<bool> {
     value.map_or(Some(false), boolean)
 }
 
-/// An integer below 2^53.
-fn number(value: Value<'_>) -> Option<u64> {
-    match value {
-        // `parse` accepts a plus sign, but valid JSON has none.
-        Value::Other(digits) => digits.parse().ok().filter(|number| *number < NUMBER_MAX),
-        Value::Text(_) | Value::Bool(_) => None,
-    }
-}
-
 fn node(value: Value<'_>) -> Option<NodeId> {
-    hex128(&string(value)?).map(NodeId)
+    hex128(&value.into_string()?).map(NodeId)
 }
 
 fn path(value: Value<'_>) -> Option<Vec<NodeId>> {
@@ -127,7 +122,7 @@ fn numbers(value: Value<'_>) -> Option<Vec<(NodeId, u64)>> {
     let mut sound = true;
     json::object(object, |name, value| {
         let origin = node(Value::Text(name.clone()));
-        match (origin, number(value)) {
+        match (origin, value.into_number()) {
             (Some(origin), Some(seq)) => numbers.push((origin, seq)),
             (None, _) | (_, None) => sound = false,
         }

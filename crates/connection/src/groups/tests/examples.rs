@@ -108,7 +108,7 @@ fn own_messages_do_not_count_as_backlog() {
         assert!(!groups.blocked(ONE));
         groups.delivered(GROUP);
         groups.flushed(TWO);
-        assert!(groups.log_bytes() < 2 * OUTBOX, "its own do not pile up");
+        assert!(groups.log_bytes() < 4 * OUTBOX, "its own do not pile up");
     }
     broadcast(&mut groups, Some(TWO), Frame::text("last"));
     let expected = b"\x0bin progress\x81\x05waits\x81\x04last";

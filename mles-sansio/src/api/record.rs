@@ -1,0 +1,111 @@
+//! What identifies an entry to clients (spec: E1.5, E3.3).
+
+use core::fmt;
+use core::num::NonZeroU64;
+use core::ops::Deref;
+
+use crate::api::Entry;
+use crate::api::limits::NUMBER_MAX;
+
+/// An [`Entry`] with all that a node knows of it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Record {
+    /// The message.
+    pub entry: Entry,
+    /// The number that its sender has for it, if the sender asked for that (E3.3).
+    pub sent: Option<Sent>,
+}
+
+impl From<Entry> for Record {
+    fn from(entry: Entry) -> Self {
+        Self { entry, sent: None }
+    }
+}
+
+impl Deref for Record {
+    type Target = Entry;
+
+    fn deref(&self) -> &Entry {
+        &self.entry
+    }
+}
+
+/// The id of an entry on its channel, the same on all servers. It is written as `SERVER.NUMBER`
+/// (E1.5).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct EntryId {
+    /// 48 bits that identify the origin.
+    pub server: u64,
+    /// The sequence number given by the origin.
+    pub number: u64,
+}
+
+impl EntryId {
+    /// Parses the written form.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let (server, number) = parse_pair(text, 12)?;
+        let number = number.get();
+        Some(Self { server, number })
+    }
+}
+
+impl fmt::Display for EntryId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:012x}.{}", self.server, self.number)
+    }
+}
+
+impl Entry {
+    /// The id that clients see.
+    #[must_use]
+    pub fn id(&self) -> EntryId {
+        EntryId {
+            server: (self.origin.0 >> 80) as u64,
+            number: self.seq,
+        }
+    }
+}
+
+/// Identifies a message by its sender, also if several servers accept it. It is written as
+/// `SENDER.NUMBER` (E3.3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Sent {
+    /// A hash of the sender's token: see [`envelope::sender`](crate::envelope::sender).
+    pub sender: u64,
+    /// The number of the message among those of the sender.
+    pub number: NonZeroU64,
+}
+
+impl Sent {
+    /// Parses the written form.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let (sender, number) = parse_pair(text, 16)?;
+        Some(Self { sender, number })
+    }
+
+    /// The number of the message, if it is from this sender.
+    pub(crate) fn of(self, sender: u64) -> Option<u64> {
+        (self.sender == sender).then_some(self.number.get())
+    }
+}
+
+impl fmt::Display for Sent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}.{}", self.sender, self.number)
+    }
+}
+
+/// Parses `width` lower-case hexadecimal digits, a dot, and a number below 2^53.
+fn parse_pair(text: &str, width: usize) -> Option<(u64, NonZeroU64)> {
+    let (hex, decimal) = text.split_once('.')?;
+    let is_hex = |digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f');
+    let is_valid = hex.len() == width
+        && hex.bytes().all(is_hex)
+        && decimal.len() <= 16
+        && !decimal.starts_with('+');
+    let number: NonZeroU64 = decimal.parse().ok()?;
+    let name = u64::from_str_radix(hex, 16).ok()?;
+    (is_valid && number.get() < NUMBER_MAX).then_some((name, number))
+}

@@ -1,0 +1,125 @@
+//! The frames of a replay, bare or with envelopes (spec: J2, E1, E2).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::{ANNOUNCEMENTS, History, MESSAGES, Position, Stored};
+use crate::api::{Frame, Record};
+use crate::wire::envelope::{self, Since};
+
+/// The frames of a replay, and the memory that only this replay holds, in bytes.
+#[derive(Debug, Default)]
+pub(crate) struct ReplayContent {
+    pub(super) frames: Vec<Frame>,
+    pub(super) evicted_cost: u64,
+    pub(super) receipts_cost: u64,
+}
+
+/// How an entry appears in a replay with envelopes.
+pub(crate) enum Form {
+    Omitted,
+    Entry,
+    /// As the receipt of the joiner's message with this number.
+    Receipt(u64),
+}
+
+impl History {
+    /// The bare frames, oldest first. `evicted` has the entries that were evicted since the joiner
+    /// began to wait (W1.3).
+    pub(crate) fn bare_frames<'a>(
+        &self,
+        evicted: impl Iterator<Item = &'a Record>,
+        is_omitted: impl Fn(&Record) -> bool,
+    ) -> ReplayContent {
+        let mut evicted = evicted.peekable();
+        let mut content = ReplayContent::default();
+        let mut put = |record: &Record, is_evicted: bool| {
+            if !is_omitted(record) {
+                content.frames.push(record.frame.clone()); // J2.2
+                content.evicted_cost += if is_evicted { record.cost() } else { 0 };
+            }
+        };
+        for record in self.iter() {
+            while let Some(older) = evicted.next_if(|it| it.order() < record.order()) {
+                put(older, true);
+            }
+            put(record, false);
+        }
+        evicted.for_each(|newer| put(newer, true));
+        content
+    }
+
+    /// The same with envelopes.
+    pub(crate) fn enveloped_frames<'a>(
+        &mut self,
+        evicted: impl Iterator<Item = &'a Record>,
+        form: impl Fn(&Record) -> Form,
+    ) -> ReplayContent {
+        let mut content = ReplayContent::default();
+        let mut frames = Vec::new();
+        let mut receipt = |record: &Record, number| {
+            let frame = envelope::receipt(record, number);
+            content.receipts_cost += frame.payload.len() as u64;
+            frame
+        };
+        for stored in self.lists.iter_mut().flatten() {
+            let frame = match form(&stored.record) {
+                Form::Omitted => continue,
+                Form::Entry => stored.enveloped(),
+                Form::Receipt(number) => receipt(&stored.record, number),
+            };
+            frames.push((stored.record.order(), frame));
+        }
+        for record in evicted {
+            let frame = match form(record) {
+                Form::Omitted => continue,
+                Form::Entry => {
+                    content.evicted_cost += record.cost();
+                    envelope::entry(record)
+                }
+                Form::Receipt(number) => receipt(record, number),
+            };
+            frames.push((record.order(), frame));
+        }
+        order_by_number(&mut frames); // E1.7
+        frames.sort_unstable_by_key(|(position, _)| *position);
+        content.frames = frames.into_iter().map(|(_, frame)| frame).collect();
+        content
+    }
+
+    /// Whether no message can be missing between what a client has and this history, whose limit is
+    /// `limit`. `was_member` says whether an earlier announcement of the client is known (E2.2).
+    pub(crate) fn reaches_back(&self, since: &Since, limit: usize, was_member: bool) -> bool {
+        let covers = |lists: [usize; 2]| {
+            let mut entries = lists.into_iter().flat_map(|list| &self.lists[list]);
+            entries.any(|stored| since.covers(stored.record.id()))
+        };
+        let has_room = self.count(MESSAGES) < limit; // E2.2
+        covers(MESSAGES) || has_room && (was_member || covers(ANNOUNCEMENTS))
+    }
+}
+
+impl Stored {
+    /// The frame with its envelope. All replays share it, and the payload is kept only once.
+    fn enveloped(&mut self) -> Frame {
+        let record = &mut self.record;
+        let frame = self.enveloped.get_or_insert_with(|| {
+            let frame = envelope::entry(record);
+            let start = frame.payload.len() - record.frame.payload.len();
+            record.entry.frame.payload = frame.payload.slice(start..);
+            Box::new(frame)
+        });
+        Frame::clone(frame)
+    }
+}
+
+/// Distributes the positions of each origin over its frames in the order of their numbers. That
+/// changes something only if the origin's clock was set back.
+fn order_by_number(frames: &mut [(Position, Frame)]) {
+    let mut positions: Vec<Position> = frames.iter().map(|(position, _)| *position).collect();
+    positions.sort_unstable_by_key(|&(ts, origin, seq)| (origin, ts, seq));
+    frames.sort_unstable_by_key(|&((_, origin, seq), _)| (origin, seq));
+    for (frame, position) in frames.iter_mut().zip(positions) {
+        frame.0 = position;
+    }
+}

@@ -1,0 +1,155 @@
+//! What a client keeps for servers with entries (spec: E4): its token, the numbers of its messages,
+//! and which entries it has.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::string::String;
+
+use crate::api::{EntryId, Frame, Seed, Sent};
+use crate::wire::envelope::Envelope;
+use crate::wire::header::{self, HEADER_MAX};
+
+/// The state under one token.
+#[derive(Clone, Debug)]
+pub(super) struct Entries {
+    pub(super) token: String,
+    /// Whether all that the client has received has ids. Otherwise payloads have to be compared.
+    pub(super) has_all_ids: bool,
+    /// The index in the queue of message 1. `None` until that is sent.
+    first_index: Option<u64>,
+    /// Indexes of messages that were too big, and so have no number. Ascending.
+    omitted: VecDeque<u64>,
+    /// The highest id of each server, the one that was silent for the longest time first.
+    highest: VecDeque<EntryId>,
+    sent: RecentSent,
+}
+
+impl Entries {
+    /// With a token that is new for each `generation` (E4.4).
+    pub(super) fn new(seed: &Seed, generation: u64, has_all_ids: bool) -> Self {
+        let block = |index| seed.block("client token", 2 * generation + index);
+        Self {
+            token: format!("{:016x}{:016x}", block(0), block(1)),
+            has_all_ids,
+            first_index: None,
+            omitted: VecDeque::new(),
+            highest: VecDeque::new(),
+            sent: RecentSent::default(),
+        }
+    }
+
+    /// Adds the members for entries to a header; `None` if they do not fit. `first` is the index of
+    /// the first unconfirmed message.
+    pub(super) fn header(&mut self, header: &Frame, first: u64, is_rejoin: bool) -> Option<Frame> {
+        let (token, sent) = (&self.token, self.count_before(first));
+        let mut members = format!(r#""entries":"{token}","sent":{sent}"#);
+        if !self.has_all_ids {
+            // The comparison needs the whole replay.
+            (self.highest, self.sent) = Default::default();
+        } else if is_rejoin {
+            let used = header.payload.len() + members.len() + r#",,"since":"""#.len();
+            let mut since = String::new();
+            for id in self.highest.iter().rev().map(|id| format!("{id} ")) {
+                // E4.5
+                if used + since.len() + id.len() > HEADER_MAX {
+                    break;
+                }
+                since += &id;
+            }
+            members += &format!(r#","since":"{}""#, since.trim_end());
+        }
+        header::with_members(header, &members)
+    }
+
+    /// Whether messages were sent under this token.
+    pub(super) fn has_sent(&self) -> bool {
+        self.first_index.is_some()
+    }
+
+    /// Notes that the message with this index is sent, or `is_omitted`.
+    pub(super) fn number(&mut self, index: u64, is_omitted: bool) {
+        self.first_index.get_or_insert(index);
+        if is_omitted && let Err(at) = self.omitted.binary_search(&index) {
+            self.omitted.insert(at, index);
+        }
+    }
+
+    /// Forgets omitted messages before this index, which are not sent again.
+    pub(super) fn forget_before(&mut self, index: u64) {
+        while let Some(first_index) = &mut self.first_index
+            && self.omitted.front().is_some_and(|omitted| *omitted < index)
+        {
+            self.omitted.pop_front();
+            *first_index += 1;
+        }
+    }
+
+    /// How many messages before this index have a number.
+    fn count_before(&self, index: u64) -> u64 {
+        let omitted = self.omitted.partition_point(|omitted| *omitted < index);
+        self.first_index
+            .map_or(0, |first| index - first - omitted as u64)
+    }
+
+    /// The index after the message with this number, and after omitted ones that follow it.
+    pub(super) fn index_after(&self, number: u64) -> u64 {
+        let skip = |index, omitted: &u64| index + u64::from(*omitted <= index);
+        let index = self.first_index.map(|first| first + number);
+        index.map_or(0, |index| self.omitted.iter().fold(index, skip))
+    }
+
+    /// Records an entry or a receipt. Returns whether it is new (E4.1).
+    pub(super) fn record(&mut self, envelope: &Envelope) -> bool {
+        let id = envelope.id;
+        let known = self.highest.iter().rposition(|it| it.server == id.server);
+        // E4.1
+        if known.is_some_and(|at| id.number <= self.highest[at].number) {
+            return false;
+        }
+        if let Some(at) = known.or((self.highest.len() == SERVERS_MAX).then_some(0)) {
+            self.highest.remove(at);
+        }
+        self.highest.push_back(id);
+        envelope.sent.is_none_or(|sent| self.sent.insert(sent))
+    }
+}
+
+/// The `sent` of recent entries, as runs of consecutive numbers: from the first to the last number.
+/// So a sender that repeats a long series after a crash is recognised.
+#[derive(Clone, Debug, Default)]
+struct RecentSent {
+    recent: BTreeMap<Sent, u64>,
+    /// Replaced by `recent` when that is full.
+    older: BTreeMap<Sent, u64>,
+}
+
+impl RecentSent {
+    /// Returns whether it is new.
+    fn insert(&mut self, sent: Sent) -> bool {
+        let number = sent.number.get();
+        let is_in = |runs: &BTreeMap<Sent, u64>| {
+            let run = runs.range(..=sent).next_back();
+            run.is_some_and(|(first, last)| first.sender == sent.sender && number <= *last)
+        };
+        // E4.1
+        if is_in(&self.recent) || is_in(&self.older) {
+            return false;
+        }
+        match self.recent.range_mut(..=sent).next_back() {
+            Some((first, last)) if first.sender == sent.sender && *last + 1 == number => *last += 1,
+            Some(_) | None => {
+                if self.recent.len() == RUNS {
+                    self.older = core::mem::take(&mut self.recent);
+                }
+                self.recent.insert(sent, number);
+            }
+        }
+        true
+    }
+}
+
+/// Servers whose highest number is remembered. Each start of a server is a new one.
+const SERVERS_MAX: usize = 1024;
+
+/// Runs of `sent` that are remembered at least.
+const RUNS: usize = 1000;

@@ -1,0 +1,125 @@
+//! Frames from a server with entries: its token, the answer to `sent`, receipts and entries (spec:
+//! E3, E4).
+
+use core::time::Duration;
+
+use super::entries::Entries;
+use super::session::Stage;
+use super::{Client, ClientAction, Goodbye, State};
+use crate::api::{Frame, Instant};
+use crate::wire::envelope::{self, Enveloped};
+use crate::wire::header;
+
+impl Client {
+    /// Reports whether the server has entries, that is whether its response to the upgrade had the
+    /// header `Mles-Entries: 1` (E1.2). Call this before each
+    /// [`ClientEvent::Opened`](super::ClientEvent::Opened), and [`server_marks`](Self::server_marks),
+    /// too.
+    pub fn server_has_entries(&mut self, has_entries: bool) {
+        self.server_has_entries = has_entries;
+    }
+
+    /// Makes the client keep what a server with entries has accepted in the last 10 s. If the
+    /// connection ends without a close frame, the server may have crashed before it stored them:
+    /// they are unconfirmed again, and the client sends those that the next server lacks. They take
+    /// up to [`ClientConfig::queue_bytes`](super::ClientConfig::queue_bytes) beside the queue.
+    pub fn resend_after_crash(&mut self) {
+        self.resends_after_crash = true;
+    }
+
+    /// Adds the members for entries to a header, if the server has them and they fit. Otherwise the
+    /// client loses count, and takes a new token (E4.4).
+    pub(super) fn ask_for_entries(&mut self, marked_header: Option<&Frame>) -> Option<Frame> {
+        let header = marked_header.filter(|_| self.server_has_entries && !self.has_bad_envelopes);
+        let first = self.queue.first();
+        let header = header.and_then(|it| self.entries.header(it, first, self.was_member));
+        if header.is_none() {
+            self.entries = Entries::new(&self.seed, self.next_conn, false); // E4.4
+        }
+        header
+    }
+
+    /// Handles a frame other than the mark, on a connection with entries.
+    pub(super) fn handle_enveloped(&mut self, now: Instant, frame: &Frame) {
+        let State::Open(session) = &mut self.state else {
+            return;
+        };
+        match (session.stage, envelope::split(frame)) {
+            (Stage::AwaitToken, _) if frame.payload == self.entries.token => {
+                session.stage = Stage::AwaitAnswer;
+            }
+            (Stage::AwaitAnswer, Some(Enveloped::Answer { accepted, gap })) => {
+                session.stage = Stage::Entries;
+                let first_new = session.first_new;
+                // Only earlier connections count: this one has not sent what K could cover.
+                self.confirm_proved(now, self.entries.index_after(accepted).min(first_new)); // E4.2
+                let resent = first_new.saturating_sub(self.queue.first());
+                let resent = if self.entries.has_sent() { resent } else { 0 };
+                if let Some(replay) = self.state.replay() {
+                    replay.answer(gap, resent);
+                }
+            }
+            (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {
+                self.entries.record(&envelope);
+                let written = session.next_to_write;
+                if session.replay.is_none() {
+                    self.failed_attempts = 0; // The connection works.
+                }
+                self.confirm_proved(now, self.entries.index_after(accepted).min(written)); // E4.3
+            }
+            (Stage::Entries, Some(Enveloped::Entry { envelope, frame })) => {
+                if self.entries.record(&envelope) {
+                    let is_join = header::announces(&frame, &envelope.uid, &self.config.channel);
+                    let joined = is_join.then(|| envelope.uid.clone());
+                    self.handle_message(now, frame, joined, Some(envelope));
+                }
+            }
+            // A later version may have more to say.
+            (Stage::Entries, Some(Enveloped::Answer { .. })) => {}
+            _ => {
+                self.has_bad_envelopes = true;
+                let conn = session.conn;
+                self.emit(ClientAction::Drop { conn });
+                self.handle_closed(now, Goodbye::Lost);
+            }
+        }
+    }
+
+    /// Confirms the messages before `index`, which the server is known to have accepted.
+    pub(super) fn confirm_proved(&mut self, now: Instant, index: u64) {
+        let State::Open(session) = &mut self.state else {
+            return;
+        };
+        while session
+            .written
+            .front()
+            .is_some_and(|(end, _)| *end <= index)
+        {
+            session.written.pop_front();
+        }
+        if self.proved_until >= session.first_written {
+            self.proved_until = self.proved_until.max(index);
+        }
+        if self.resends_after_crash && session.stage != Stage::Bare {
+            self.queue
+                .confirm_and_keep(index, now, self.config.queue_bytes);
+            self.queue.release_kept(now, STORED_AFTER);
+        }
+        self.confirm(index);
+        self.entries.forget_before(self.queue.first_kept());
+    }
+
+    /// At the end of a connection, makes kept messages unconfirmed again if the server may have
+    /// lost them. It was alive at `last_heard`.
+    pub(super) fn settle_kept(&mut self, how: Goodbye, last_heard: Instant) {
+        match how {
+            Goodbye::Lost => self.queue.release_kept(last_heard, STORED_AFTER),
+            Goodbye::Close(_) => self.queue.release_all_kept(),
+        }
+        self.queue.unconfirm_kept();
+        self.proved_until = self.proved_until.min(self.queue.first());
+    }
+}
+
+/// Time after which a server has stored what it has accepted.
+const STORED_AFTER: Duration = Duration::from_secs(10);

@@ -1,0 +1,144 @@
+//! The numbers of a session's messages, and their receipts (spec: E3).
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::num::NonZeroU64;
+
+use super::{DeliveryState, Sessions};
+use crate::api::{Action, ConnId, GroupId, NodeId, Record, Seed, Sent};
+use crate::channel::Channel;
+use crate::context::Context;
+use crate::wire::envelope::{self, Request};
+
+/// Counts the messages of a session with a token.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Numbering {
+    /// The hash of the token, if the header has `sent` (E3.3).
+    sender: Option<u64>,
+    /// Messages before the session: `sent` of the header, and K once `is_base_final` (E3.2).
+    base: u64,
+    is_base_final: bool,
+    /// Messages of the session.
+    count: u64,
+    /// The sequence numbers of those that it sent while it waits for history.
+    pub(super) during_wait: Vec<u64>,
+}
+
+impl Numbering {
+    pub(super) fn new(request: &Request) -> Self {
+        Self {
+            sender: request.sent.map(|_| envelope::sender(&request.token)),
+            base: request.sent.unwrap_or(0),
+            is_base_final: false,
+            count: 0,
+            during_wait: Vec::new(),
+        }
+    }
+
+    /// K of E3.2. The first call decides it.
+    pub(super) fn base(&mut self, seed: &Seed, channel: &Channel, ended: &EndedSenders) -> u64 {
+        if !core::mem::replace(&mut self.is_base_final, true)
+            && let Some(sender) = self.sender
+        {
+            let numbers = channel.known_entries().filter_map(|it| it.sent?.of(sender));
+            let numbers = numbers.chain(ended.last_number(seed, &channel.name, sender));
+            self.base = numbers.fold(self.base, u64::max); // E3.2
+        }
+        self.base
+    }
+
+    /// Counts a message. Returns what its entry gets.
+    pub(super) fn count(
+        &mut self,
+        cx: &Context,
+        group: GroupId,
+        ended: &EndedSenders,
+    ) -> Option<Sent> {
+        self.count += 1;
+        let sender = self.sender?;
+        let base = self.base(&cx.seed, cx.channels.get(group)?, ended);
+        let number = NonZeroU64::new(base + self.count)?;
+        Some(Sent { sender, number })
+    }
+
+    /// The number of an entry in a replay, if it is a message of this client. `node` is this node.
+    pub(super) fn number_of(&self, record: &Record, node: NodeId) -> Option<u64> {
+        if let Some(sender) = self.sender {
+            return record.sent?.of(sender);
+        }
+        let index = self.during_wait.binary_search(&record.seq).ok()?;
+        (record.origin == node).then_some(index as u64 + 1)
+    }
+}
+
+impl Sessions {
+    /// The member with a token whose message this is: `from`, if it came from a session, or one that
+    /// has sent it to another server (E3.4).
+    pub(crate) fn author_with_token(
+        &self,
+        cx: &Context,
+        group: GroupId,
+        from: Option<ConnId>,
+        record: &Record,
+    ) -> Option<ConnId> {
+        let conn = from.or_else(|| cx.channels.get(group)?.members.get(&record.uid).copied())?;
+        let numbering = self.session(conn)?.numbering.as_ref()?;
+        let has_its_sender = record
+            .sent
+            .is_some_and(|sent| Some(sent.sender) == numbering.sender);
+        (from.is_some() || has_its_sender).then_some(conn) // E3.4
+    }
+
+    /// Tells its author that a message was accepted, now or in the replay (E3.1).
+    pub(crate) fn send_receipt(&mut self, cx: &mut Context, conn: ConnId, record: &Record) {
+        let Some(session) = self.session_mut(conn) else {
+            return;
+        };
+        let Some(numbering) = &mut session.numbering else {
+            return;
+        };
+        match session.delivery {
+            DeliveryState::Live | DeliveryState::Replaying { .. } => {
+                let number = record
+                    .sent
+                    .map_or(numbering.count, |sent| sent.number.get());
+                let frames = envelope::receipt(record, number).into();
+                cx.out.emit(Action::Send { conn, frames });
+            }
+            DeliveryState::AwaitHistory(_) => numbering.during_wait.push(record.seq),
+            DeliveryState::Lagging => {}
+        }
+    }
+}
+
+/// The last numbers of sessions that have ended lately, by a keyed hash of channel and sender (E3.5).
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct EndedSenders {
+    recent: BTreeMap<u64, u64>,
+    /// Replaced by `recent` when that is full.
+    older: BTreeMap<u64, u64>,
+}
+
+impl EndedSenders {
+    pub(super) fn remember(&mut self, cx: &Context, channel: &str, numbering: &Numbering) {
+        let Some(sender) = numbering.sender.filter(|_| numbering.count > 0) else {
+            return;
+        };
+        if self.recent.len() == ENDED_SENDERS {
+            self.older = core::mem::take(&mut self.recent);
+        }
+        let last = self
+            .recent
+            .entry(cx.seed.block(channel, sender))
+            .or_default();
+        *last = (numbering.base + numbering.count).max(*last);
+    }
+
+    fn last_number(&self, seed: &Seed, channel: &str, sender: u64) -> Option<u64> {
+        let key = seed.block(channel, sender);
+        self.recent.get(&key).max(self.older.get(&key)).copied()
+    }
+}
+
+/// How many ended senders a node remembers at least. It keeps up to twice as many, in 0.5 MB.
+const ENDED_SENDERS: usize = 8192;

@@ -1,0 +1,175 @@
+//! Syntax of the extension for entries: members of the header, and envelopes (`spec/entries.md`).
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use core::fmt::Write;
+
+use crate::api::limits::NUMBER_MAX;
+use crate::api::{EntryId, Frame, Name, Record, Sent};
+use crate::wire::json::{self, Value};
+
+/// Bytes by which a frame with an envelope may exceed the largest message.
+pub const ENVELOPE_MAX: usize = 8 << 10;
+
+/// What a server says about a message (E1.4).
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Envelope {
+    /// The name under which the sender has joined.
+    pub uid: Name,
+    /// When the message was accepted, in microseconds since 1970.
+    pub ts: u64,
+    /// The id of the message on its channel.
+    pub id: EntryId,
+    /// The number that the sender has for it (E3.3).
+    pub sent: Option<Sent>,
+}
+
+/// A frame to a session with a token (E1.3).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Enveloped {
+    /// The answer to `sent` in the header (E3.2).
+    Answer {
+        /// How many messages of the client the server has accepted.
+        accepted: u64,
+        /// Whether messages may be missing before the replay (E2.2).
+        gap: bool,
+    },
+    /// A message of the client was accepted (E3.1).
+    Receipt {
+        /// Describes the message.
+        envelope: Envelope,
+        /// Its number among those of the client.
+        accepted: u64,
+    },
+    /// A message or an announcement.
+    Entry {
+        /// Describes it.
+        envelope: Envelope,
+        /// The frame as it was sent.
+        frame: Frame,
+    },
+}
+
+/// Splits a frame; `None` if it has no valid envelope. The payload is not copied.
+#[must_use]
+pub fn split(frame: &Frame) -> Option<Enveloped> {
+    let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
+    let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
+    let names = ["uid", "ts", "at", "sent", "accepted", "gap"];
+    let [uid, ts, at, sent, accepted, gap] = json::members(line, names).ok()?;
+    let Some(at) = at else {
+        let (accepted, gap) = (accepted?.into_number()?, gap == Some(Value::Bool(true)));
+        return Some(Enveloped::Answer { accepted, gap });
+    };
+    let envelope = Envelope {
+        uid: uid?.into_string()?.into(),
+        ts: ts?.into_number()?,
+        id: EntryId::parse(&at.into_string()?)?,
+        sent: parse_sent(sent),
+    };
+    if let Some(accepted) = accepted {
+        let accepted = accepted.into_number()?;
+        return Some(Enveloped::Receipt { envelope, accepted });
+    }
+    let (kind, payload) = (frame.kind, frame.payload.slice(end + 1..));
+    let frame = Frame { kind, payload };
+    Some(Enveloped::Entry { envelope, frame })
+}
+
+/// The member `sent` of an envelope or of a message on a link. Other forms are ignored (E3.6).
+pub(crate) fn parse_sent(member: Option<Value<'_>>) -> Option<Sent> {
+    Sent::parse(&member?.into_string()?)
+}
+
+/// The SENDER of a token: the first 64 bits of its SHA-256.
+#[must_use]
+pub fn sender(token: &str) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = hmac_sha256::Hash::hash(token.as_bytes());
+    u64::from_be_bytes([a, b, c, d, e, f, g, h])
+}
+
+/// An entry with its envelope (E1.3).
+pub(crate) fn entry(record: &Record) -> Frame {
+    let mut line = start(record, record.frame.payload.len());
+    if let Some(sent) = record.sent {
+        _ = write!(line, r#","sent":"{sent}""#); // E3.3
+    }
+    line.push_str("}\n");
+    let mut bytes = line.into_bytes();
+    bytes.extend_from_slice(&record.frame.payload);
+    let (kind, payload) = (record.frame.kind, bytes.into());
+    Frame { kind, payload }
+}
+
+/// The receipt for an entry that is message number `accepted` of its sender (E3.1).
+pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
+    let mut line = start(record, 0);
+    _ = writeln!(line, r#","accepted":{accepted}}}"#);
+    Frame::text(line)
+}
+
+/// The answer to `sent` in a header (E3.2, E2.2).
+pub(crate) fn answer(accepted: u64, gap: bool) -> Frame {
+    let gap = if gap { r#","gap":true"# } else { "" };
+    Frame::text(format!("{{\"accepted\":{accepted}{gap}}}\n"))
+}
+
+/// The members that all envelopes of entries have, in a buffer with room for the payload (E1.4).
+fn start(record: &Record, payload: usize) -> String {
+    let mut line = String::with_capacity(USUAL_LENGTH + record.uid.len() + payload);
+    line.push_str(r#"{"uid":""#);
+    json::escape(&record.uid, &mut line);
+    _ = write!(line, r#"","ts":{},"at":"{}""#, record.ts, record.id());
+    line
+}
+
+/// Bytes of an envelope without its uid, unless numbers have more than ten digits.
+const USUAL_LENGTH: usize = 101;
+
+/// What a header with a token asks for (E1.1).
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Request {
+    pub(crate) token: String,
+    pub(crate) since: Option<Since>,
+    /// How many messages under the token are known to be accepted (E3.2).
+    pub(crate) sent: Option<u64>,
+}
+
+impl Request {
+    /// From the members `entries`, `since` and `sent`. Those of other types are ignored.
+    pub(crate) fn parse([entries, since, sent]: [Option<Value<'_>>; 3]) -> Option<Self> {
+        let token = entries?.into_string()?;
+        let since = match since {
+            Some(Value::Text(text)) => Some(Since::parse(text.bytes())),
+            Some(Value::Bool(_) | Value::Other(_)) | None => None,
+        };
+        // The limit leaves room to count on.
+        let sent = sent.and_then(Value::into_number);
+        let sent = sent.filter(|sent| *sent < NUMBER_MAX / 2);
+        Some(Self { token, since, sent })
+    }
+}
+
+/// The highest number that a client has of each server (E2.1).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Since(BTreeMap<u64, u64>);
+
+impl Since {
+    fn parse(text: &[u8]) -> Self {
+        let words = text.split(|byte| *byte == b' ');
+        let mut highest = BTreeMap::new();
+        for id in words.filter_map(|word| EntryId::parse(core::str::from_utf8(word).ok()?)) {
+            let number = highest.entry(id.server).or_default();
+            *number = id.number.max(*number);
+        }
+        Self(highest)
+    }
+
+    /// Whether the client has this entry.
+    pub(crate) fn covers(&self, id: EntryId) -> bool {
+        let highest = self.0.get(&id.server);
+        highest.is_some_and(|highest| id.number <= *highest)
+    }
+}

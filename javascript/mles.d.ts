@@ -20,10 +20,10 @@ export type Status = 'idle' | 'connecting' | 'joined' | 'waiting' | 'closed' | '
 
 /**
  * - `pending`: waits for a connection
- * - `sent`: handed to a connection. The server acknowledges no message: `unsure` has those that may still be lost
- * - `checking`: its connection was lost, or does not pass a test; the end of the test or the next replay will tell
+ * - `sent`: handed to a connection. `unsure` has those that may still be lost. With entries, `accepted` tells of its arrival
+ * - `checking`: its connection was lost, or does not pass a test; the end of the test or the next connection will tell
  *   whether it arrived
- * - `doubt`: the replay could not tell; resend() sends it again
+ * - `doubt`: the replay could not tell, or the client has given up; resend() sends it again
  * - `large`: larger than the server takes
  */
 export type Sending = 'pending' | 'sent' | 'checking' | 'doubt' | 'large';
@@ -34,20 +34,40 @@ export interface Message {
   /** In bytes. */
   readonly size: number;
   readonly state: Sending;
+  /** A server with entries has confirmed it. */
+  readonly accepted: boolean;
+  /** Of its entry, once it is accepted. Undefined if the receipt is lost, for example because the history has evicted it. */
+  readonly id?: string;
+  /** When the server accepted it, in ms of Unix time. Defined together with `id`. */
+  readonly time?: number;
 }
 
-export interface MessageEvent extends Event {
+/** What a server with entries tells about a message or a join. Both are undefined on other servers. */
+export interface Entry {
+  /** Such as `4f1c09ab77e2.813`. It is the same for all members, on every server of a network. */
+  readonly id?: string;
+  /** When the server accepted it, in ms of Unix time. */
+  readonly time?: number;
+}
+
+export interface MessageEvent extends Event, Entry {
   readonly data: string | Uint8Array;
   readonly when: When;
+  /** The name under which the sender joined, or the address (`wss://…`) of a bridged server. Undefined without entries. */
+  readonly uid?: string;
 }
 
-export interface JoinEvent extends Event {
+export interface JoinEvent extends Event, Entry {
   readonly name: string;
   readonly when: When;
 }
 
+export interface AcceptedEvent extends Event {
+  readonly message: Message;
+}
+
 export interface LiveEvent extends Event {
-  /** The number of frames in the history. */
+  /** The number of frames in the replay. After a reconnect with entries, that has only the new ones. */
   readonly count: number;
 }
 
@@ -79,6 +99,10 @@ export interface Events {
   status: StatusEvent;
   /** The state of an own message has changed. */
   sending: SendingEvent;
+  /** A server with entries has accepted an own message. */
+  accepted: AcceptedEvent;
+  /** After a reconnect with entries, before the missed messages: the history may have evicted some of them. */
+  gap: Event;
 }
 
 export interface Options {
@@ -88,7 +112,7 @@ export interface Options {
   key?: string;
   /**
    * Whether the server marks the end of the history (`Mles-Live: 1`). Without a mark, a short pause ends it. Default: the client
-   * finds out, at once with the package 'ws', and else after 10 s or more.
+   * finds out, at once with the package 'ws', and else after 8 s or more.
    */
   marked?: boolean;
   /** Whether to try again if the first connection fails. Default: true. */
@@ -120,13 +144,15 @@ export class Client extends EventTarget {
   readonly status: Status;
   /** Whether the history is over. */
   readonly live: boolean;
-  /** Who was announced on the channel, and this client. */
+  /** Whether the last server that has answered has entries: senders, times, ids and receipts. */
+  readonly hasEntries: boolean;
+  /** Who was announced on the channel or is the `uid` of a message, and this client. */
   readonly names: Set<string>;
   /** The largest message that the server is known to take. */
   readonly maxBytes: number;
   /** Messages that wait for a connection. */
   readonly unsent: Message[];
-  /** Messages that may not have arrived: nothing was received since, or the next replay will tell. */
+  /** Messages that may not have arrived: they have no receipt, nothing was received since, or the next replay will tell. */
   readonly unsure: Message[];
   /** Connects now. Replaces the connection if there is one. */
   connect(): void;
@@ -158,7 +184,9 @@ export type ListenerOptions = boolean | { once?: boolean; signal?: AbortSignal }
 // For clients that speak the protocol themselves.
 
 /** The first frame of a session. `live` is the text that the server sends after the history. */
-export function headerOf(header: { name: string; channel: string; key?: string; live?: string }): string;
+export function headerOf(header: {
+  name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number;
+}): string;
 export function authOf(name: string, channel: string, key?: string): string;
 export function siphash24(bytes: Uint8Array): bigint;
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 //
 // A client for Mles servers, for browsers and Node.js. README.md beside this file has an example, mles.d.ts the types.
-// Ids such as J2.7 are clauses of spec/client.md.
+// Ids such as J2.7 are clauses of spec/client.md, and those with E of spec/entries.md.
+//
+// The file has four parts: the protocol, entries, the client, and guessing. Only servers without entries need the last one.
 
 const CONNECT_MS = 15_000; // from connect() to an open WebSocket
 const STABLE_MS = 10_000; // after so long a connection counts as a success, and the backoff starts again
 const RETRY_MAX_MS = 30_000;
 const TAKEN_MAX = 2; // tries after 4002, while the server may still have this client's lost session
-const CLEAN_FLIGHT_MS = 2_000; // what was sent later than this before a close frame may not have arrived,
-const LOST_FLIGHT_MS = 5_000; // and later than this before the last frame received on a connection that was lost
 const WATCH_MS = 10_000; // between two looks at a connection
 const SLEPT_MS = 90_000; // a look that is so late follows a sleep; browsers delay those of hidden pages by up to 60 s
 const HIDDEN_MS = 20_000; // a page that was hidden for longer tests its connection
@@ -20,23 +20,16 @@ const LATE_MS = 2_000; // a test that takes longer makes what was sent doubtful
 const INCUMBENT_MS = 5_000; // the server gives the older of two connections to answer (J1.3)
 const ANSWER_MS = 10_000; // for the server to answer the header of a probe
 const CONSENT_MS = 1_000; // without an answer to the header, after which the server has let this client in, or soon will
-const CLOSE_MS = 15_000; // for the server to answer a close frame
+const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
 const CLOSES_MAX = 3; // close frames without an answer
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
-const RESEND_MAX = 1024 * 1024; // bytes; a history may not have kept what is larger
-const SEEN_MAX = 100_000; // frames remembered
-const LARGE = 512; // characters or bytes, above which a history may lose a message before older ones (M3.12)
-const HELD_MAX = 1024 * 1024; // characters and bytes of a history that wait for its end
-const RUN = 6; // messages in the same order that show where a history overlaps what is known
-const [NEIGHBOURS, REACH] = [3, 12]; // messages on each side that decide about one, and how far away they may be
-const NEAR = 64; // how far messages change places in a network
 const NAMES_MAX = 5000;
 
 /** When the history is taken to be over without a mark (J2.7): after a pause, at most so long after the opening. */
 const PAUSE = {
   proven: { first: 60_000, pause: 60_000, most: 600_000 }, // ms; the server certainly sends one
-  marked: { first: 10_000, pause: 10_000, most: 60_000 }, // the server should have sent one
+  marked: { first: 8_000, pause: 10_000, most: 60_000 }, // the server should have sent one; J1.2 and W1.1 can take 7 s
   unmarked: { first: 2_000, pause: 250, most: 2_000 }, // the server sends none
 };
 
@@ -78,8 +71,9 @@ export function authOf(name, channel, key = '') {
 }
 
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
-export function headerOf({ name, channel, key = '', live }) {
-  return JSON.stringify({ uid: name, channel, auth: key === '' ? undefined : authOf(name, channel, key), live });
+export function headerOf({ name, channel, key = '', live, entries, since, sent }) {
+  const auth = key === '' ? undefined : authOf(name, channel, key);
+  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent });
 }
 
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
@@ -103,7 +97,7 @@ export function parseAnnouncement(text, channel) {
 }
 
 /** 128 random bits: no member can guess them and send the same text. */
-function newMark() {
+function newSecret() {
   return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
@@ -162,7 +156,795 @@ export function retryDelay(tries, random) {
   return Math.min(RETRY_MAX_MS, 1000 * 2 ** tries) * (0.5 + random / 2);
 }
 
-// --- Recognising a replay (J2.6) ---
+// --- Entries ---
+
+const SERVERS_MAX = 1000; // whose highest number is remembered
+const SENT_MAX = 1000; // values of `sent` that are remembered (E4.1)
+
+const isWhole = (value) => Number.isSafeInteger(value) && value >= 0;
+
+/** The envelope of a frame, and its payload (E1.3). The envelope is empty if the frame has none. */
+function splitFrame(frame) {
+  const isText = typeof frame === 'string';
+  const end = frame.indexOf(isText ? '\n' : 10);
+  const line = frame.slice(0, Math.max(0, end));
+  try {
+    return [JSON.parse(isText ? line : new TextDecoder().decode(line)) ?? {}, frame.slice(end + 1)];
+  } catch {
+    return [{}];
+  }
+}
+
+/** The entry or the receipt in a frame, or null if its envelope is malformed (E1.4, E1.5). */
+function parseEntry(frame) {
+  const [{ uid, ts, at: id, sent, accepted }, data] = splitFrame(frame);
+  const [, server, digits] = /^([0-9a-f]{12})\.(\d{1,16})$/.exec(typeof id === 'string' ? id : '') ?? [];
+  const number = Number(digits);
+  if (typeof uid !== 'string' || !isWhole(ts) || !isWhole(number) || !(accepted === undefined || isWhole(accepted))) return null;
+  return { data, uid, time: Math.floor(ts / 1000), id, server, number, sent, accepted };
+}
+
+/** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. */
+function setNewest(map, key, value, most) {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size > most) map.delete(map.keys().next().value);
+}
+
+/** What a client has received: enough to drop duplicates and to resume. */
+class Received {
+  #highest = new Map(); // SERVER -> NUMBER; the server that was silent for the longest time is first
+  #sent = new Map(); // its keys are the last values of `sent`
+
+  /** Notes an entry or a receipt. Returns false for a duplicate (E4.1). */
+  add({ server, number, sent }) {
+    if (number <= (this.#highest.get(server) ?? 0)) return false;
+    setNewest(this.#highest, server, number, SERVERS_MAX);
+    if (typeof sent !== 'string' || !/^[0-9a-f]{16}\.\d{1,16}$/.test(sent)) return true;
+    const isNew = !this.#sent.has(sent);
+    setNewest(this.#sent, sent, true, SENT_MAX);
+    return isNew;
+  }
+
+  /** The value of `since`, in at most `room` bytes (E4.5). */
+  since(room) {
+    const ids = [...this.#highest].map(([server, number]) => `${server}.${number}`).reverse().join(' ');
+    return ids.slice(0, Math.max(0, `${ids} `.lastIndexOf(' ', room)));
+  }
+}
+
+/** The own messages under one token. The server numbers them by counting, and so does this class. */
+class Outgoing {
+  token = newSecret(); // E4.4; null if the server's count can't be trusted
+  accepted = 0; // how many messages the server is known to have accepted
+  unconfirmed = []; // messages that were sent and have no receipt, in the order of their numbers
+  #confirmed = 0; // the number of the message before these
+
+  /**
+   * Takes the K of a new connection (E3.2), on which the last `early` messages were sent already. Returns the messages to send
+   * again (E4.2), or null if K is impossible.
+   */
+  resume(k, early) {
+    const before = this.#confirmed + this.unconfirmed.length - early;
+    if (!isWhole(k) || k < this.accepted || k > before) return null;
+    this.accepted = k;
+    return this.unconfirmed.splice(k - this.#confirmed, before - k);
+  }
+
+  /** Returns the messages up to a number. The receipt of another server may be ahead: it confirms only what was sent (E4.3). */
+  confirm(number, receipt = {}) {
+    const messages = this.unconfirmed.splice(0, Math.max(0, number - this.#confirmed));
+    this.#confirmed += messages.length;
+    this.accepted = Math.max(this.accepted, this.#confirmed);
+    for (const message of messages) message.accepted = true;
+    if (messages.length > 0 && this.#confirmed === number) Object.assign(messages.at(-1), { id: receipt.id, time: receipt.time });
+    return messages;
+  }
+
+  /** Takes out messages that the server has refused. They use no number. */
+  withdraw(messages) {
+    const refused = new Set(messages);
+    this.unconfirmed = this.unconfirmed.filter((message) => !refused.has(message));
+  }
+}
+
+// --- The client ---
+
+/** An event with members of its own. */
+class ClientEvent extends Event {
+  constructor(type, members) {
+    super(type);
+    Object.assign(this, members);
+  }
+}
+
+const CLOCK = {
+  now: () => performance.now(),
+  date: () => Date.now(), // goes on while the device sleeps
+  after(ms, run) {
+    const timer = setTimeout(run, ms);
+    return () => clearTimeout(timer);
+  },
+  random: Math.random,
+  /** Whether anything answers at the address of a WebSocket. */
+  async reach(url) {
+    try {
+      const { href } = new URL('healthz', new URL(url, globalThis.location?.href).href.replace(/^ws/, 'http'));
+      await fetch(href, { mode: 'no-cors', cache: 'no-store' });
+      return true;
+    } catch {
+      return false;
+    }
+  },
+};
+
+function end(link) {
+  for (const cancel of Object.values(link.timers)) cancel();
+  link.socket.close(1000);
+}
+
+/**
+ * A name on a channel, over as many connections as it takes. README.md describes its events and the states of a
+ * message; mles.d.ts has the types.
+ */
+export class Client extends EventTarget {
+  status = 'idle';
+  live = false; // the history is over
+  hasEntries = false; // the last server that has answered
+  names = new Set(); // announced on the channel or named by an envelope, and the own one
+  maxBytes = MESSAGE_MAX; // of a message, as far as is known
+
+  #marked; // the server marks the end of the history (J2.8)
+  #proven; // that is certain
+  #retryFirst;
+  #WebSocket;
+  #clock;
+  #member = false; // has been one
+  #hasBegun = false; // a history has begun to arrive
+  #returning = false; // it had before the present connection
+  #pending = []; // own messages that no connection has taken
+  #outgoing = new Outgoing();
+  #received = null; // a Received, from the first server with entries on
+  #guesser = new Guesser();
+  #tries = 0; // since a connection lasted
+  #dials = 0;
+  #lost = 0; // own messages whose state is `doubt` or `large`
+  #finishing = null; // { promise, resolve, reject } of finish()
+  #closes = 0; // close frames without an answer
+  #taken = 0; // tries after 4002
+  #link = null; // the present connection
+  #probe = null; // a second connection, which tests the present one
+  #silence = SILENCE_MS;
+  #hidden = null; // since when the page is, by the clock's date
+  #listening = null; // ends it
+  #cancelRetry = () => {};
+
+  constructor(url, { name, channel, key = '', marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK } = {}) {
+    super();
+    const fault = faultOf({ name, channel, key });
+    if (fault !== '') throw new TypeError(fault);
+    if (typeof WebSocket !== 'function') {
+      throw new TypeError("There is no WebSocket here: give a class as the option `WebSocket`, such as that of the package 'ws'.");
+    }
+    this.url = addressOf(String(url));
+    this.name = name;
+    this.channel = channel;
+    this.key = key;
+    this.#marked = marked ?? true;
+    this.#proven = marked ?? false;
+    this.#retryFirst = retryFirst;
+    this.#WebSocket = WebSocket;
+    this.#clock = { ...CLOCK, ...clock };
+    this.names.add(name);
+  }
+
+  /** Messages that wait for a connection, oldest first. */
+  get unsent() {
+    return [...this.#pending];
+  }
+
+  /** Messages that would be lost if the connection were dead. */
+  get unsure() {
+    const unproven = this.#link?.mode === 'plain' ? unprovenOn(this.#link) : [];
+    return [...this.#guesser.doubtful, ...this.#outgoing.unconfirmed, ...unproven];
+  }
+
+  // Connecting
+
+  /** Connects now. Replaces the connection if there is one. */
+  connect() {
+    const old = this.#link;
+    this.#drop();
+    this.#listen();
+    if (old !== null) {
+      this.#settle(old);
+      if (this.status === 'idle') return; // a listener has closed it
+    }
+    this.#use(this.#dial());
+  }
+
+  /** Leaves the channel at once. No event follows. What was sent just before may be lost: finish() waits for it. */
+  close() {
+    this.#drop();
+    this.#listening?.abort();
+    this.#listening = null;
+    this.status = 'idle';
+    this.#finished('The client was closed before everything had arrived.');
+  }
+
+  /**
+   * Sends what waits, and leaves the channel when the server has accepted everything. While the server cannot be reached,
+   * the client goes on trying. The promise is rejected if something has not arrived, or may not have.
+   */
+  finish() {
+    if (this.#finishing !== null) return this.#finishing.promise;
+    const promise = new Promise((resolve, reject) => { this.#finishing = { resolve, reject }; });
+    this.#finishing.promise = promise;
+    this.#closes = 0;
+    this.#leave();
+    return promise;
+  }
+
+  /** Goes on with finish(): closes the connection when everything is sent. The server's answer is the proof (X1.4). */
+  #leave(awaitsReceipts = true) {
+    const link = this.#link;
+    if (this.#finishing === null || link?.closing) return;
+    const hasUnconfirmed = this.#outgoing.unconfirmed.length > 0;
+    if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
+      if (link === null && this.status !== 'waiting') this.connect();
+    } else if (hasUnconfirmed && link.mode === 'entries' && awaitsReceipts) { // a close frame would drop them (X1.5)
+      link.timers.receipts ??= this.#clock.after(CLOSE_MS, () => this.#leave(false));
+    } else if (link?.joined) {
+      this.#endTest(link);
+      link.closing = true;
+      link.timers.close = this.#clock.after(CLOSE_MS, () => this.#closed(link, 1006, '', false));
+      link.socket.close(1000);
+    } else {
+      this.#succeed();
+    }
+  }
+
+  #succeed() {
+    if (this.#lost > 0) this.#finished(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
+    this.#finishing?.resolve();
+    this.#finishing = null;
+    this.close();
+  }
+
+  /** Rejects the promise of finish(), if it was called. */
+  #finished(text, code) {
+    this.#finishing?.reject(Object.assign(new Error(text), { code }));
+    this.#finishing = null;
+  }
+
+  /** Closes the connection and connects again after the usual delay, or when connect() is called before. */
+  interrupt() {
+    if (this.#link !== null) this.#closed(this.#link, 1001, '', false);
+  }
+
+  /**
+   * Tests the connection, and replaces it if it is dead. A WebSocket does not show the server's pings. So a second one, the
+   * probe, joins under the same name: the server refuses it if the first one answers a ping (J1.3), and else accepts it.
+   */
+  check() {
+    const link = this.#link;
+    if (!link?.joined || link.closing || link.test !== null) return;
+    const test = { isLate: false };
+    link.test = test;
+    link.timers.late = this.#clock.after(LATE_MS, () => {
+      test.isLate = true;
+      for (const message of unprovenOn(link)) this.#setState(message, 'checking');
+    });
+    this.#probe = this.#dial();
+  }
+
+  /** A test is over, or the connection is. */
+  #endTest(link) {
+    this.#endProbe();
+    if (link.test === null) return;
+    link.timers.late();
+    link.test = null;
+    for (const { message } of [...link.sent]) if (message.state === 'checking') this.#setState(message, 'sent');
+  }
+
+  /** Opens a connection: the present one, or a probe. */
+  #dial() {
+    let { url } = this;
+    if (this.#tries > 0) { // Firefox delays an address that has failed, by up to a minute. To it, this is another one (T2.5).
+      this.#dials += 1;
+      url += `${url.includes('?') ? '&' : '?'}try=${this.#dials}`;
+    }
+    const socket = new this.#WebSocket(url, 'mles-websocket'); // T2.1
+    socket.binaryType = 'arraybuffer';
+    const link = {
+      socket, mark: newSecret(), dialed: this.#clock.now(), opened: null, heard: null, tested: -Infinity, proven: -Infinity,
+      test: null, frames: 0, joined: false, closing: false, cause: '', timers: {},
+      mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
+      mayHaveEntries: true,
+      token: null, // of its header, until the first frame
+      awaitsCount: false, // sends nothing before K (E4.2)
+      sent: [], // { message, at } of what may not have arrived
+    };
+    link.timers.connect = this.#clock.after(CONNECT_MS, () => this.#closed(link, 1006, '', false));
+    const current = (run) => (event) => { if (this.#link === link || this.#probe === link) run(event); };
+    socket.onopen = current(() => this.#opened(link));
+    socket.onmessage = current(({ data }) => this.#receive(link, typeof data === 'string' ? data : new Uint8Array(data)));
+    socket.onclose = current(({ code, reason, wasClean }) => this.#closed(link, code, String(reason), wasClean));
+    socket.onerror = ({ message = '' }) => { link.cause = message; }; // a close follows
+    socket.on?.('upgrade', ({ headers }) => { // the package 'ws' shows what the server has (J2.8, E1.2)
+      this.#marked = this.#proven = headers['mles-live'] === '1';
+      link.mayHaveEntries = headers['mles-entries'] === '1';
+    });
+    return link;
+  }
+
+  #use(link) {
+    this.#returning = this.#hasBegun;
+    this.#link = link;
+    this.live = false;
+    link.awaitsCount = this.#outgoing.unconfirmed.length > 0;
+    this.#guesser.begin(this.#returning && this.#marked);
+    this.#setStatus('connecting', {});
+  }
+
+  #opened(link) {
+    link.timers.connect();
+    link.opened = link.heard = this.#clock.now();
+    const { name, channel, key } = this;
+    const header = { name, channel, key, live: link.mark };
+    const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
+    link.token = members.entries ?? null;
+    link.socket.send(headerOf({ ...header, ...members }));
+    if (link === this.#probe) link.timers.answer = this.#clock.after(ANSWER_MS, () => this.#replace());
+    else this.#attend(link);
+  }
+
+  #attend(link) {
+    if (link.token === null) this.#withoutEntries(link);
+    const roundTrips = link.opened - link.dialed;
+    if (!this.#proven) link.timers.consent = this.#clock.after(Math.max(CONSENT_MS, roundTrips), () => this.#joined(link));
+    this.#awaitLive(link);
+    this.#watch(link);
+  }
+
+  // Whether the connection is alive
+
+  /** Looks at a connection now and then: nothing else tells that it is dead, or that the device has slept. */
+  #watch(link) {
+    const due = this.#clock.date() + WATCH_MS;
+    link.timers.watch = this.#clock.after(WATCH_MS, () => {
+      if (this.#clock.date() - due > SLEPT_MS) return this.connect();
+      const now = this.#clock.now();
+      const most = this.#hidden === null ? this.#silence : Math.max(this.#silence, SILENCE_HIDDEN_MS);
+      const isSilent = Math.max(link.heard, link.tested) <= now - most;
+      const asked = link.sent.find(({ at }) => at >= Math.max(link.heard, link.proven))?.at;
+      if (isSilent || (asked <= now - UNHEARD_MS && link.tested <= now - this.#silence)) this.check();
+      this.#watch(link);
+    });
+  }
+
+  /** The browser tells of the network, and whether the page is looked at. Node.js does not. */
+  #listen() {
+    if (this.#listening !== null) return;
+    this.#listening = new AbortController();
+    const { signal } = this.#listening;
+    this.#hidden = globalThis.document?.hidden ? this.#clock.date() : null;
+    const isOn = () => ['connecting', 'joined', 'waiting'].includes(this.status);
+    globalThis.addEventListener?.('online', () => isOn() && this.connect(), { signal });
+    globalThis.addEventListener?.('offline', () => this.check(), { signal }); // a server nearby may still be there
+    const network = globalThis.navigator?.connection; // of phones with Chromium
+    let type = network?.type;
+    network?.addEventListener?.('change', () => { // also when only the speed has
+      if (network.type !== type) this.check();
+      type = network.type;
+    }, { signal });
+    globalThis.document?.addEventListener('visibilitychange', () => {
+      const since = this.#hidden;
+      this.#hidden = document.hidden ? this.#clock.date() : null;
+      if (document.hidden) return;
+      if (this.status === 'waiting') this.connect();
+      else if (since !== null && this.#clock.date() - since > HIDDEN_MS) this.check();
+    }, { signal });
+  }
+
+  /** The server has accepted the probe: the present connection is dead, or leads to another server. */
+  #replace() {
+    const [link, probe] = [this.#link, this.#probe];
+    this.#probe = null;
+    probe.timers.answer();
+    // Where a name leads to several servers in turn, each probe may find another one.
+    if (this.#clock.now() - probe.opened >= INCUMBENT_MS) this.#silence = SILENCE_MS;
+    else this.#testLess();
+    this.#drop();
+    this.#settle(link);
+    this.#use(probe);
+    if (this.#link === probe) this.#attend(probe);
+  }
+
+  /** A test that says little is not repeated as soon. */
+  #testLess() {
+    this.#silence = Math.min(SILENCE_MAX_MS, this.#silence * 2);
+  }
+
+  /** The probe has ended. The present connection stays, unless nothing answers at the server's address. */
+  async #probed(probe, code) {
+    const link = this.#link;
+    const { test } = link;
+    this.#endProbe();
+    link.tested = this.#clock.now();
+    if (probe.opened === null) { // perhaps the server is full, and answers
+      const timeout = new Promise((resolve) => { link.timers.reach = this.#clock.after(CONNECT_MS, () => resolve(false)); });
+      const isThere = await Promise.race([this.#clock.reach(this.url), timeout]);
+      link.timers.reach();
+      if (this.#link !== link || link.test !== test) return;
+      if (!isThere) {
+        this.#testLess(); // a server with a limit for each address refuses probes in the same way
+        return this.connect();
+      }
+    } else if (code === 4002) {
+      this.#silence = SILENCE_MS;
+      if (link.tested - probe.opened < INCUMBENT_MS) link.proven = probe.opened; // a pong follows all that was sent before (J1.3)
+    }
+    this.#endTest(link);
+  }
+
+  #joined(link) {
+    if (link.joined) return;
+    link.joined = true;
+    this.#setStatus('joined', {});
+    this.#flush();
+  }
+
+  /** `cause` is a sentence, if this client has ended the connection for a fault. */
+  #closed(link, code, reason, clean, cause) {
+    if (link === this.#probe) return this.#probed(link, code);
+    if (link.closing && clean && code === 1000) {
+      this.#drop();
+      this.#give(this.#guesser.abort());
+      if (link.mode === 'entries') this.#confirm(link, Infinity);
+      else this.#withoutEntries(link);
+      return this.#leave();
+    }
+    this.#silence = SILENCE_MS; // connections do break here
+    this.#drop();
+    this.#settle(link, code, clean);
+    if (this.status === 'idle') return; // a listener has closed it
+    if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
+    let { retry, text } = explainClose(code);
+    text = cause ?? text;
+    if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
+    if (link.closing && (this.#closes += 1) === CLOSES_MAX) {
+      [retry, text] = [false, 'The server does not confirm the last messages.'];
+    }
+    if (code === 4002 && this.#member && this.#taken < TAKEN_MAX) {
+      this.#taken += 1;
+      retry = true;
+      text = 'The server still has the connection that was lost.';
+    }
+    if (!retry || !(this.#member || this.#retryFirst)) {
+      if (this.#outgoing.unconfirmed.length > 0) this.#loseCount([]); // the user decides what is sent again
+      this.#guesser.doubtful.splice(0).forEach((message) => this.#setState(message, 'doubt'));
+      this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text });
+      return this.#finished(text, code);
+    }
+    const delay = Math.round(retryDelay(this.#tries, this.#clock.random()));
+    this.#tries += 1;
+    this.#cancelRetry = this.#clock.after(delay, () => this.connect());
+    this.#setStatus('waiting', { code, reason, text, retryIn: delay });
+  }
+
+  /** Ends the connection and ignores what still comes from it. */
+  #drop() {
+    const link = this.#link;
+    this.#cancelRetry();
+    this.#endProbe();
+    this.#link = null;
+    if (link !== null) end(link);
+  }
+
+  #endProbe() {
+    const probe = this.#probe;
+    this.#probe = null;
+    if (probe !== null) end(probe);
+  }
+
+  // Receiving
+
+  #receive(link, frame) {
+    if (link === this.#probe) this.#replace();
+    if (this.#link !== link) return; // a listener has closed it
+    link.heard = this.#clock.now();
+    this.#member = true;
+    this.#endTest(link);
+    if (this.#link !== link) return;
+    const { token } = link;
+    link.token = null;
+    if (frame === token) return this.#withEntries(link, token);
+    if (link.mode === 'token') return this.#resume(link, frame);
+    if (link.mode === 'unknown') this.#withoutEntries(link);
+    this.#hasBegun = true;
+    if (frame === link.mark) {
+      link.mark = null;
+      this.#marked = this.#proven = true;
+      this.#joined(link);
+      if (this.#link === link) this.#give(this.#guesser.end());
+      return this.#endHistory(link);
+    }
+    link.frames += 1;
+    this.#joined(link);
+    if (this.#link !== link) return;
+    if (!this.live) this.#awaitLive(link);
+    if (link.mode === 'entries') this.#receiveEntry(link, frame);
+    else this.#take({ data: frame });
+  }
+
+  /** Takes a message or an announcement. An envelope allows only the announcement of its own uid (J3.8). */
+  #take({ data, uid, time, id }) {
+    const name = typeof data === 'string' ? parseAnnouncement(data, this.channel) : null;
+    const joiner = uid === undefined || uid === name ? name : null;
+    this.#give(this.#guesser.filter({ data, uid, time, id, joiner }));
+  }
+
+  #give(entries) {
+    const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
+    for (const { data, uid, time, id, joiner } of entries) {
+      if (joiner === null) {
+        if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
+        this.#emit('message', { data, when, uid, time, id });
+      } else if (this.#addName(joiner) || when !== 'missed') { // a known name that has joined meanwhile is not news
+        this.#emit('join', { name: joiner, when, time, id });
+      }
+      if (this.status === 'idle') return; // a listener has closed it
+    }
+  }
+
+  /** Returns whether the name is new. */
+  #addName(name) {
+    const isNew = !this.names.has(name);
+    this.names.add(name);
+    if (this.names.size > NAMES_MAX) this.names.delete([...this.names].find((other) => other !== this.name));
+    return isNew;
+  }
+
+  /** Without a mark, a pause ends the history. */
+  #awaitLive(link) {
+    link.timers.live?.();
+    const { first, pause, most } = PAUSE[this.#proven ? 'proven' : this.#marked ? 'marked' : 'unmarked'];
+    const end = Math.min(link.heard + (link.frames === 0 ? first : pause), link.opened + most);
+    link.timers.live = this.#clock.after(Math.max(0, end - this.#clock.now()), () => {
+      if (link.mode === 'token') return this.#distrust(link);
+      if (link.mode === 'unknown') this.#withoutEntries(link);
+      this.#marked = this.#proven = false; // until this server sends one
+      this.#member = this.#hasBegun = true;
+      this.#joined(link);
+      if (this.#link === link) this.#give(this.#guesser.cut());
+      this.#endHistory(link);
+    });
+  }
+
+  #endHistory(link) {
+    if (this.live || this.#link !== link) return;
+    this.live = true;
+    link.timers.live();
+    const { arrived, unknown, lost } = this.#guesser.judge();
+    this.#guesser.isNeeded = link.mode === 'plain';
+    arrived.forEach((message) => this.#setState(message, 'sent'));
+    unknown.forEach((message) => this.#setState(message, 'doubt'));
+    this.#requeue(lost);
+    this.#confirm(link, this.#outgoing.accepted); // the history has evicted their receipts
+    this.#emit('live', { count: link.frames });
+    this.#flush();
+  }
+
+  // Entries
+
+  /** What a header asks for (E1.1, E3.2, E4.5). Nothing if the names leave no room for it. */
+  #entriesMembers(header) {
+    const members = { entries: this.#outgoing.token, sent: this.#outgoing.accepted };
+    const room = HEADER_MAX - utf8(headerOf({ ...header, ...members, since: '' })).length;
+    if (members.entries === null || room < 0) return {};
+    return { ...members, since: this.#guesser.isNeeded ? undefined : this.#received?.since(room) };
+  }
+
+  /** The first frame is the token (E1.1). */
+  #withEntries(link, token) {
+    this.#marked = this.#proven = true; // E1.2
+    if (token !== this.#outgoing.token) return this.#closed(link, 1006, '', false, 'The server answered too late.');
+    link.mode = 'token';
+    this.hasEntries = true;
+    if (this.#received === null || this.#guesser.isNeeded) this.#received = new Received();
+    this.#awaitLive(link);
+  }
+
+  /** The second frame says how many messages the server has (E3.2), and whether the client may have missed some (E2.2). */
+  #resume(link, frame) {
+    const [{ accepted, at, gap }] = splitFrame(frame);
+    const lost = at === undefined ? this.#outgoing.resume(accepted, link.sent.length) : null;
+    if (lost === null) return this.#distrust(link);
+    link.mode = 'entries';
+    this.#requeue(lost);
+    link.awaitsCount = false;
+    if (this.#link === link) this.#joined(link);
+    if (this.#link === link && this.#returning && gap === true) this.#emit('gap', {});
+    this.#flush();
+  }
+
+  #receiveEntry(link, frame) {
+    const entry = parseEntry(frame);
+    if (entry === null) return this.#distrust(link);
+    const isNew = this.#received.add(entry);
+    if (entry.accepted !== undefined) {
+      this.#confirm(link, entry.accepted, entry);
+      this.#leave();
+    } else if (isNew) {
+      this.#take(entry);
+    }
+  }
+
+  /** The server has accepted the own messages up to a number. */
+  #confirm(link, number, receipt) {
+    const messages = this.#outgoing.confirm(number, receipt);
+    while (link.sent[0]?.message.accepted) link.sent.shift();
+    for (const message of messages) {
+      if (message.state !== 'sent') this.#setState(message, 'sent');
+      if (this.status !== 'idle') this.#emit('accepted', { message });
+    }
+  }
+
+  /** The server has broken the protocol. The next connection asks for no entries, so its replay has what was unreadable. */
+  #distrust(link) {
+    this.#outgoing.token = null;
+    this.#closed(link, 1006, '', false, 'The server sent a malformed envelope.');
+  }
+
+  /** The server has no entries, or was not asked for them (entries.md, section 8). */
+  #withoutEntries(link) {
+    Object.assign(link, { mode: 'plain', awaitsCount: false });
+    this.hasEntries = false;
+    this.#loseCount(link.sent);
+  }
+
+  /** Draws a new token (E4.4). A replay has to tell about the messages without receipts, except those of the present connection. */
+  #loseCount(present) {
+    this.#outgoing.withdraw(present.map(({ message }) => message));
+    this.#guesser.doubt(this.#outgoing.unconfirmed);
+    this.#outgoing = new Outgoing();
+  }
+
+  // Sending
+
+  /** Sends a text or bytes, now or when there is a connection. Returns the message, whose `state` changes. */
+  send(data) {
+    const message = this.#messageOf(data);
+    this.#pending.push(message);
+    this.#flush();
+    return message;
+  }
+
+  /**
+   * Before connect(): a message of an earlier Client that may not have arrived. It is sent again if the history lacks it;
+   * if that can't tell, its state becomes `doubt`.
+   */
+  recover(data) {
+    const message = this.#messageOf(data);
+    message.state = 'checking';
+    this.#guesser.recover(message);
+    return message;
+  }
+
+  /** Sends a message again whose state is `doubt`. */
+  resend(message) {
+    this.#requeue([message], 'last');
+    this.#flush();
+  }
+
+  #messageOf(given) {
+    let data = given;
+    if (typeof given === 'string') data = given.toWellFormed?.() ?? given; // as the WebSocket sends it
+    else if (given instanceof ArrayBuffer) data = new Uint8Array(given);
+    else if (ArrayBuffer.isView(given)) data = new Uint8Array(given.buffer, given.byteOffset, given.byteLength);
+    else throw new TypeError('A message is a text, an ArrayBuffer or a view of one.');
+    const size = typeof data === 'string' ? utf8(data).length : data.length;
+    return { data, size, state: 'pending', accepted: false, id: undefined, time: undefined };
+  }
+
+  #flush() {
+    const link = this.#link;
+    if (!link?.joined || link.awaitsCount || this.#guesser.doubtful.length > 0) return;
+    if (link.mode === 'plain') forgetArrived(link);
+    while (this.#pending.length > 0 && this.#link === link && !link.closing) { // listeners may send, or close
+      const message = this.#pending.shift();
+      link.socket.send(message.data);
+      link.sent.push({ message, at: this.#clock.now() });
+      if (link.mode !== 'plain') this.#outgoing.unconfirmed.push(message);
+      this.#guesser.sent(message);
+      this.#setState(message, link.test?.isLate ? 'checking' : 'sent');
+    }
+    this.#leave();
+  }
+
+  /** Decides about the messages of a connection that has ended. */
+  #settle(link, code = 1006, clean = false) {
+    this.#give(this.#guesser.abort());
+    this.#endTest(link);
+    const all = link.sent.map(({ message }) => message);
+    if (REFUSALS.has(code)) {
+      this.#outgoing.withdraw(all);
+      return this.#requeue(all);
+    }
+    let unsure = link.mode === 'plain' ? inFlightOn(link, code, clean, this.#clock.now()) : all;
+    const large = code === 1009 && unsure.length > 0 ? unsure.reduce((a, b) => (b.size > a.size ? b : a)) : null;
+    unsure = unsure.filter((message) => message !== large);
+    if (link.mode === 'plain') this.#guesser.doubt(unsure);
+    if (large !== null) {
+      this.#outgoing.withdraw([large]);
+      this.maxBytes = Math.min(this.maxBytes, large.size - 1);
+      this.#setState(large, 'large');
+    }
+    unsure.forEach((message) => this.#setState(message, 'checking'));
+  }
+
+  /** Puts messages that were sent before or after the pending ones. */
+  #requeue(messages, place = 'first') {
+    for (const message of messages) {
+      this.#guesser.forget(message);
+      this.#setState(message, 'pending', place);
+    }
+    this.#pending = place === 'first' ? [...messages, ...this.#pending] : [...this.#pending, ...messages];
+  }
+
+  // Events
+
+  #setState(message, state, moved = null) {
+    const isLost = (it) => it === 'doubt' || it === 'large';
+    this.#lost += isLost(state) - isLost(message.state);
+    message.state = state;
+    this.#emit('sending', { message, moved });
+  }
+
+  #setStatus(status, detail) {
+    this.status = status;
+    this.#emit('status', { status, ...detail });
+  }
+
+  #emit(type, members) {
+    this.dispatchEvent(new ClientEvent(type, members));
+  }
+}
+
+// --- Guessing ---
+//
+// A server without entries sends neither ids nor receipts. There the client recognises a replay by its payloads (J2.6), and
+// estimates by the time which of its messages have arrived.
+
+const CLEAN_FLIGHT_MS = 2_000; // what was sent later than this before a close frame may not have arrived,
+const LOST_FLIGHT_MS = 5_000; // and later than this before the last frame received on a connection that was lost
+const RESEND_MAX = 1024 * 1024; // bytes; a history may not have kept what is larger
+const SEEN_MAX = 100_000; // frames remembered
+const LARGE = 512; // characters or bytes, above which a history may lose a message before older ones (M3.12)
+const HELD_MAX = 1024 * 1024; // characters and bytes of a history that wait for its end
+const RUN = 6; // messages in the same order that show where a history overlaps what is known
+const [NEIGHBOURS, REACH] = [3, 12]; // messages on each side that decide about one, and how far away they may be
+const NEAR = 64; // how far messages change places in a network
+
+/** Until when what was sent on a connection has arrived, as far as is known. */
+const arrivedBy = (link) => (link.mode === 'entries' ? -Infinity : Math.max(link.heard - LOST_FLIGHT_MS, link.proven));
+
+/** The messages of a connection that would be lost if it were dead. */
+const unprovenOn = (link) => link.sent.filter(({ at }) => at > arrivedBy(link)).map(({ message }) => message);
+
+function forgetArrived(link) {
+  while (!link.socket.bufferedAmount && link.sent[0]?.at <= arrivedBy(link)) link.sent.shift();
+}
+
+/** The messages that may have been under way when a connection ended. */
+function inFlightOn(link, code, clean, now) {
+  let left = link.socket.bufferedAmount ?? 0; // bytes of the newest messages that have not left this machine
+  const stuck = new Set([...link.sent].reverse().filter(({ message }) => left > 0 && ((left -= message.size), true)));
+  // The codes from 4000 on tell of a connection on which something was wrong before.
+  const safe = clean && code < 4000 && code !== 1009 ? now - CLEAN_FLIGHT_MS : arrivedBy(link);
+  return link.sent.filter((sent) => stuck.has(sent) || sent.at > safe).map(({ message }) => message);
+}
 
 /** 53 bits by which a frame is recognised. Two frames can be made to collide on purpose. */
 export function fingerprint(frame) {
@@ -286,629 +1068,127 @@ export function recognise(items, replay) {
   return replay.map((key) => copies.get(key)?.shift() ?? matcher.take(key));
 }
 
-// --- The client ---
-
-/** An event with members of its own. */
-class ClientEvent extends Event {
-  constructor(type, members) {
-    super(type);
-    Object.assign(this, members);
-  }
-}
-
-const CLOCK = {
-  now: () => performance.now(),
-  date: () => Date.now(), // goes on while the device sleeps
-  after(ms, run) {
-    const timer = setTimeout(run, ms);
-    return () => clearTimeout(timer);
-  },
-  random: Math.random,
-  /** Whether anything answers at the address of a WebSocket. */
-  async reach(url) {
-    try {
-      const { href } = new URL('healthz', new URL(url, globalThis.location?.href).href.replace(/^ws/, 'http'));
-      await fetch(href, { mode: 'no-cors', cache: 'no-store' });
-      return true;
-    } catch {
-      return false;
-    }
-  },
-};
-
-/** Until when what was sent on a connection has arrived, as far as is known. */
-const arrivedBy = (link) => Math.max(link.heard - LOST_FLIGHT_MS, link.proven);
-
-function end(link) {
-  for (const cancel of Object.values(link.timers)) cancel();
-  link.socket.close(1000);
-}
-
 /**
- * A name on a channel, over as many connections as it takes. README.md describes its events and the states of a
- * message; mles.d.ts has the types.
+ * Finds out what is new in a replay, and which own messages it has. It also remembers what comes with an id, because the next
+ * server may have no entries. Its generators yield the entries to give to the user.
  */
-export class Client extends EventTarget {
-  status = 'idle';
-  live = false; // the history is over
-  names = new Set(); // announced on the channel, and the own one
-  maxBytes = MESSAGE_MAX; // of a message, as far as is known
-
-  #marked; // the server marks the end of the history (J2.8)
-  #proven; // that is certain
-  #retryFirst;
-  #WebSocket;
-  #clock;
-  #member = false; // has been one
-  #returning = false; // the present connection is not the first one that joined
-  #pending = []; // own messages that no connection has taken
-  #doubtful = []; // own messages that may have been lost; the replay will tell
-  #traces = new WeakMap(); // own message -> { n: its item, at: when it was sent, returned: by the replay, recovered }
-  #seen = []; // items for ReplayMatcher: { n, key, own: trace or null }
+class Guesser {
+  isNeeded = false; // the client has messages without ids; otherwise filter() lets everything pass
+  doubtful = []; // own messages that may have been lost
+  #seen = []; // items for ReplayMatcher: { n, key, isLarge, own }; own ones also have `returned` and `recovered`
   #count = 0; // of items
-  #tries = 0; // since a connection lasted
-  #dials = 0;
-  #lost = 0; // own messages whose state is `doubt` or `large`
-  #finishing = null; // { promise, resolve, reject } of finish()
-  #closes = 0; // close frames without an answer
-  #taken = 0; // tries after 4002
-  #link = null; // the present connection
-  #probe = null; // a second connection, which tests the present one
-  #silence = SILENCE_MS;
-  #hidden = null; // since when the page is, by the clock's date
-  #listening = null; // ends it
-  #cancelRetry = () => {};
+  #items = new WeakMap(); // own message -> its item
+  #matcher = null; // null after the replay
+  #held = null; // entries that wait for the end of the replay, or null if none wait
+  #heldSize = 0;
+  #first = 0; // n of the first item of this connection
+  #oldest = Infinity; // n of the oldest item that the replay has repeated
 
-  constructor(url, { name, channel, key = '', marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK } = {}) {
-    super();
-    const fault = faultOf({ name, channel, key });
-    if (fault !== '') throw new TypeError(fault);
-    if (typeof WebSocket !== 'function') {
-      throw new TypeError("There is no WebSocket here: give a class as the option `WebSocket`, such as that of the package 'ws'.");
-    }
-    this.url = addressOf(String(url));
-    this.name = name;
-    this.channel = channel;
-    this.key = key;
-    this.#marked = marked ?? true;
-    this.#proven = marked ?? false;
-    this.#retryFirst = retryFirst;
-    this.#WebSocket = WebSocket;
-    this.#clock = { ...CLOCK, ...clock };
-    this.names.add(name);
+  /** A connection begins. `holds`: the replay is compared as a whole, at its mark. */
+  begin(holds) {
+    this.#matcher = new ReplayMatcher(this.#seen);
+    this.#held = holds ? [] : null;
+    this.#heldSize = 0;
+    this.#first = this.#count + 1;
+    this.#oldest = Infinity;
   }
 
-  /** Messages that wait for a connection, oldest first. */
-  get unsent() {
-    return [...this.#pending];
-  }
-
-  /** Messages that would be lost if the connection were dead. */
-  get unsure() {
-    return [...this.#doubtful, ...(this.#link === null ? [] : this.#unproven(this.#link))];
-  }
-
-  // Connecting
-
-  /** Connects now. Replaces the connection if there is one. */
-  connect() {
-    const old = this.#link;
-    this.#drop();
-    this.#listen();
-    if (old !== null) {
-      this.#settle(old);
-      if (this.status === 'idle') return; // a listener has closed it
-    }
-    this.#use(this.#dial());
-  }
-
-  /** Leaves the channel at once. No event follows. What was sent just before may be lost: finish() waits for it. */
-  close() {
-    this.#drop();
-    this.#listening?.abort();
-    this.#listening = null;
-    this.status = 'idle';
-    this.#finished('The client was closed before everything had arrived.');
-  }
-
-  /**
-   * Sends what waits, and leaves the channel when the server has accepted everything. While the server cannot be reached,
-   * the client goes on trying. The promise is rejected if something has not arrived, or may not have.
-   */
-  finish() {
-    if (this.#finishing !== null) return this.#finishing.promise;
-    const promise = new Promise((resolve, reject) => { this.#finishing = { resolve, reject }; });
-    this.#finishing.promise = promise;
-    this.#closes = 0;
-    this.#leave();
-    return promise;
-  }
-
-  /** Goes on with finish(): closes the connection when everything is sent. The server's answer is the proof (X1.4). */
-  #leave() {
-    const link = this.#link;
-    if (this.#finishing === null || link?.closing) return;
-    if (this.#pending.length + this.#doubtful.length > 0) {
-      if (link === null && this.status !== 'waiting') this.connect();
-    } else if (link?.joined) {
-      this.#endTest(link);
-      link.closing = true;
-      link.timers.close = this.#clock.after(CLOSE_MS, () => this.#closed(link, 1006, '', false));
-      link.socket.close(1000);
+  * filter(entry) {
+    if (!this.isNeeded) {
+      yield* this.#sort(entry, null);
+    } else if (this.#held === null) {
+      yield* this.#sort(entry);
     } else {
-      this.#succeed();
+      this.#held.push(entry);
+      this.#heldSize += entry.data.length;
+      if (this.#heldSize > HELD_MAX) yield* this.cut();
     }
   }
 
-  #succeed() {
-    if (this.#lost > 0) this.#finished(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
-    this.#finishing?.resolve();
-    this.#finishing = null;
-    this.close();
-  }
-
-  /** Rejects the promise of finish(), if it was called. */
-  #finished(text, code) {
-    this.#finishing?.reject(Object.assign(new Error(text), { code }));
-    this.#finishing = null;
-  }
-
-  /** Closes the connection and connects again after the usual delay, or when connect() is called before. */
-  interrupt() {
-    if (this.#link !== null) this.#closed(this.#link, 1001, '', false);
-  }
-
-  /**
-   * Tests the connection, and replaces it if it is dead. A WebSocket does not show the server's pings. So a second one, the
-   * probe, joins under the same name: the server refuses it if the first one answers a ping (J1.3), and else accepts it.
-   */
-  check() {
-    const link = this.#link;
-    if (!link?.joined || link.closing || link.test !== null) return;
-    const test = { isLate: false };
-    link.test = test;
-    link.timers.late = this.#clock.after(LATE_MS, () => {
-      test.isLate = true;
-      for (const message of this.#unproven(link)) this.#setState(message, 'checking');
-    });
-    this.#probe = this.#dial();
-  }
-
-  /** A test is over, or the connection is. */
-  #endTest(link) {
-    this.#endProbe();
-    if (link.test === null) return;
-    link.timers.late();
-    link.test = null;
-    for (const message of link.sent) if (message.state === 'checking') this.#setState(message, 'sent');
-  }
-
-  /** What was sent on a connection and would be lost if it were dead. */
-  #unproven(link) {
-    return link.sent.filter((message) => this.#traces.get(message).at > arrivedBy(link));
-  }
-
-  /** Opens a connection: the present one, or a probe. */
-  #dial() {
-    let { url } = this;
-    if (this.#tries > 0) { // Firefox delays an address that has failed, by up to a minute. To it, this is another one (T2.5).
-      this.#dials += 1;
-      url += `${url.includes('?') ? '&' : '?'}try=${this.#dials}`;
-    }
-    const socket = new this.#WebSocket(url, 'mles-websocket'); // T2.1
-    socket.binaryType = 'arraybuffer';
-    const link = {
-      socket, mark: newMark(), dialed: this.#clock.now(), opened: null, heard: null, tested: -Infinity, proven: -Infinity,
-      test: null, frames: 0, joined: false, closing: false, sent: [], replay: null, held: null, first: 0, oldest: Infinity,
-      cause: '', timers: {},
-    };
-    link.timers.connect = this.#clock.after(CONNECT_MS, () => this.#closed(link, 1006, '', false));
-    const current = (run) => (event) => { if (this.#link === link || this.#probe === link) run(event); };
-    socket.onopen = current(() => this.#opened(link));
-    socket.onmessage = current(({ data }) => this.#received(link, typeof data === 'string' ? data : new Uint8Array(data)));
-    socket.onclose = current(({ code, reason, wasClean }) => this.#closed(link, code, String(reason), wasClean));
-    socket.onerror = ({ message = '' }) => { link.cause = message; }; // a close follows
-    // The package 'ws' shows whether the server marks the end of the history (J2.8).
-    socket.on?.('upgrade', ({ headers }) => { this.#marked = this.#proven = headers['mles-live'] === '1'; });
-    return link;
-  }
-
-  #use(link) {
-    this.#returning = this.#member;
-    this.#link = link;
-    this.live = false;
-    link.replay = new ReplayMatcher(this.#seen);
-    if (this.#returning && this.#marked) link.held = { frames: [], size: 0 };
-    link.first = this.#count + 1;
-    this.#setStatus('connecting', {});
-  }
-
-  #opened(link) {
-    link.timers.connect();
-    link.opened = link.heard = this.#clock.now();
-    const { name, channel, key } = this;
-    link.socket.send(headerOf({ name, channel, key, live: link.mark }));
-    if (link === this.#probe) link.timers.answer = this.#clock.after(ANSWER_MS, () => this.#replace());
-    else this.#attend(link);
-  }
-
-  #attend(link) {
-    const roundTrips = link.opened - link.dialed;
-    if (!this.#proven) link.timers.consent = this.#clock.after(Math.max(CONSENT_MS, roundTrips), () => this.#joined(link));
-    this.#awaitLive(link);
-    this.#watch(link);
-  }
-
-  // Whether the connection is alive
-
-  /** Looks at a connection now and then: nothing else tells that it is dead, or that the device has slept. */
-  #watch(link) {
-    const due = this.#clock.date() + WATCH_MS;
-    link.timers.watch = this.#clock.after(WATCH_MS, () => {
-      if (this.#clock.date() - due > SLEPT_MS) return this.connect();
-      const now = this.#clock.now();
-      const most = this.#hidden === null ? this.#silence : Math.max(this.#silence, SILENCE_HIDDEN_MS);
-      const isSilent = Math.max(link.heard, link.tested) <= now - most;
-      const asked = link.sent.map((message) => this.#traces.get(message).at).find((at) => at >= Math.max(link.heard, link.proven));
-      if (isSilent || (asked <= now - UNHEARD_MS && link.tested <= now - this.#silence)) this.check();
-      this.#watch(link);
-    });
-  }
-
-  /** The browser tells of the network, and whether the page is looked at. Node.js does not. */
-  #listen() {
-    if (this.#listening !== null) return;
-    this.#listening = new AbortController();
-    const { signal } = this.#listening;
-    this.#hidden = globalThis.document?.hidden ? this.#clock.date() : null;
-    const isOn = () => ['connecting', 'joined', 'waiting'].includes(this.status);
-    globalThis.addEventListener?.('online', () => isOn() && this.connect(), { signal });
-    globalThis.addEventListener?.('offline', () => this.check(), { signal }); // a server nearby may still be there
-    const network = globalThis.navigator?.connection; // of phones with Chromium
-    let type = network?.type;
-    network?.addEventListener?.('change', () => { // also when only the speed has
-      if (network.type !== type) this.check();
-      type = network.type;
-    }, { signal });
-    globalThis.document?.addEventListener('visibilitychange', () => {
-      const since = this.#hidden;
-      this.#hidden = document.hidden ? this.#clock.date() : null;
-      if (document.hidden) return;
-      if (this.status === 'waiting') this.connect();
-      else if (since !== null && this.#clock.date() - since > HIDDEN_MS) this.check();
-    }, { signal });
-  }
-
-  /** The server has accepted the probe: the present connection is dead, or leads to another server. */
-  #replace() {
-    const [link, probe] = [this.#link, this.#probe];
-    this.#probe = null;
-    probe.timers.answer();
-    // Where a name leads to several servers in turn, each probe may find another one.
-    if (this.#clock.now() - probe.opened >= INCUMBENT_MS) this.#silence = SILENCE_MS;
-    else this.#testLess();
-    this.#drop();
-    this.#settle(link);
-    this.#use(probe);
-    if (this.#link === probe) this.#attend(probe);
-  }
-
-  /** A test that says little is not repeated as soon. */
-  #testLess() {
-    this.#silence = Math.min(SILENCE_MAX_MS, this.#silence * 2);
-  }
-
-  /** The probe has ended. The present connection stays, unless nothing answers at the server's address. */
-  async #probed(probe, code) {
-    const link = this.#link;
-    const { test } = link;
-    this.#endProbe();
-    link.tested = this.#clock.now();
-    if (probe.opened === null) { // perhaps the server is full, and answers
-      const timeout = new Promise((resolve) => { link.timers.reach = this.#clock.after(CONNECT_MS, () => resolve(false)); });
-      const isThere = await Promise.race([this.#clock.reach(this.url), timeout]);
-      link.timers.reach();
-      if (this.#link !== link || link.test !== test) return;
-      if (!isThere) {
-        this.#testLess(); // a server with a limit for each address refuses probes in the same way
-        return this.connect();
-      }
-    } else if (code === 4002) {
-      this.#silence = SILENCE_MS;
-      if (link.tested - probe.opened < INCUMBENT_MS) link.proven = probe.opened; // a pong follows all that was sent before (J1.3)
-    }
-    this.#endTest(link);
-  }
-
-  #joined(link) {
-    if (link.joined) return;
-    link.joined = true;
-    this.#setStatus('joined', {});
-    this.#flush();
-  }
-
-  #closed(link, code, reason, clean) {
-    if (link === this.#probe) return this.#probed(link, code);
-    if (link.closing && clean && code === 1000) {
-      this.#drop();
-      this.#keepNews(link);
-      return this.#leave();
-    }
-    this.#silence = SILENCE_MS; // connections do break here
-    this.#drop();
-    this.#settle(link, code, clean);
-    if (this.status === 'idle') return; // a listener has closed it
-    if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
-    let { retry, text } = explainClose(code);
-    if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
-    if (link.closing && (this.#closes += 1) === CLOSES_MAX) {
-      [retry, text] = [false, 'The server does not confirm the last messages.'];
-    }
-    if (code === 4002 && this.#member && this.#taken < TAKEN_MAX) {
-      this.#taken += 1;
-      retry = true;
-      text = 'The server still has the connection that was lost.';
-    }
-    if (!retry || !(this.#member || this.#retryFirst)) {
-      this.#doubtful.splice(0).forEach((message) => this.#setState(message, 'doubt'));
-      this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text });
-      return this.#finished(text, code);
-    }
-    const delay = Math.round(retryDelay(this.#tries, this.#clock.random()));
-    this.#tries += 1;
-    this.#cancelRetry = this.#clock.after(delay, () => this.connect());
-    this.#setStatus('waiting', { code, reason, text, retryIn: delay });
-  }
-
-  /** Ends the connection and ignores what still comes from it. */
-  #drop() {
-    const link = this.#link;
-    this.#cancelRetry();
-    this.#endProbe();
-    this.#link = null;
-    if (link !== null) end(link);
-  }
-
-  #endProbe() {
-    const probe = this.#probe;
-    this.#probe = null;
-    if (probe !== null) end(probe);
-  }
-
-  // Receiving
-
-  #received(link, frame) {
-    if (link === this.#probe) this.#replace();
-    if (this.#link !== link) return; // a listener has closed it
-    link.heard = this.#clock.now();
-    this.#member = true;
-    this.#endTest(link);
-    if (frame === link.mark) {
-      link.mark = null;
-      this.#marked = this.#proven = true;
-      this.#joined(link);
-      this.#sortAll(link);
-      this.#endHistory(link);
-      return;
-    }
-    link.frames += 1;
-    this.#joined(link);
-    if (this.#link !== link) return; // a listener has closed it
-    if (!this.live) this.#awaitLive(link);
-    if (link.held === null) return this.#sort(link, frame, this.live ? 'live' : this.#returning ? 'missed' : 'history');
-    link.held.frames.push(frame);
-    link.held.size += frame.length;
-    if (link.held.size > HELD_MAX) this.#cutHistory(link);
-  }
-
-  /** What waited for the end of the history, which tells what of it is new. */
-  #release(link) {
-    const frames = link.held?.frames ?? [];
-    link.held = null;
-    return frames;
-  }
-
-  #sortAll(link) {
-    const held = this.#release(link);
-    const isMessage = (data) => this.#nameIn(data) === null;
-    const replay = held.filter(isMessage).map(fingerprint);
+  /** The mark has come. */
+  * end() {
+    const held = this.#release();
+    if (held.length === 0) return;
+    const replay = held.filter(({ joiner }) => joiner === null).map(({ data }) => fingerprint(data));
     const keys = new Set(replay);
     // Not what this connection has sent, nor large messages that the history has lost before older ones.
-    const before = this.#seen.filter(({ n, key, isLarge }) => n < link.first && (!isLarge || keys.has(key)));
+    const before = this.#seen.filter(({ n, key, isLarge }) => n < this.#first && (!isLarge || keys.has(key)));
     const items = recognise(before, replay).values();
-    for (const data of held) this.#sort(link, data, 'missed', isMessage(data) ? items.next().value : null);
+    for (const entry of held) yield* this.#sort(entry, entry.joiner === null ? items.next().value : null);
   }
 
-  /** The end will not come, or is too far away. */
-  #cutHistory(link) {
-    for (const data of this.#release(link)) this.#sort(link, data, 'missed');
+  /** The mark will not come, or is too far away. */
+  * cut() {
+    for (const entry of this.#release()) yield* this.#sort(entry);
   }
 
-  /** The connection has ended before its history. What only looks known comes again with the next one. */
-  #keepNews(link) {
-    const known = new Set(this.#seen.map(({ key }) => key));
-    const isNew = (data) => this.#nameIn(data) !== null || !known.has(fingerprint(data));
-    for (const data of this.#release(link).filter(isNew)) this.#sort(link, data, 'missed', null);
+  /** The connection has ended before the mark. What only looks known comes again with the next one. */
+  * abort() {
+    const held = this.#release();
+    const known = new Set(held.length === 0 ? [] : this.#seen.map(({ key }) => key));
+    for (const entry of held) if (entry.joiner !== null || !known.has(fingerprint(entry.data))) yield* this.#sort(entry, null);
   }
 
-  /** Gives what is new. `known`: the item that is repeated, or null, if that was found out. */
-  #sort(link, data, when, known) {
-    if (this.status === 'idle') return; // a listener has closed it
-    const name = this.#nameIn(data);
-    if (name !== null) return this.#announced(name, when);
-    const item = known === undefined && !this.live ? link.replay.take(fingerprint(data)) : known ?? null;
-    const own = item?.own ?? null;
-    if (item === null) this.#remember(data, null);
-    else link.oldest = Math.min(link.oldest, item.n);
-    const isNews = item === null || own?.recovered;
-    if (own !== null) Object.assign(own, { returned: true, recovered: false });
-    if (isNews) this.#emit('message', { data, when });
-  }
-
-  /** Whose announcement it is, or null. */
-  #nameIn(data) {
-    return typeof data === 'string' ? parseAnnouncement(data, this.channel) : null;
-  }
-
-  #announced(name, when) {
-    const isNew = !this.names.has(name);
-    this.names.add(name);
-    if (this.names.size > NAMES_MAX) this.names.delete([...this.names].find((other) => other !== this.name));
-    // The replay does not say when a name joined. One that was known before is not news.
-    if (isNew || when !== 'missed') this.#emit('join', { name, when });
-  }
-
-  /** Without a mark, a pause ends the history. */
-  #awaitLive(link) {
-    link.timers.live?.();
-    const { first, pause, most } = PAUSE[this.#proven ? 'proven' : this.#marked ? 'marked' : 'unmarked'];
-    const end = Math.min(link.heard + (link.frames === 0 ? first : pause), link.opened + most);
-    link.timers.live = this.#clock.after(Math.max(0, end - this.#clock.now()), () => {
-      this.#marked = this.#proven = false; // until this server sends one
-      this.#member = true;
-      this.#joined(link);
-      this.#cutHistory(link);
-      this.#endHistory(link);
-    });
-  }
-
-  #endHistory(link) {
-    if (this.live || this.#link !== link) return;
-    this.live = true;
-    link.timers.live();
-    const [lost, unknown] = [[], []];
-    for (const message of this.#doubtful.splice(0)) {
-      const { n, returned } = this.#traces.get(message);
-      if (returned) this.#setState(message, 'sent');
-      else if (n > link.oldest && message.size <= RESEND_MAX) lost.push(message);
-      else unknown.push(message);
+  /** The replay is over. Returns what it tells about the doubtful messages. */
+  judge() {
+    this.#matcher = null;
+    const verdicts = { arrived: [], lost: [], unknown: [] };
+    for (const message of this.doubtful.splice(0)) {
+      const { n, returned } = this.#items.get(message);
+      verdicts[returned ? 'arrived' : n > this.#oldest && message.size <= RESEND_MAX ? 'lost' : 'unknown'].push(message);
     }
-    unknown.forEach((message) => this.#setState(message, 'doubt'));
-    this.#requeue(lost);
-    this.#emit('live', { count: link.frames });
-    this.#flush();
+    return verdicts;
+  }
+
+  sent(message) {
+    this.#items.set(message, this.#remember(message.data, true));
+  }
+
+  /** The next replay has to be compared, and to tell about these messages. */
+  doubt(messages) {
+    this.isNeeded = true;
+    this.doubtful = [...this.doubtful, ...messages];
+    for (const message of messages) this.#items.get(message).returned = false;
+  }
+
+  /** A message of an earlier client: the user gets it if the replay has it. */
+  recover(message) {
+    this.sent(message);
+    this.#items.get(message).recovered = true;
+    this.doubt([message]);
+  }
+
+  /** The message is sent again, and a replay will have that try. */
+  forget(message) {
+    const item = this.#items.get(message);
+    if (item !== undefined) item.key = NaN; // equals nothing
+  }
+
+  #release() {
+    const held = this.#held ?? [];
+    this.#held = null;
+    return held;
+  }
+
+  /** Yields the entry if it is new. `known`: the item that it repeats, or null, if that was found out. */
+  * #sort(entry, known) {
+    if (entry.joiner !== null) return yield entry;
+    const item = known === undefined ? this.#matcher?.take(fingerprint(entry.data)) ?? null : known;
+    if (item === null) {
+      this.#remember(entry.data, false);
+      return yield entry;
+    }
+    const { recovered } = item;
+    this.#oldest = Math.min(this.#oldest, item.n);
+    if (item.own) Object.assign(item, { returned: true, recovered: false });
+    if (recovered) yield entry;
   }
 
   #remember(data, own) {
     this.#count += 1;
-    if (own !== null) own.n = this.#count;
-    this.#seen.push({ n: this.#count, key: fingerprint(data), isLarge: data.length > LARGE, own });
+    const item = { n: this.#count, key: fingerprint(data), isLarge: data.length > LARGE, own };
+    this.#seen.push(item);
     if (this.#seen.length > SEEN_MAX) this.#seen.splice(0, SEEN_MAX / 10);
-  }
-
-  // Sending
-
-  /** Sends a text or bytes, now or when there is a connection. Returns the message, whose `state` changes. */
-  send(data) {
-    const message = this.#messageOf(data);
-    this.#pending.push(message);
-    this.#flush();
-    return message;
-  }
-
-  /**
-   * Before connect(): a message of an earlier Client that may not have arrived. It is sent again if the history lacks it;
-   * if that can't tell, its state becomes `doubt`.
-   */
-  recover(data) {
-    const message = this.#messageOf(data);
-    message.state = 'checking';
-    const trace = this.#traces.get(message);
-    trace.recovered = true;
-    this.#remember(message.data, trace);
-    this.#doubtful.push(message);
-    return message;
-  }
-
-  /** Sends a message again whose state is `doubt`. */
-  resend(message) {
-    this.#requeue([message], 'last');
-    this.#flush();
-  }
-
-  #messageOf(given) {
-    let data = given;
-    if (typeof given === 'string') data = given.toWellFormed?.() ?? given; // as the WebSocket sends it
-    else if (given instanceof ArrayBuffer) data = new Uint8Array(given);
-    else if (ArrayBuffer.isView(given)) data = new Uint8Array(given.buffer, given.byteOffset, given.byteLength);
-    else throw new TypeError('A message is a text, an ArrayBuffer or a view of one.');
-    const size = typeof data === 'string' ? utf8(data).length : data.length;
-    const message = { data, size, state: 'pending' };
-    this.#traces.set(message, { n: 0, at: 0, returned: false, recovered: false });
-    return message;
-  }
-
-  #flush() {
-    const link = this.#link;
-    if (!link?.joined || link.closing || this.#doubtful.length > 0) return;
-    const now = this.#clock.now();
-    const hasArrived = (message) => !link.socket.bufferedAmount && this.#traces.get(message).at <= arrivedBy(link);
-    while (link.sent.length > 0 && hasArrived(link.sent[0])) link.sent.shift();
-    for (const message of this.#pending.splice(0)) {
-      const trace = this.#traces.get(message);
-      link.socket.send(message.data);
-      trace.at = now;
-      this.#remember(message.data, trace);
-      link.sent.push(message);
-      this.#setState(message, link.test?.isLate ? 'checking' : 'sent');
-    }
-    this.#leave();
-  }
-
-  /** Decides about the messages of a connection that has ended. */
-  #settle(link, code = 1006, clean = false) {
-    const now = this.#clock.now();
-    this.#keepNews(link);
-    this.#endTest(link);
-    if (REFUSALS.has(code)) return this.#requeue(link.sent);
-    let left = link.socket.bufferedAmount ?? 0; // bytes of the newest messages that have not left this machine
-    const stuck = new Set([...link.sent].reverse().filter(({ size }) => left > 0 && ((left -= size), true)));
-    const inFlight = (message) => {
-      const { at } = this.#traces.get(message);
-      // The codes from 4000 on tell of a connection on which something was wrong before.
-      return at > (clean && code < 4000 && code !== 1009 ? now - CLEAN_FLIGHT_MS : arrivedBy(link));
-    };
-    const doubtful = link.sent.filter((message) => stuck.has(message) || inFlight(message));
-    if (code === 1009 && doubtful.length > 0) {
-      const largest = doubtful.reduce((a, b) => (b.size > a.size ? b : a));
-      doubtful.splice(doubtful.indexOf(largest), 1);
-      this.maxBytes = Math.min(this.maxBytes, largest.size - 1);
-      this.#setState(largest, 'large');
-    }
-    this.#doubtful.push(...doubtful);
-    for (const message of doubtful) {
-      this.#traces.get(message).returned = false;
-      this.#setState(message, 'checking');
-    }
-  }
-
-  /** Puts messages that were sent before or after the pending ones. */
-  #requeue(messages, place = 'first') {
-    for (const message of messages) {
-      const trace = this.#traces.get(message);
-      const item = this.#seen.find(({ own }) => own === trace);
-      if (item !== undefined) item.key = NaN; // equals nothing: a replay will have the next try
-      trace.returned = false;
-      this.#setState(message, 'pending', place);
-    }
-    this.#pending = place === 'first' ? [...messages, ...this.#pending] : [...this.#pending, ...messages];
-  }
-
-  // Events
-
-  #setState(message, state, moved = null) {
-    const isLost = (it) => it === 'doubt' || it === 'large';
-    this.#lost += isLost(state) - isLost(message.state);
-    message.state = state;
-    this.#emit('sending', { message, moved });
-  }
-
-  #setStatus(status, detail) {
-    this.status = status;
-    this.#emit('status', { status, ...detail });
-  }
-
-  #emit(type, members) {
-    this.dispatchEvent(new ClientEvent(type, members));
+    return item;
   }
 }

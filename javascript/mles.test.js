@@ -129,7 +129,7 @@ function world({ url = 'wss://example.org', ...options } = {}) {
   let now = 0;
   const timers = new Set();
   const sockets = [];
-  const w = { sockets, statuses: [], log: [], lives: [], detail: null, slept: 0, reach: async () => true };
+  const w = { sockets, statuses: [], log: [], lives: [], accepted: [], detail: null, slept: 0, reach: async () => true };
   const clock = {
     now: () => now,
     date: () => now + w.slept,
@@ -153,6 +153,8 @@ function world({ url = 'wss://example.org', ...options } = {}) {
   client.addEventListener('status', (event) => { w.statuses.push(event.status); w.detail = event; });
   client.addEventListener('message', ({ data, when }) => w.log.push(`${sign[when]}${data}`));
   client.addEventListener('join', ({ name, when }) => w.log.push(`${sign[when]}+${name}`));
+  client.addEventListener('gap', () => w.log.push('gap'));
+  client.addEventListener('accepted', ({ message }) => w.accepted.push(`${message.data} ${message.id}`));
   client.addEventListener('live', ({ count }) => w.lives.push(count));
   const socket = () => sockets.at(-1);
   return Object.assign(w, {
@@ -173,6 +175,7 @@ function world({ url = 'wss://example.org', ...options } = {}) {
     get: (...frames) => frames.forEach((data) => socket().onmessage({ data })),
     mark: () => socket().onmessage({ data: JSON.parse(socket().sent[0]).live }),
     close: (code, reason = '') => socket().onclose({ code, reason, wasClean: code !== 1006 }),
+    header: () => JSON.parse(socket().sent[0]),
     said: () => socket().sent.slice(1),
     /** Connects, and gets this history and the mark. */
     begin(...history) {
@@ -182,10 +185,14 @@ function world({ url = 'wss://example.org', ...options } = {}) {
       w.mark();
       w.log.length = 0;
     },
-    /** The client connects again by itself, and gets this history and the mark. */
-    again(...history) {
+    /** The client connects again by itself. */
+    redial() {
       for (const { length } = sockets; sockets.length === length;) w.pass(100);
       w.open();
+    },
+    /** The client connects again by itself, and gets this history and the mark. */
+    again(...history) {
+      w.redial();
       w.get(...history);
       w.mark();
     },
@@ -200,9 +207,9 @@ test('J2.7: the mark ends the history, however busy the channel is', () => {
   assert.equal(w.client.status, 'connecting');
   assert.deepEqual(w.sockets[0].given, ['wss://example.org', 'mles-websocket']);
   w.open();
-  const { live, ...header } = JSON.parse(w.sockets[0].sent[0]);
-  assert.deepEqual(header, { uid: 'alice', channel: 'c', auth: authOf('alice', 'c', 'k') });
-  assert.match(live, /^[0-9a-f]{32}$/);
+  const { live, entries, ...header } = JSON.parse(w.sockets[0].sent[0]);
+  assert.deepEqual(header, { uid: 'alice', channel: 'c', auth: authOf('alice', 'c', 'k'), sent: 0 });
+  for (const secret of [live, entries]) assert.match(secret, /^[0-9a-f]{32}$/);
   w.get(joins('bob'), 'bob: hello');
   assert.deepEqual([w.client.status, w.client.live], ['joined', false]);
   w.pass(3000); // a slow line
@@ -600,7 +607,7 @@ test('a silent connection is tested; a dead one is replaced within 75 s, and not
   assert.equal(w.sockets.length, 2);
   w.open();
   const [header, probe] = w.sockets.map(({ sent }) => JSON.parse(sent[0]));
-  assert.deepEqual({ ...header, live: '' }, { ...probe, live: '' });
+  assert.deepEqual([probe.uid, probe.channel], [header.uid, header.channel]);
   w.pass(5000); // the server waits for a sign of life of the older one
   assert.deepEqual([w.client.status, message.state, w.client.unsure], ['joined', 'checking', [message]]);
   w.get('bob: hello', 'bob: are you there?');
@@ -993,5 +1000,325 @@ test('a listener may close the client', () => {
     w.get('bob: hello');
     w.mark();
     assert.deepEqual([w.client.status, w.timers.size, w.sockets.length], ['idle', 0, 1], type);
+  }
+});
+
+// --- Entries ---
+
+const [A, B] = ['4f1c09ab77e2', '9a0be2c41d70']; // two servers
+const entry = (at, payload, more = {}) => `${JSON.stringify({ uid: 'bob', ts: 1766556000123456, at, ...more })}\n${payload}`;
+const receipt = (at, accepted) => entry(at, '', { uid: 'alice', accepted });
+
+/** A server with entries answers the header: the token, K, this replay and the mark. */
+function answer(w, k, ...replay) {
+  w.get(w.header().entries, `${JSON.stringify(typeof k === 'number' ? { accepted: k } : k)}\n`, ...replay);
+  w.mark();
+}
+
+/** A client on a server with entries, which has this history. */
+function withEntries(...history) {
+  const w = world();
+  w.client.connect();
+  w.open();
+  answer(w, 0, ...history);
+  w.log.length = 0;
+  return w;
+}
+
+/** The connection is lost, and the client has sent its next header. */
+function lose(w, code = 1006) {
+  w.close(code);
+  w.redial();
+}
+
+test('E1.3, E1.4, E4.1: a message has its sender, time and id; unknown members are ignored', () => {
+  const w = withEntries();
+  const got = [];
+  w.client.addEventListener('message', ({ data, uid, time, id }) => got.push({ data, uid, time, id }));
+  w.get(entry(`${A}.1`, 'two\nlines', { colour: {} }), entry(`${A}.2`, '', { uid: 'Zoë' }));
+  w.get(Uint8Array.from([...Buffer.from(entry(`${A}.3`, '', { uid: 'Zoë' })), 255, 10]).buffer);
+  const time = Date.parse('2025-12-24T06:00:00.123Z');
+  assert.deepEqual(got, [
+    { data: 'two\nlines', uid: 'bob', time, id: `${A}.1` }, { data: '', uid: 'Zoë', time, id: `${A}.2` },
+    { data: Uint8Array.of(255, 10), uid: 'Zoë', time, id: `${A}.3` },
+  ]);
+  assert.equal(got[2].data.buffer.byteLength, 2); // programs pass the buffer on
+  assert.deepEqual([w.client.hasEntries, [...w.client.names]], [true, ['alice', 'bob', 'Zoë']]);
+});
+
+test("J3.8: a join is only that of the envelope's uid", () => {
+  const w = withEntries();
+  w.get(entry(`${A}.1`, joins('bob')), entry(`${A}.2`, joins('carol')));
+  assert.deepEqual([w.log, w.client.names.has('carol')], [['+bob', joins('carol')], false]);
+});
+
+test('E4.1: duplicates are dropped by their id and by the last 1,000 values of `sent`, not by their payload', () => {
+  const sent = (number) => ({ sent: `2382f52bdb718d10.${number}` });
+  const w = withEntries(entry(`${A}.9`, 'ok', sent(2)));
+  w.get(entry(`${A}.9`, 'same id'), entry(`${A}.8`, 'lower'), entry(`${B}.1`, 'sent twice', sent(2)));
+  w.get(entry(`${A}.10`, 'ok'), entry(`${B}.2`, 'late', sent(1)));
+  assert.deepEqual(w.log, ['ok', 'late']);
+  for (let n = 3; n < 1002; n += 1) w.get(entry(`${B}.${n}`, '', sent(n)));
+  w.log.length = 0;
+  w.get(entry(`${A}.11`, 'remembered', sent(1)), entry(`${A}.12`, 'forgotten', sent(2)));
+  assert.deepEqual(w.log, ['forgotten']);
+});
+
+test('E4.2, E4.5: the worked session of the specification', () => {
+  const w = withEntries(entry(`${B}.57`, 'old'));
+  const { entries: token, since } = w.header();
+  const messages = ['one', 'two', 'three', 'four'].map((text) => w.client.send(text));
+  w.get(receipt(`${A}.811`, 1), receipt(`${A}.812`, 2));
+  assert.deepEqual([since, w.client.unsure, messages[1].time], [undefined, messages.slice(2), 1766556000123]);
+  lose(w);
+  w.client.send('five');
+  assert.deepEqual([w.header().entries, w.header().since, w.header().sent], [token, `${A}.812 ${B}.57`, 2]);
+  w.pass(7000);
+  w.get(token);
+  assert.deepEqual([w.said(), states(messages)], [[], ['sent', 'sent', 'checking', 'checking']]);
+  w.get('{"accepted":3}\n');
+  assert.deepEqual(w.said(), ['four', 'five']);
+  w.get(entry(`${A}.813`, 'Hello!'), receipt(`${A}.814`, 3));
+  w.mark();
+  w.get(receipt(`${A}.816`, 4), receipt(`${A}.817`, 5));
+  assert.deepEqual(w.accepted, [`one ${A}.811`, `two ${A}.812`, `three ${A}.814`, `four ${A}.816`, `five ${A}.817`]);
+  assert.deepEqual([w.log, w.client.unsure, states(messages)], [['?Hello!'], [], ['sent', 'sent', 'sent', 'sent']]);
+});
+
+test('E4.2: on a silent server, only a client that lacks no receipt sends before K', () => {
+  const w = world();
+  w.client.send('one');
+  w.client.connect();
+  w.open();
+  w.pass(1000);
+  assert.deepEqual(w.said(), ['one']);
+  lose(w);
+  w.client.send('two');
+  w.pass(7999);
+  assert.deepEqual(w.said(), []);
+  answer(w, 0);
+  assert.deepEqual(w.said(), ['one', 'two']);
+
+  const early = world();
+  early.client.send('one');
+  early.client.connect();
+  early.open();
+  early.pass(1000);
+  answer(early, 0, receipt(`${A}.1`, 1)); // K does not count what this connection has sent
+  assert.deepEqual([early.said(), early.accepted], [['one'], [`one ${A}.1`]]);
+});
+
+test('only a receipt shows that a message has arrived, whatever else is received', () => {
+  const w = withEntries();
+  const message = w.client.send('one');
+  w.pass(6000);
+  w.get(entry(`${A}.1`, 'hello'));
+  w.client.check();
+  w.pass(2000);
+  assert.deepEqual([message.state, w.client.unsure], ['checking', [message]]);
+});
+
+test('E2.2, E3.5: the history has evicted an own message, and perhaps others', () => {
+  const w = world();
+  w.client.connect();
+  w.open();
+  w.get(w.header().entries, '{"accepted":0}\n');
+  lose(w);
+  answer(w, { accepted: 0, gap: true }); // no gap before the first history
+  w.client.send('one');
+  lose(w);
+  assert.equal(w.header().since, '');
+  answer(w, { accepted: 1, gap: true }, entry(`${A}.500`, 'new'));
+  assert.deepEqual([w.log, w.accepted, w.said()], [['gap', '?new'], ['one undefined'], []]);
+});
+
+test('E4.3: a receipt from another server that is ahead skips no message', () => {
+  const w = withEntries();
+  w.client.send('one');
+  w.get(receipt(`${B}.7`, 2));
+  const two = w.client.send('two');
+  w.get(receipt(`${A}.1`, 1));
+  assert.deepEqual([w.said(), two.accepted], [['one', 'two'], false]);
+  w.get(receipt(`${A}.2`, 2));
+  assert.deepEqual(w.accepted, ['one undefined', `two ${A}.2`]);
+});
+
+test('E4.2: a message that is too large, or of a refused session, uses no number', () => {
+  const w = withEntries();
+  const messages = ['one', 'x'.repeat(5000), 'two'].map((text) => w.client.send(text));
+  lose(w, 1009);
+  answer(w, 1, receipt(`${A}.1`, 1));
+  w.get(receipt(`${A}.2`, 2));
+  assert.deepEqual([w.said(), states(messages), w.accepted], [['two'], ['sent', 'large', 'sent'], [`one ${A}.1`, `two ${A}.2`]]);
+
+  const refused = world();
+  refused.client.send('one');
+  refused.client.connect();
+  refused.open();
+  refused.pass(1000);
+  refused.close(4003);
+  refused.redial();
+  answer(refused, 0);
+  refused.get(receipt(`${A}.1`, 1));
+  assert.deepEqual([refused.said(), refused.client.unsure], [['one'], []]);
+});
+
+test('E4.4: to a server without entries and back, each message is given and sent once', () => {
+  const w = withEntries(entry(`${A}.1`, 'hello'));
+  const tokens = [w.header().entries];
+  const messages = ['arrived', 'lost'].map((text) => w.client.send(text));
+  w.close(1006);
+  w.again('hello', 'arrived', 'plain');
+  assert.deepEqual([w.log, w.said(), w.client.hasEntries], [['?plain'], ['lost'], false]);
+  const history = ['hello', 'arrived', 'plain', 'lost', 'hello'].map((text, at) => entry(`${A}.${at + 1}`, text));
+  lose(w);
+  w.get(w.header().entries, '{"accepted":0}\n', ...history); // the comparison is interrupted before the mark
+  lose(w);
+  assert.deepEqual([w.header().since, w.header().sent, tokens.includes(w.header().entries)], [undefined, 0, false]);
+  answer(w, 0, ...history);
+  assert.deepEqual([w.log, w.said(), states(messages)], [['?plain', '?hello'], [], ['sent', 'sent']]);
+  lose(w);
+  assert.equal(w.header().since, `${A}.5`);
+  answer(w, 0, entry(`${A}.6`, 'plain')); // no more comparing
+  assert.equal(w.log.at(-1), '?plain');
+});
+
+test('E4.4: each client has a token of its own, and a new one when the user decides what is sent again', () => {
+  const w = withEntries();
+  const { entries: token } = w.header();
+  assert.notEqual(withEntries().header().entries, token);
+  const message = w.client.send('one');
+  w.close(1002);
+  assert.deepEqual([w.client.status, message.state], ['closed', 'doubt']);
+  w.client.resend(message);
+  w.client.connect();
+  w.open();
+  assert.notEqual(w.header().entries, token);
+  answer(w, 0);
+  assert.deepEqual(w.said(), ['one']);
+});
+
+test('E4.5, H2.1: a full header leaves out the servers that were silent for the longest time, and then entries', () => {
+  const ids = Array.from({ length: 400 }, (_, n) => `${String(n).padStart(12, '0')}.1`);
+  const w = withEntries(...ids.map((id) => entry(id, '')), entry('000000000000.2', ''));
+  lose(w);
+  const [since, { length }] = [w.header().since.split(' '), w.sockets[1].sent[0]];
+  assert.ok(length <= 4096 && length + ` ${ids[0]}`.length > 4096, `${length}`);
+  assert.deepEqual(since, ['000000000000.2', ...ids.reverse().slice(0, since.length - 1)]);
+  const long = world({ name: 'x'.repeat(4020) });
+  long.begin();
+  assert.deepEqual(Object.keys(long.header()), ['uid', 'channel', 'live']);
+});
+
+test("E1.2: with the package 'ws', the client asks only a server that has entries", () => {
+  for (const field of ['1', undefined]) {
+    const w = world();
+    w.client.connect();
+    w.sockets[0].upgraded({ headers: { 'mles-live': '1', 'mles-entries': field } });
+    w.open();
+    assert.equal('entries' in w.header(), field === '1');
+  }
+});
+
+test('after 8 s of silence the client continues without entries, and a later token is not taken for a message', () => {
+  const w = world();
+  w.client.connect();
+  w.open();
+  w.pass(8000);
+  assert.deepEqual(w.lives, [0]);
+  w.get(w.header().entries, '{"accepted":0}\n');
+  w.redial();
+  w.pass(20_000); // now it waits longer
+  answer(w, 0, entry(`${A}.1`, 'hello'));
+  assert.deepEqual(w.log, ['?hello']);
+});
+
+test('after a malformed envelope the client connects without entries, and loses nothing', () => {
+  const id = `${A}.2`;
+  for (const frame of [
+    '', 'two', '\ntwo', 'null\n', '7\n', '{\n', '{"accepted":1}\n', Uint8Array.of(255, 10).buffer, Uint8Array.of(123, 125).buffer,
+    entry('x.2', ''), entry([id], ''), entry(`${A}.9999999999999999`, ''), entry(id, '', { uid: 7 }), entry(id, '', { ts: 1e30 }),
+    entry(id, '', { accepted: '1' }),
+  ]) {
+    const w = withEntries(entry(`${A}.1`, 'one'));
+    w.client.send('mine');
+    w.get(frame);
+    assert.match(w.detail.text, /malformed/, `${frame}`);
+    w.again('one', 'two');
+    assert.deepEqual([w.header().entries, w.log, w.said()], [undefined, ['?two'], ['mine']]);
+  }
+});
+
+test('a K that is impossible or does not come is a malformed envelope', () => {
+  for (const frame of ['{"accepted":0}\n', '{"accepted":3}\n', '{"accepted":1.5}\n', receipt(`${A}.2`, 2), 'hello', null]) {
+    const w = withEntries();
+    w.client.send('one');
+    w.client.send('two');
+    w.get(receipt(`${A}.1`, 1));
+    lose(w);
+    w.get(w.header().entries);
+    if (frame === null) w.pass(60_000);
+    else w.get(frame);
+    assert.match(w.detail.text, /malformed/, frame);
+  }
+});
+
+test('E3.1, X1.4: finish() waits for the receipts, and without them for the answer to the close frame', async () => {
+  for (const [go, id] of [[(w) => w.get(receipt(`${A}.1`, 1)), `${A}.1`], [(w) => w.pass(15_000), undefined]]) {
+    const w = withEntries();
+    w.client.send('one');
+    lose(w);
+    finish(w);
+    answer(w, 0);
+    assert.deepEqual([w.said(), w.sockets[1].closed], [['one'], undefined]);
+    go(w);
+    assert.equal(w.sockets[1].closed, true);
+    w.sockets[1].onclose({ code: 1000, reason: '', wasClean: true });
+    await settled();
+    assert.deepEqual([w.end, w.accepted, w.timers.size], ['done', [`one ${id}`], 0]);
+  }
+});
+
+test('P9, P10, E4.1, E4.2, E4.5: through random losses of the connection, each message arrives once and in order', () => {
+  for (let seed = 1; seed <= 100; seed += 1) {
+    let state = seed;
+    const below = (n) => Math.floor(((state = (Math.imul(state, 1664525) + 1013904223) >>> 0) / 2 ** 32) * n);
+    const word = () => ['yes', 'no', ''][below(3)]; // so few that payloads tell nothing
+    const [w, history, mine, given] = [world(), [], [], []];
+    w.client.addEventListener('message', ({ id, data }) => given.push([id, data]));
+    let [server, taken, outbox] = [A, 0, null]; // frames that the server has read of this connection; null before the header
+    const own = () => history.filter(({ accepted }) => accepted);
+    const frameOf = ({ id, text, accepted }) => (accepted ? receipt(id, accepted) : entry(id, text));
+    const accept = (text, accepted) => {
+      history.push({ id: `${server}.${history.length + 1}`, text, accepted });
+      outbox?.push(frameOf(history.at(-1)));
+    };
+    const read = () => {
+      const frame = w.sockets.at(-1).sent[taken];
+      if (frame === undefined) return;
+      taken += 1;
+      if (outbox !== null) return frame.length > 100 ? cut(1009) : accept(frame, own().length + 1);
+      const { entries, since = '', live } = JSON.parse(frame);
+      const highest = new Map(below(4) === 0 ? [] : since.split(' ').map((id) => id.split('.'))); // a server may ignore it
+      const replay = history.filter(({ id }) => Number(id.slice(13)) > Number(highest.get(id.slice(0, 12)) ?? 0));
+      outbox = [entries, `{"accepted":${own().length}}\n`, ...replay.map(frameOf), live];
+    };
+    const write = () => outbox?.length > 0 && w.get(outbox.shift());
+    const cut = (code) => {
+      [server, taken, outbox] = [[A, B][below(2)], 0, null];
+      lose(w, code);
+    };
+    const steps = [
+      read, read, read, write, write, write, write, () => accept(word()), () => below(2) === 0 && cut(1006),
+      () => mine.push(w.client.send(below(10) === 0 ? 'x'.repeat(101 + below(9)) : word())),
+    ];
+    w.client.connect();
+    w.open();
+    for (let n = 0; n < 200; n += 1) steps[below(steps.length)]();
+    for (let n = 0; n < 1000; n += 1) [read, write][n % 2]();
+    const pairs = (entries) => entries.map(({ id, text, data }) => [id, text ?? data]);
+    assert.deepEqual(given, pairs(history.filter(({ accepted }) => !accepted)), `seed ${seed}`);
+    assert.deepEqual(pairs(mine.filter(({ size }) => size <= 100)), pairs(own()), `seed ${seed}`);
+    assert.deepEqual([w.client.unsent, w.client.unsure], [[], []], `seed ${seed}`);
   }
 });

@@ -4,11 +4,13 @@
 export function nameFault(name: string): string;
 /** The frame in which somebody says something. */
 export function writeText(name: string, text: string): string;
-/** Who said it, and what. The name is null if it is not one of `names`. */
-export function readText(frame: string, names: Set<string>): { name: string | null; text: string };
+/** Whether the `uid` of a message is its sender: not if it is undefined, or the address of a bridged server. */
+export function isSender(uid: string | undefined): boolean;
+/** Who said it, and what. The name is `uid` if that is a sender; otherwise one of `names` that the text begins with, or null. */
+export function readText(frame: string, names: Set<string>, uid?: string): { name: string | null; text: string };
 /** The frame in which somebody sends an image file. */
 export function writeImage(name: string, file: Uint8Array): Uint8Array;
-/** Who sent an image. Null if the frame is not one. */
-export function readImage(frame: Uint8Array): { name: string | null; type: string; file: Uint8Array } | null;
+/** Who sent an image: `uid` if that is a sender, otherwise the name in the frame. Null if the frame is not one. */
+export function readImage(frame: Uint8Array, uid?: string): { name: string | null; type: string; file: Uint8Array } | null;
 /** The media type of a PNG, JPEG, GIF or WebP file, or null. */
 export function imageType(bytes: Uint8Array): string | null;

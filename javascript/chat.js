@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// How chat clients write who speaks: spec/chat.md. The server looks into no message, and anybody can write any name.
+// How chat clients write who speaks: spec/chat.md. The server looks into no message. Without entries, anybody can write any name.
 
 const NAME_MAX = 64; // UTF-16 code units
 const END = new TextEncoder().encode('\0mles');
@@ -18,8 +18,15 @@ export function writeText(name, text) {
   return `${name}: ${text}`;
 }
 
-/** Who said a text frame, and what: { name, text }. `names` is a Set of the names announced; name is null for others. */
-export function readText(frame, names) {
+/** Whether the `uid` of a message is its sender: not without entries, and not for what has come over a bridge (B1.5). */
+export const isSender = (uid) => typeof uid === 'string' && !uid.startsWith('wss://');
+
+/**
+ * Who said a text frame, and what: { name, text }. `uid` is that of the message. If it is no sender, the text may begin with
+ * one of `names`, a Set of the names announced; otherwise name is null.
+ */
+export function readText(frame, names, uid) {
+  if (isSender(uid)) return { name: uid, text: frame.startsWith(`${uid}: `) ? frame.slice(uid.length + 2) : frame };
   const at = frame.indexOf(': ');
   const name = at > 0 && at <= NAME_MAX ? frame.slice(0, at) : null;
   return name !== null && names.has(name) ? { name, text: frame.slice(at + 2) } : { name: null, text: frame };
@@ -35,7 +42,12 @@ export function writeImage(name, file) {
 }
 
 /** Who sent an image, its media type and its file: { name, type, file }. Null for any other binary frame. */
-export function readImage(frame) {
+export function readImage(frame, uid) {
+  const image = splitImage(frame);
+  return image !== null && isSender(uid) ? { ...image, name: uid } : image;
+}
+
+function splitImage(frame) {
   const type = imageType(frame);
   if (type === null) return null;
   const end = frame.length - END.length;

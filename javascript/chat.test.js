@@ -9,7 +9,7 @@ const cases = JSON.parse(readFileSync(new URL('../spec/vectors/chat.json', impor
 
 for (const { id, given, input, input_hex: hex, expect } of cases) {
   test(`${id}: ${given}`, () => {
-    if (input) return assert.deepEqual(readText(input.text, new Set(input.announced)), expect);
+    if (input) return assert.deepEqual(readText(input.text, new Set(input.announced), input.uid), expect);
     const frame = Uint8Array.from(Buffer.from(hex, 'hex'));
     const found = readImage(frame) ?? { name: null, type: null, file: frame };
     assert.deepEqual({ name: found.name, type: found.type, length: found.file.length }, expect);
@@ -21,6 +21,19 @@ test('what is written is read', () => {
   assert.deepEqual(readText(writeText('Zoë', 'a: b'), new Set(['Zoë'])), { name: 'Zoë', text: 'a: b' });
   const file = Uint8Array.from(Buffer.from('GIF89a\0\0;', 'latin1'));
   assert.deepEqual(readImage(writeImage('Zoë', file)), { name: 'Zoë', type: 'image/gif', file });
+});
+
+test('with entries the sender is the uid, except over a bridge', () => {
+  for (const [uid, frame, name, text] of [
+    ['alice', 'alice: hi', 'alice', 'hi'], ['alice', 'alice: alice: hi', 'alice', 'alice: hi'], ['alice', 'alice:hi', 'alice', 'alice:hi'],
+    ['mallory', 'alice: hi', 'mallory', 'alice: hi'], ['backup@attic', 'disk full', 'backup@attic', 'disk full'],
+    ['alice-2', 'alice: hi', 'alice-2', 'alice: hi'], ['dr: bob', 'dr: bob: hi', 'dr: bob', 'hi'],
+    ['wss://a:443', 'alice: hi', 'alice', 'hi'], ['wss://a:443', 'Note: hi', null, 'Note: hi'],
+  ]) assert.deepEqual(readText(frame, new Set(['alice']), uid), { name, text }, `${uid} ${frame}`);
+  const file = Uint8Array.from(Buffer.from('GIF89a;'));
+  for (const [uid, name] of [['mallory', 'mallory'], ['wss://a:443', 'alice']]) {
+    assert.deepEqual(readImage(writeImage('alice', file), uid), { name, type: 'image/gif', file });
+  }
 });
 
 test('the type of a file that is cut', () => {

@@ -142,20 +142,21 @@ function enter({ name, channel, key, read = null, unsent = [], unsure = [] }, re
   $('empty').hidden = true;
   const on = (type, run) => made.addEventListener(type, (event) => { if (client === made) run(event); });
   on('status', showStatus);
-  on('message', ({ data, when }) => {
-    const { name: sender, text, isNew } = log.message(data, when);
+  on('message', ({ data, when, uid, time }) => {
+    const { name: sender, text, isNew } = log.message(data, when, { uid, time });
     $('empty').hidden = true;
     if (when === 'history') {
       kept.messages += 1;
       kept.bytes += new Blob([data]).size;
     }
-    if (sender !== null) people.note(sender, 'wrote', when === 'live' ? Date.now() : null);
+    if (sender !== null) people.note(sender, 'wrote', time ?? (when === 'live' ? Date.now() : null));
     if (isNew && isAway()) tell(sender, text);
   });
-  on('join', ({ name: who, when }) => {
-    people.note(who, 'joined', when === 'live' ? Date.now() : null);
-    log.joined(who, when);
+  on('join', ({ name: who, when, time }) => {
+    people.note(who, 'joined', time ?? (when === 'live' ? Date.now() : null));
+    log.joined(who, when, time);
   });
+  on('gap', () => log.gap());
   on('live', () => {
     $('loading').hidden = true;
     $('log').removeAttribute('aria-busy');
@@ -166,6 +167,7 @@ function enter({ name, channel, key, read = null, unsent = [], unsure = [] }, re
     save();
   });
   on('sending', ({ message, moved }) => log.sent(message, moved));
+  on('accepted', ({ message }) => log.accepted(message));
   for (const text of unsure) made.recover(text);
   for (const text of unsent) log.sending(made.send(text));
   if (resumed) showChat();

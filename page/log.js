@@ -2,10 +2,10 @@
 //
 // The conversation: draws what a Client gives, and knows what has been read. Nothing received is taken for HTML.
 
-import { readImage, readText } from './chat.js';
+import { isSender, readImage, readText } from './chat.js';
 import { PIXELS_MAX, scaled, sizeOf } from './images.js';
 import { ReplayMatcher, fingerprint } from './mles.js';
-import { bytesText, isEmoji, isProgram, shortName, splitParts, timeText } from './text.js';
+import { bytesText, dayOf, dayText, isEmoji, isProgram, shortName, splitParts, timeText } from './text.js';
 
 const ENTRIES_MAX = 2000;
 const BYTES_MAX = 64 * 1024 * 1024; // of messages shown
@@ -25,6 +25,15 @@ export function element(tag, className = '', text = '') {
 
 const nameElement = (name) => element('bdi', '', shortName(name));
 
+/** Shows or hides the mark beside an own message: 'arrived', 'waits' or null. */
+function setMark(entry, mark) {
+  const tick = entry.querySelector('.tick');
+  const label = mark === 'arrived' ? 'Arrived at the server' : 'Not confirmed yet';
+  Object.assign(tick, { hidden: mark === null, title: label });
+  tick.setAttribute('aria-label', label);
+  tick.dataset.mark = mark ?? '';
+}
+
 /** A message as it is copied together with others. */
 function plainText(entry) {
   const [, name, bubble] = entry.children;
@@ -39,7 +48,7 @@ export class Log {
   #root;
   #actions;
   #client = null;
-  #about = new WeakMap(); // entry -> { bytes, url, frame of an unknown sender, own, key, at: Unix time in ms or null }
+  #about = new WeakMap(); // entry -> { bytes, url, frame of an unknown sender, via: a bridge or null, own, key, at: Unix time in ms or null }
   #own = new Map(); // own message -> its entry
   #bytes = 0;
   #top = 0; // scroll position
@@ -51,7 +60,8 @@ export class Log {
   #place = null; // fingerprint of the message that was at the top then, or null for the end
   #lineDue = true; // the next message of somebody else is the first new one
   #line = element('p', 'line', 'New');
-  #day = ''; // today, when showDay() was called last
+  #today = 0; // when showDay() was called last
+  #days = new Map(); // day -> its heading, in the order of the conversation
   #quiet = new Set(); // names that joined and have not written since
 
   constructor(root, actions) {
@@ -105,17 +115,46 @@ export class Log {
     };
   }
 
-  /** A time without a date is one of today: on another day, all show their date. */
+  /** Brings headings and times up to date when another day has begun. */
   showDay() {
-    const day = new Date(Date.now()).toDateString();
-    if (day === this.#day) return;
-    this.#day = day;
+    const today = dayOf(Date.now());
+    if (today === this.#today) return;
+    this.#today = today;
+    for (const [day, heading] of this.#days) this.#showHeading(day, heading);
     for (const time of this.#root.querySelectorAll('time')) this.#showDate(time);
   }
 
+  #showHeading(day, heading) {
+    const shown = day === this.#today ? 0 : day === dayOf(this.#today, -1) ? 1 : 2;
+    [...heading.children].forEach((text, at) => { text.hidden = at !== shown; });
+  }
+
+  /** A time has its date unless it is of the day of its heading, or without one, of today. */
   #showDate(time) {
-    const isToday = new Date(time.dateTime).toDateString() === this.#day;
-    [time.firstChild.hidden, time.lastChild.hidden] = [!isToday, isToday];
+    const isPlain = dayOf(Date.parse(time.dateTime)) === Number(time.dataset.day ?? this.#today);
+    [time.firstChild.hidden, time.lastChild.hidden] = [!isPlain, isPlain];
+  }
+
+  /** Puts a heading above the first entry of a day. Days only go forward: a late entry stays where it is, and shows its date. */
+  #headDay(entry, at) {
+    this.showDay();
+    const day = dayOf(at);
+    const isAbove = ([, heading]) => heading.compareDocumentPosition(entry) & Node.DOCUMENT_POSITION_FOLLOWING;
+    const [current = -Infinity] = [...this.#days].reverse().find(isAbove) ?? [];
+    if (day > current) {
+      const heading = this.#days.get(day) ?? element('h2', 'day'); // one further down moves up
+      heading.setAttribute('aria-live', 'off'); // see #timeElement
+      heading.replaceChildren(...['Today', 'Yesterday', dayText(day, this.#today)].map((text) => element('span', '', text)));
+      this.#showHeading(day, heading);
+      this.#days.set(day, heading);
+      (entry.previousElementSibling === this.#line ? this.#line : entry).before(heading);
+    }
+    const time = entry.querySelector('time');
+    if (time !== null) {
+      time.dataset.day = Math.max(day, current);
+      this.#showDate(time);
+    }
+    this.#regroup(entry);
   }
 
   // What the client tells
@@ -151,17 +190,26 @@ export class Log {
     if (this.following) this.toEnd();
   }
 
+  /** The history does not reach back to the lost connection (E2.2). */
+  gap() {
+    if (this.#lastBefore(this.#liveEntry)?.matches('.gap')) return;
+    this.#append(element('p', 'gap', 'Messages may be missing here.'), this.#liveEntry);
+  }
+
   /** The page is not looked at: what comes next is new. */
   unseen() {
     this.#lineDue = true;
   }
 
-  /** A message of somebody else, or an own one of the history. Returns { name, text, isNew }; text is null for an image. */
-  message(data, when) {
+  /**
+   * A message of somebody else, or an own one of the history; `uid` and `time` are undefined without entries. Returns
+   * { name, text, isNew }; text is null for an image.
+   */
+  message(data, when, { uid, time }) {
     const key = fingerprint(data);
     const known = when === 'history' ? this.#read.take(key) : null;
     const past = when !== 'live';
-    const { entry, name, text } = this.#messageEntry(data, { key, past, at: past ? known?.at ?? null : Date.now() });
+    const { entry, name, text } = this.#messageEntry(data, { key, past, uid, at: time ?? (past ? known?.at ?? null : Date.now()) });
     const own = entry.matches('.own');
     const isRead = known !== null && !known.unread;
     const isNew = !own && !isRead && (when !== 'history' || this.#resumed);
@@ -171,6 +219,7 @@ export class Log {
     }
     if (isNew && this.#lineDue) this.#drawLine(past ? this.#liveEntry : null);
     this.#append(entry, past ? this.#liveEntry : null);
+    if (time !== undefined) this.#headDay(entry, time);
     if (!past) this.#liveEntry ??= entry;
     if (isNew && !this.following) this.fresh += 1;
     this.#quiet.delete(name);
@@ -201,26 +250,44 @@ export class Log {
       const next = entry.nextElementSibling;
       const first = this.#own.get(this.#client.unsent[0]) ?? null;
       this.#root.insertBefore(entry, moved === 'first' && first !== entry ? first : null);
+      if (moved === 'first' && this.#liveEntry === first) this.#liveEntry = entry; // the replay is older
       this.#regroup(next);
       this.#regroup(entry);
     }
     this.#showSending(entry, message);
   }
 
+  /** The server has accepted an own message, and has mostly told when. */
+  accepted(message) {
+    const entry = this.#own.get(message);
+    if (entry?.parentNode !== this.#root) return;
+    this.#showSending(entry, message);
+    if (message.time === undefined) return;
+    this.#about.get(entry).at = message.time;
+    entry.querySelector('time')?.remove();
+    entry.querySelector('footer').prepend(this.#timeElement(message.time));
+    this.#headDay(entry, message.time);
+    if (this.following) this.toEnd();
+  }
+
   /** Somebody joined: told once until they write. Programs come and go, and are seen when they write. */
-  joined(name, when) {
+  joined(name, when, time) {
     this.#nameKnown(name);
     if (name === this.#client.name || isProgram(name) || this.#quiet.has(name)) return;
     this.#quiet.add(name);
     const past = when !== 'live';
     const before = past && this.#liveEntry?.parentNode === this.#root ? this.#liveEntry : null;
-    const last = before === null ? this.#root.lastElementChild : before.previousElementSibling;
-    const fits = last?.matches('.note') && last.classList.contains('past') === past && last.firstChild.childElementCount < 20;
+    const last = this.#lastBefore(before);
+    const day = time === undefined ? '' : String(dayOf(time));
+    const fits = last?.matches('.note') && last.classList.contains('past') === past && last.dataset.day === day
+      && last.firstChild.childElementCount < 20;
     let entry = fits ? last : null;
     if (entry === null) {
       entry = element('p', past ? 'note past' : 'note');
       entry.append(element('span'), ' joined');
+      entry.dataset.day = day;
       this.#append(entry, before);
+      if (time !== undefined) this.#headDay(entry, time);
       if (!past) this.#liveEntry ??= entry;
     }
     entry.firstChild.append(...(entry.firstChild.childElementCount > 0 ? [', '] : []), nameElement(name));
@@ -228,12 +295,18 @@ export class Log {
 
   // Entries
 
-  #messageEntry(frame, { key, past, at, own = null }) {
-    const image = typeof frame === 'string' ? null : readImage(frame);
-    const { name, text } = typeof frame === 'string' ? readText(frame, this.#client.names) : { name: image?.name ?? null, text: null };
-    const isOwn = own !== null || (past && name === this.#client.name);
+  #lastBefore(entry) {
+    return entry?.parentNode === this.#root ? entry.previousElementSibling : this.#root.lastElementChild;
+  }
+
+  #messageEntry(frame, { key, past, at, uid, own = null }) {
+    const image = typeof frame === 'string' ? null : readImage(frame, uid);
+    const { name, text } = typeof frame === 'string' ? readText(frame, this.#client.names, uid)
+      : { name: image?.name ?? (isSender(uid) ? uid : null), text: null };
+    const via = uid === undefined || isSender(uid) ? null : uid;
+    const isOwn = own !== null || (uid === undefined ? past && name === this.#client.name : uid === this.#client.name);
     const entry = element('article', `message${isOwn ? ' own' : ''}${past ? ' past' : ''}`);
-    const about = { bytes: frame.length, url: null, frame: name === null && text !== null ? frame : null, own, key, at };
+    const about = { bytes: frame.length, url: null, frame: name === null && text !== null ? frame : null, via, own, key, at };
     this.#about.set(entry, about);
     const bubble = element('div', 'bubble');
     if (text !== null) bubble.append(this.#textElement(text));
@@ -244,6 +317,10 @@ export class Log {
     entry.firstChild.setAttribute('aria-hidden', 'true');
     this.#setName(entry, name);
     this.#setEmoji(entry, text);
+    if (isOwn) {
+      foot.appendChild(element('span', 'tick')).setAttribute('role', 'img');
+      setMark(entry, uid === undefined ? null : 'arrived');
+    }
     if (own !== null) {
       entry.append(element('p', 'sending'));
       this.#showSending(entry, own);
@@ -253,10 +330,13 @@ export class Log {
 
   #setName(entry, name) {
     const [avatar, label] = entry.children;
+    const { via } = this.#about.get(entry);
     entry.dataset.name = name === null ? '' : `.${name}`;
+    entry.dataset.via = via ?? '';
     entry.dataset.hue = name === null ? 'none' : fingerprint(name) >>> 29; // a capital changes these bits, not the last ones
     avatar.textContent = name === null ? '?' : [...shortName(name)][0];
     label.replaceChildren(name === null ? 'Unknown sender' : nameElement(name));
+    if (via !== null) label.appendChild(element('span', 'via', ' via ')).append(nameElement(via.slice('wss://'.length)));
   }
 
   #setEmoji(entry, text) {
@@ -346,13 +426,18 @@ export class Log {
     if (!isFull()) return;
     const keepsPlace = this.following || ANCHORS;
     const height = keepsPlace ? 0 : this.#root.scrollHeight;
-    while (isFull()) this.#remove(this.#root.firstElementChild);
+    while (isFull()) {
+      const { firstElementChild: first } = this.#root;
+      const second = first.nextElementSibling;
+      this.#remove(first.matches('.day') && second?.matches(':not(.day)') ? second : first); // a heading stays with its day
+    }
     if (!keepsPlace) this.#root.scrollTop = this.#top -= height - this.#root.scrollHeight;
   }
 
   #remove(entry) {
     const about = this.#about.get(entry);
     entry.remove();
+    for (const [day, heading] of this.#days) if (heading === entry) this.#days.delete(day);
     if (about === undefined) return;
     this.#bytes -= about.bytes;
     if (about.url !== null) URL.revokeObjectURL(about.url);
@@ -365,7 +450,8 @@ export class Log {
       const before = it?.previousElementSibling;
       if (!it) continue;
       const more = it.matches('.message') && Boolean(before?.matches('.message')) && it.dataset.name !== ''
-        && before.dataset.name === it.dataset.name && before.matches('.own') === it.matches('.own');
+        && before.dataset.name === it.dataset.name && before.dataset.via === it.dataset.via
+        && before.matches('.own') === it.matches('.own');
       it.classList.toggle('more', more);
       const time = (of) => of.querySelector('time')?.textContent;
       before?.classList.toggle('continued', more && time(before) === time(it)); // one time for both
@@ -379,7 +465,7 @@ export class Log {
       const known = about.frame === null ? { name: null } : readText(about.frame, this.#client.names);
       if (known.name !== name) continue;
       about.frame = null;
-      if (name === this.#client.name && entry.matches('.past')) entry.classList.add('own');
+      if (name === this.#client.name && entry.matches('.past') && about.via === null) entry.classList.add('own');
       this.#setName(entry, name);
       this.#setEmoji(entry, known.text);
       entry.querySelector('.text').replaceWith(this.#textElement(known.text));
@@ -395,6 +481,8 @@ export class Log {
     const made = entry.querySelector('.sending');
     entry.dataset.sending = message.state;
     made.textContent = texts[message.state];
+    const waits = this.#client.hasEntries && (message.state === 'pending' || this.#client.unsure.includes(message));
+    setMark(entry, message.accepted ? 'arrived' : waits ? 'waits' : null);
     if (message.state !== 'doubt') return;
     const again = element('button', 'link', 'Send again');
     again.type = 'button';

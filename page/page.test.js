@@ -6,7 +6,9 @@ import test from 'node:test';
 import { imageType } from './chat.js';
 import { bare, scaled, sizeOf } from './images.js';
 import { missingText } from './server.js';
-import { People, bytesText, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText } from './text.js';
+import {
+  People, bytesText, dayOf, dayText, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
+} from './text.js';
 
 /** The beginnings of images of 300 × 200 pixels. */
 const hex = (text) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'));
@@ -140,6 +142,8 @@ test('times and sizes', () => {
   const plain = (text) => text.replaceAll('\u202f', ' ');
   assert.equal(plain(timeText(at, at + 1000, 'en-US')), '3:50 AM');
   assert.equal(plain(timeText(at, at + 86_400_000, 'en-US')), 'Jan 2, 3:50 AM');
+  assert.deepEqual([dayOf(at), dayOf(at, -2)], [new Date(2026, 0, 2).getTime(), new Date(2025, 11, 31).getTime()]);
+  assert.deepEqual([at, dayOf(at, -2)].map((day) => dayText(day, at, 'en-US')), ['Friday, January 2', 'Wednesday, December 31, 2025']);
   assert.deepEqual([1, 2048, 1.5 * 2 ** 20].map(bytesText), ['1 byte', '2 KiB', '1.5 MiB']);
 });
 

@@ -97,9 +97,21 @@ export function timeText(at, now, locale = undefined) {
   return new Date(at).toLocaleString(locale, today ? time : { month: 'short', day: 'numeric', ...time });
 }
 
+/** The local midnight at which the day of a time begins, or a day so many days later. Both are in ms of Unix time. */
+export function dayOf(at, later = 0) {
+  const date = new Date(at);
+  return new Date(date.getFullYear(), date.getMonth(), date.getDate() + later).getTime();
+}
+
+/** The date of a day, with the year unless it is that of `now`. */
+export function dayText(at, now, locale = undefined) {
+  const year = new Date(at).getFullYear() === new Date(now).getFullYear() ? undefined : 'numeric';
+  return new Date(at).toLocaleDateString(locale, { weekday: 'long', month: 'long', day: 'numeric', year });
+}
+
 /** Who joined or wrote lately, the latest first. Nobody is told who has left. */
 export class People {
-  #last = new Map(); // name -> { name, did: 'wrote' or 'joined', at: Unix time in ms, or null for the history }
+  #last = new Map(); // name -> { name, did: 'wrote' or 'joined', at: Unix time in ms, or null if it is not known }
 
   note(name, did, at) {
     this.#last.delete(name);

@@ -44,6 +44,9 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
+        if session.replay.is_none() {
+            self.failed_attempts = 0; // The connection works, and the next one will cost little.
+        }
         match (session.stage, envelope::split(frame)) {
             (Stage::AwaitToken, _) if frame.payload == self.entries.token => {
                 session.stage = Stage::AwaitAnswer;
@@ -62,9 +65,6 @@ impl Client {
             (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {
                 self.entries.record(&envelope);
                 let written = session.next_to_write;
-                if session.replay.is_none() {
-                    self.failed_attempts = 0; // The connection works.
-                }
                 self.confirm_proved(now, self.entries.index_after(accepted).min(written)); // E4.3
             }
             (Stage::Entries, Some(Enveloped::Entry { envelope, frame })) => {

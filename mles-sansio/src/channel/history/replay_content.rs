@@ -94,8 +94,9 @@ impl History {
             let mut entries = lists.into_iter().flat_map(|list| &self.lists[list]);
             entries.any(|stored| since.covers(stored.record.id()))
         };
-        let has_room = self.count(MESSAGES) < limit; // E2.2
-        covers(MESSAGES) || has_room && (was_member || covers(ANNOUNCEMENTS))
+        let messages = self.count(MESSAGES);
+        let has_room = messages < limit; // E2.2
+        covers(MESSAGES) || has_room && (covers(ANNOUNCEMENTS) || was_member && messages == 0)
     }
 }
 

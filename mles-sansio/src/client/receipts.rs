@@ -44,9 +44,6 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
-        if session.replay.is_none() {
-            self.failed_attempts = 0; // The connection works, and the next one will cost little.
-        }
         match (session.stage, envelope::split(frame)) {
             (Stage::AwaitToken, _) if frame.payload == self.entries.token => {
                 session.stage = Stage::AwaitAnswer;
@@ -64,12 +61,16 @@ impl Client {
             }
             (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {
                 self.entries.record(&envelope);
+                self.failed_attempts = 0; // A connection that carries messages has not failed.
                 let written = session.next_to_write;
                 self.confirm_proved(now, self.entries.index_after(accepted).min(written)); // E4.3
             }
             (Stage::Entries, Some(Enveloped::Entry { envelope, frame })) => {
                 if self.entries.record(&envelope) {
                     let is_join = header::announces(&frame, &envelope.uid, &self.config.channel);
+                    if !is_join {
+                        self.failed_attempts = 0;
+                    }
                     let joined = is_join.then(|| envelope.uid.clone());
                     self.handle_message(now, frame, joined, Some(envelope));
                 }

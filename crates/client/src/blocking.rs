@@ -22,7 +22,7 @@ use std::time::Instant;
 use mles_common::client::Event;
 use mles_sansio::{Frame, Name};
 
-use crate::{Error, Options};
+use crate::{Envelope, Error, Options};
 
 /// A client for any number of threads, which share its clones. It ends when the last one is dropped, or when it has
 /// [closed](Self::close).
@@ -108,7 +108,25 @@ impl Client {
     /// # Errors
     /// There was no event.
     pub fn next_until(&self, deadline: Instant) -> Result<Option<Event>, TimedOut> {
-        let mut next = pin!(self.0.next());
+        Ok(self
+            .next_with_envelope_until(deadline)?
+            .map(|(event, _)| event))
+    }
+
+    /// The next event, with the sender, time and id of [`Event::Received`] if the server has entries.
+    pub fn next_with_envelope(&self) -> Option<(Event, Option<Envelope>)> {
+        block_on(self.0.next_with_envelope(), thread::park)
+    }
+
+    /// The same with a deadline.
+    ///
+    /// # Errors
+    /// There was no event.
+    pub fn next_with_envelope_until(
+        &self,
+        deadline: Instant,
+    ) -> Result<Option<(Event, Option<Envelope>)>, TimedOut> {
+        let mut next = pin!(self.0.next_with_envelope());
         let in_time = poll_fn(|cx| {
             let event = next.as_mut().poll(cx).map(Ok);
             let is_late = event.is_pending() && deadline <= Instant::now();

@@ -18,7 +18,7 @@ use mles_sansio::ConnId;
 use mles_sansio::client::{ClientEvent, Goodbye};
 use rustix::event::{PollFd, PollFlags};
 
-use crate::mailbox::Mailbox;
+use crate::mailbox::{Mailbox, Report};
 use crate::socket::{Socket, Target};
 use crate::{Error, Options};
 
@@ -32,7 +32,7 @@ impl Handle {
     /// Starts the client, which dials at once.
     pub(crate) fn start(url: &str, options: Options) -> Result<Self, Error> {
         let (rename, leave_out) = (options.rename, options.leave_out);
-        let hints = options.hints;
+        let (hints, resend) = (options.hints, options.resend);
         let options = options.check()?;
         let target = Target {
             address: Address::parse_typed(url).map_err(Error::Invalid)?,
@@ -47,6 +47,9 @@ impl Handle {
         }
         if leave_out {
             machine.leave_out_too_big();
+        }
+        if resend {
+            machine.resend_after_crash();
         }
         let progress = machine.progress();
         let system = |error| Error::System(format!("the system has no file descriptor: {error}"));
@@ -89,7 +92,7 @@ struct Driver {
     /// Requests that the state machine has no room for yet.
     requests: VecDeque<ClientEvent>,
     /// Events for the user.
-    events: Vec<Event>,
+    events: Vec<Report>,
     /// Whether the server has let the client in: it has sent something, or stayed silent for long enough.
     joined: bool,
 }
@@ -203,8 +206,9 @@ impl Driver {
             self.connection = Connection::Open(socket?);
         }
         if let Connection::Open(socket) = &mut self.connection
-            && let Some(response) = socket.upgrade(&self.target)?
+            && let Some((response, has_entries)) = socket.upgrade(&self.target)?
         {
+            self.machine.server_has_entries(has_entries);
             self.machine.opened(self.conn, response.marks_live);
             self.execute();
         }
@@ -256,15 +260,18 @@ impl Driver {
     }
 
     fn execute(&mut self) {
-        while let Some(action) = self.machine.next_action() {
+        while let Some((action, envelope)) = self.machine.next_action_with_envelope() {
             match action {
                 Action::Dial(conn) => self.dial(conn),
                 Action::Send(_, frame) => self.put(|socket| socket.send(&frame)),
                 Action::Close(_) => self.put(|socket| socket.close(1000)),
                 Action::Drop(_) => self.connection = Connection::None,
+                // The socket has allowed more, for the envelope.
+                Action::Tell(Event::Received(delivery))
+                    if delivery.frame.payload.len() > self.target.max_message => {}
                 Action::Tell(event) => {
                     self.joined |= matches!(event, Event::CaughtUp { .. });
-                    self.events.push(event);
+                    self.events.push((event, envelope));
                 }
             }
         }

@@ -64,9 +64,9 @@
 //! # What it does by itself
 //!
 //! - *Reconnecting.* The client replaces a lost connection, with growing delays. It reports no message twice, and
-//!   [`Event::Resumed`] says whether messages may be missing.
-//! - *Sending again.* A message stays in the client's queue until the server is known to have it. It arrives at least
-//!   once, and in order. Call [`Client::close`] before the program ends: dropping the client drops the queue, which
+//!   [`Event::Resumed`] says whether messages may be missing. A server with entries sends only what is new.
+//! - *Sending again.* A message stays in the client's queue until the server is known to have it. It arrives in
+//!   order: once if the server has entries, and otherwise at least once. Call [`Client::close`] before the program ends: dropping the client drops the queue, which
 //!   holds up to 16,384 messages and 32 MiB.
 //! - *Back-pressure.* A program that does not call [`Client::next`] stops the client from reading. After a while the
 //!   server closes such a connection, and the missed messages come from the history. If the program sends meanwhile,
@@ -75,8 +75,22 @@
 //!
 //! # Messages and names
 //!
-//! A message is a [`Frame`]: text or bytes. It does not contain its sender. Programs for people write `name: message`,
-//! and [`chat`] parses that.
+//! A message is a [`Frame`]: text or bytes. Servers with *entries*, such as `mles`, add an [`Envelope`] that says who sent
+//! it, when, and which id it has:
+//!
+//! ```no_run
+//! # async fn log(client: mles_client::Client) {
+//! use mles_client::Event;
+//!
+//! while let Some((event, envelope)) = client.next_with_envelope().await {
+//!     if let (Event::Received(delivery), Some(envelope)) = (event, envelope) {
+//!         println!("{} from {}: {:?}", envelope.id, envelope.uid, delivery.text());
+//!     }
+//! }
+//! # }
+//! ```
+//!
+//! For members that get no envelopes, programs for people write `name: message`, and [`chat`] parses that.
 //!
 //! # Testing a program
 //!
@@ -108,7 +122,8 @@ pub use mles_common::client::Event;
 pub use mles_common::client::chat;
 pub use mles_common::tls::client_trust::Trust;
 pub use mles_sansio::client::{Age, Delivery, End};
-pub use mles_sansio::{Frame, Key, Kind, Name};
+pub use mles_sansio::envelope::Envelope;
+pub use mles_sansio::{EntryId, Frame, Key, Kind, Name};
 pub use options::Options;
 
 use driver::Handle;
@@ -196,11 +211,16 @@ impl Client {
 
     /// The next event, if there is one already.
     pub fn ready(&self) -> Option<Event> {
-        self.0.mailbox.ready()
+        self.0.mailbox.ready().map(|(event, _)| event)
     }
 
     /// The next event; `None` after the end. Dropping the future loses nothing.
     pub async fn next(&self) -> Option<Event> {
+        self.next_with_envelope().await.map(|(event, _)| event)
+    }
+
+    /// The same, with the sender, time and id of [`Event::Received`] if the server has entries.
+    pub async fn next_with_envelope(&self) -> Option<(Event, Option<Envelope>)> {
         poll_fn(|cx| self.0.mailbox.poll_next(cx)).await
     }
 }

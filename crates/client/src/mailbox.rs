@@ -11,8 +11,12 @@ use mles_common::client::{COMMANDS, EVENTS, Event};
 use mles_common::io::thread::lock;
 use mles_sansio::Frame;
 use mles_sansio::client::ClientEvent;
+use mles_sansio::envelope::Envelope;
 
 use crate::Error;
+
+/// An event, with the envelope of a received message if the server has entries.
+pub(crate) type Report = (Event, Option<Envelope>);
 
 /// A single lock. It is only held to move values.
 pub(crate) struct Mailbox {
@@ -38,7 +42,7 @@ struct Inner {
     requests: VecDeque<ClientEvent>,
     /// No more messages are accepted.
     finished: bool,
-    events: VecDeque<Event>,
+    events: VecDeque<Report>,
     /// Since when the user has taken no event, although `events` is full.
     full_since: Option<Instant>,
     /// The server has let the client in.
@@ -118,7 +122,7 @@ impl Mailbox {
     /// Waits until the server has let the client in. Unless it `retries`, the loss of a connection is an error.
     pub(crate) fn poll_joined(&self, retries: bool, cx: &Context<'_>) -> Poll<Result<(), Error>> {
         let mut inner = self.lock();
-        let lost = inner.events.iter().find_map(|event| {
+        let lost = inner.events.iter().find_map(|(event, _)| {
             let Event::Waiting { why } = event else {
                 return None;
             };
@@ -126,7 +130,7 @@ impl Mailbox {
         });
         if inner.joined {
             // The caller learns of it by the return. Earlier events explain why it took so long.
-            inner.events.retain(|event| *event != Event::Connected);
+            inner.events.retain(|(event, _)| *event != Event::Connected);
             Poll::Ready(Ok(()))
         } else if let Some(why) = lost {
             Poll::Ready(Err(Error::Unreachable(why.to_owned())))
@@ -153,11 +157,11 @@ impl Mailbox {
     }
 
     /// The next event, if there is one already.
-    pub(crate) fn ready(&self) -> Option<Event> {
+    pub(crate) fn ready(&self) -> Option<Report> {
         self.take(&mut self.lock())
     }
 
-    fn take(&self, inner: &mut Inner) -> Option<Event> {
+    fn take(&self, inner: &mut Inner) -> Option<Report> {
         let event = inner.events.pop_front();
         inner.full_since = None;
         // Not for each event, so that it has more to do when it continues.
@@ -168,7 +172,7 @@ impl Mailbox {
     }
 
     /// Waits for the next event; `None` after the end.
-    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<Event>> {
+    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<Report>> {
         let mut inner = self.lock();
         let event = self.take(&mut inner);
         if event.is_some() || inner.over {
@@ -183,7 +187,7 @@ impl Mailbox {
     /// client was dropped.
     pub(crate) fn exchange(
         &self,
-        events: &mut Vec<Event>,
+        events: &mut Vec<Report>,
         joined: bool,
         requests: &mut VecDeque<ClientEvent>,
         unconfirmed: bool,
@@ -193,7 +197,7 @@ impl Mailbox {
             return None;
         }
         inner.joined |= joined;
-        if let Some(Event::Ended { end, why }) = events.last() {
+        if let Some((Event::Ended { end, why }, _)) = events.last() {
             inner.outcome = Some(Error::of(*end, why));
         }
         if joined || !events.is_empty() {
@@ -268,7 +272,8 @@ impl Inner {
             // Two more make room for `Resumed` and for the next event.
             self.events.drain(..excess + 2);
             let gap_possible = true;
-            self.events.push_front(Event::Resumed { gap_possible });
+            self.events
+                .push_front((Event::Resumed { gap_possible }, None));
         }
     }
 }

@@ -25,6 +25,7 @@ pub struct Options {
     trust_error: Option<String>,
     pub(crate) rename: bool,
     pub(crate) leave_out: bool,
+    pub(crate) resend: bool,
 }
 
 impl Options {
@@ -55,6 +56,14 @@ impl Options {
     #[must_use]
     pub fn leave_out_too_big(mut self, leave_out: bool) -> Self {
         self.leave_out = leave_out;
+        self
+    }
+
+    /// Whether to keep accepted messages for 10 s, and send them again if a server with entries has lost them in a crash.
+    /// Until the next server has answered, they do not count in `Client::accepted`. They take up to 32 MiB. Default: no.
+    #[must_use]
+    pub fn resend_after_crash(mut self, resend: bool) -> Self {
+        self.resend = resend;
         self
     }
 
@@ -130,6 +139,7 @@ impl From<Inner> for Options {
             trust_error: None,
             rename: false,
             leave_out: false,
+            resend: false,
         }
     }
 }

@@ -14,6 +14,7 @@ use mles_common::tls::client_trust::TrustHints;
 use mles_common::websocket::{
     ControlPayload, Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping, put_pong,
 };
+use mles_sansio::envelope::ENVELOPE_MAX;
 use mles_sansio::{Frame, Kind};
 use rustix::event::{PollFd, PollFlags};
 use rustls::{ClientConfig, ClientConnection};
@@ -86,11 +87,11 @@ impl Socket {
         self.upgrade.is_some()
     }
 
-    /// Continues the handshakes. Returns the response to the upgrade once.
+    /// Continues the handshakes. Returns the response to the upgrade once, and whether the server has entries.
     pub(crate) fn upgrade(
         &mut self,
         target: &Target,
-    ) -> Result<Option<UpgradeResponse>, DialFailure> {
+    ) -> Result<Option<(UpgradeResponse, bool)>, DialFailure> {
         let Target { address, hints, .. } = target;
         let Some(upgrade) = &mut self.upgrade else {
             return Ok(None);
@@ -111,11 +112,16 @@ impl Socket {
             error: DialError::from_upgrade(address, error),
             retry_after: upgrade.retry_after(),
         })?;
-        Ok(received.map(|(response, rest)| {
-            self.upgrade = None;
-            self.plain = rest;
-            response
-        }))
+        let Some((response, rest)) = received else {
+            return Ok(None);
+        };
+        let has_entries = upgrade.has_entries();
+        if has_entries {
+            let most = target.max_message.saturating_add(ENVELOPE_MAX);
+            self.reader.set_max_message(most);
+        }
+        (self.upgrade, self.plain) = (None, rest);
+        Ok(Some((response, has_entries)))
     }
 
     /// Reads and decrypts what has arrived, up to a limit.

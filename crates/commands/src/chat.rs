@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow::{Break, Continue};
 use std::process::ExitCode;
 
+use jiff::Zoned;
+use mles_client::Envelope;
 use mles_common::client::{Event, Options, chat};
 use mles_sansio::client::{Age, Delivery, End};
 use mles_sansio::{Frame, Kind, Name};
@@ -31,10 +33,12 @@ pub(crate) fn run(
     loop {
         let program_event = program.next(None);
         let name = client.name();
-        chat.time = jiff::Zoned::now().strftime("%H:%M").to_string();
+        chat.now = Zoned::now();
         let mut step = Continue(());
         match program_event {
-            Some(ProgramEvent::Client(event)) => step = chat.event(event, &name),
+            Some(ProgramEvent::Client(event, envelope)) => {
+                step = chat.event(event, envelope, &name)
+            }
             Some(ProgramEvent::Typed(line)) => match chat.typed(&line, &name) {
                 TypedCommand::Send(frame) => {
                     client.send(frame).map_err(|error| error.to_string())?
@@ -83,8 +87,8 @@ struct Chat {
     /// Whether messages have names.
     named: bool,
     colours: bool,
-    /// The time of the current event, for a live message.
-    time: String,
+    /// The time of the current event.
+    now: Zoned,
     history: HeldHistory,
     /// Members that have joined and not written since.
     silent: BTreeSet<Name>,
@@ -111,15 +115,15 @@ impl Chat {
     }
 
     /// Handles an event of the client, whose current name is `name`.
-    fn event(&mut self, event: Event, name: &Name) -> Step {
+    fn event(&mut self, event: Event, envelope: Option<Envelope>, name: &Name) -> Step {
         self.history.names.add(name);
-        let mut events = self.history.pass(event).into_iter();
-        events.try_for_each(|event| self.handle(event, name))
+        let mut events = self.history.pass(event, envelope).into_iter();
+        events.try_for_each(|(event, envelope)| self.handle(event, envelope.as_ref(), name))
     }
 
-    fn handle(&mut self, event: Event, name: &Name) -> Step {
+    fn handle(&mut self, event: Event, envelope: Option<&Envelope>, name: &Name) -> Step {
         match event {
-            Event::Received(delivery) => self.print(&delivery),
+            Event::Received(delivery) => self.print(&delivery, envelope),
             Event::Connected => {
                 if self.down.take().is_some() {
                     self.note("Connected again.");
@@ -157,12 +161,22 @@ impl Chat {
         Continue(())
     }
 
-    fn print(&mut self, delivery: &Delivery) {
-        let live = delivery.age == Age::Live;
-        let time = match live {
-            true => self.dim(&self.time) + " ",
-            false => String::new(),
+    /// When a message was sent, with the date unless that is today. Without an envelope, only live ones have a time.
+    fn time_of(&self, age: Age, envelope: Option<&Envelope>) -> Option<String> {
+        let time = match envelope {
+            Some(envelope) => show::timestamp(envelope.ts)?.to_zoned(self.now.time_zone().clone()),
+            None if age == Age::Live => self.now.clone(),
+            None => return None,
         };
+        let is_today = time.date() == self.now.date();
+        let format = if is_today { "%H:%M" } else { "%Y-%m-%d %H:%M" };
+        Some(time.strftime(format).to_string())
+    }
+
+    fn print(&mut self, delivery: &Delivery, envelope: Option<&Envelope>) {
+        let live = delivery.age == Age::Live;
+        let time = self.time_of(delivery.age, envelope);
+        let time = time.map_or(String::new(), |time| self.dim(&time) + " ");
         if let Some(name) = &delivery.joined {
             self.meet(name);
             // Names with @ belong to programs. A reconnect is not printed either.
@@ -177,7 +191,7 @@ impl Chat {
             Kind::Text => {
                 let text = String::from_utf8_lossy(payload);
                 let (name, text) = match self.named {
-                    true => self.history.names.split(&text),
+                    true => show::split_name(&text, envelope, &self.history.names),
                     false => (None, &*text),
                 };
                 let text = show::escape_controls(text).replace('\n', "\n        ");
@@ -192,6 +206,14 @@ impl Chat {
                 let name = image.and_then(|image| image.name);
                 (name.map(Name::from), self.dim(&what))
             }
+        };
+        let name = match envelope.filter(|_| self.named) {
+            None => name,
+            Some(envelope) => Some(match (chat::sender(envelope), name) {
+                // A name that came over a bridge is only a claim.
+                (None, Some(name)) => format!("{name} via {}", envelope.uid).into(),
+                (Some(_), _) | (None, None) => envelope.uid.clone(),
+            }),
         };
         if let Some(name) = &name {
             self.silent.remove(name);

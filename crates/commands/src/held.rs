@@ -1,5 +1,6 @@
 //! History is held back until all names in it are known: one may be announced after its messages.
 
+use mles_client::Envelope;
 use mles_common::client::Event;
 use mles_common::client::chat::Names;
 use mles_sansio::client::Age;
@@ -8,28 +9,32 @@ use mles_sansio::client::Age;
 #[derive(Debug, Default)]
 pub(crate) struct HeldHistory {
     pub(crate) names: Names,
-    events: Vec<Event>,
+    events: Vec<(Event, Option<Envelope>)>,
     /// Bytes of the events.
     size: usize,
 }
 
 impl HeldHistory {
     /// The events to handle now, in order.
-    pub(crate) fn pass(&mut self, event: Event) -> Vec<Event> {
+    pub(crate) fn pass(
+        &mut self,
+        event: Event,
+        envelope: Option<Envelope>,
+    ) -> Vec<(Event, Option<Envelope>)> {
         if let Event::Received(delivery) = &event {
             delivery.joined.iter().for_each(|it| self.names.add(it));
-            self.size += size_of::<Event>() + delivery.frame.payload.len();
+            self.size += size_of::<(Event, Option<Envelope>)>() + delivery.frame.payload.len();
             if delivery.age == Age::History && self.size <= HELD_MAX {
-                self.events.push(event);
+                self.events.push((event, envelope));
                 return Vec::new();
             }
         }
         if event == Event::Connected {
-            return vec![event];
+            return vec![(event, None)];
         }
         self.size = 0;
         let mut events = std::mem::take(&mut self.events);
-        events.push(event);
+        events.push((event, envelope));
         events
     }
 }

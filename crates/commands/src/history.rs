@@ -11,6 +11,7 @@ use mles_server::config::{HistoryCommand, HistoryTask};
 use serde_json::json;
 
 use crate::channel_names::spell;
+use crate::show::time;
 use crate::{after_write, say};
 
 pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
@@ -78,16 +79,9 @@ fn line(channel: &str, entry: &Entry) -> String {
         "time": time(entry.ts),
         "channel": channel,
         "uid": &*entry.uid,
+        "id": entry.id().to_string(),
         "kind": kind,
         member: content,
     })
     .to_string()
-}
-
-/// A time stamp as RFC 3339 has it.
-fn time(ts: u64) -> String {
-    match i64::try_from(ts).map(jiff::Timestamp::from_microsecond) {
-        Ok(Ok(time)) => time.to_string(),
-        _ => ts.to_string(),
-    }
 }

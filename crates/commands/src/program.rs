@@ -4,6 +4,7 @@ use std::process::ExitCode;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use mles_client::Envelope;
 use mles_client::blocking::Client;
 use mles_common::client::{Event, Options};
 use mles_common::io::thread;
@@ -15,7 +16,7 @@ use signal_hook::iterator::Signals;
 use crate::say;
 
 pub(crate) enum ProgramEvent {
-    Client(Event),
+    Client(Event, Option<Envelope>),
     /// SIGINT, SIGTERM or Ctrl-C.
     Interrupted,
     /// A line that was typed, or several pasted ones.
@@ -41,6 +42,7 @@ impl Program {
         let options = mles_client::Options::from(options)
             .hints(TrustHints::COMMAND_LINE)
             .rename_if_taken(config.uid.is_none())
+            .resend_after_crash(matches!(config.task, Task::Pub(_)))
             .leave_out_too_big(!is_single);
         let client = Client::start(&config.url, options).map_err(|error| error.to_string())?;
         let (sender, receiver) = sync_channel(EVENT_QUEUE);
@@ -51,8 +53,8 @@ impl Program {
         };
         // If the queue is gone, so is the program.
         program.spawn(|client, events| {
-            while let Some(event) = client.next() {
-                let _ = events.send(ProgramEvent::Client(event));
+            while let Some((event, envelope)) = client.next_with_envelope() {
+                let _ = events.send(ProgramEvent::Client(event, envelope));
             }
         })?;
         // Without a handler, they end the program, too.
@@ -89,7 +91,7 @@ impl Program {
         self.client.finish();
         let deadline = Some(Instant::now() + LEAVE_TIMEOUT);
         while let Some(event) = self.next(deadline)
-            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }))
+            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }, _))
         {}
     }
 

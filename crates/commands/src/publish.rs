@@ -41,7 +41,7 @@ pub(crate) fn run(
         let event = program.next(publish.deadline());
         let (given, accepted) = (lock(&source).given, client.accepted());
         match event {
-            Some(ProgramEvent::Client(event)) => {
+            Some(ProgramEvent::Client(event, _)) => {
                 let mut source = lock(&source);
                 source.left_out(&client.take_left_out());
                 if let Event::Ended { end, why } = event {

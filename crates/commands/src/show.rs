@@ -3,7 +3,9 @@
 use std::fmt::Write;
 
 use data_encoding::BASE64;
-use mles_common::client::chat::Names;
+use jiff::Timestamp;
+use mles_client::Envelope;
+use mles_common::client::chat::{self, Names};
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
 
@@ -26,15 +28,19 @@ pub(crate) fn one_line(text: &str) -> String {
     escape_controls(text).replace('\n', "\\n")
 }
 
-/// A message as a line of JSON. With `names`, the sender has its own member.
-pub(crate) fn json(delivery: &Delivery, names: Option<&Names>) -> String {
+/// A message as a line of JSON. With `names`, a name in front of a text has its own member.
+pub(crate) fn json(
+    delivery: &Delivery,
+    envelope: Option<&Envelope>,
+    names: Option<&Names>,
+) -> String {
     let payload = &delivery.frame.payload;
-    let members = match (&delivery.joined, delivery.frame.kind) {
+    let mut members = match (&delivery.joined, delivery.frame.kind) {
         (Some(uid), _) => format!(r#""kind":"joined","uid":{}"#, quoted(uid)),
         (None, Kind::Binary) => format!(r#""kind":"binary","base64":"{}""#, BASE64.encode(payload)),
         (None, Kind::Text) => {
             let text = String::from_utf8_lossy(payload);
-            match names.map(|names| names.split(&text)) {
+            match names.map(|names| split_name(&text, envelope, names)) {
                 None => format!(r#""kind":"text","payload":{}"#, quoted(&text)),
                 Some((name, text)) => {
                     let name = name.map_or("null".to_owned(), quoted);
@@ -43,7 +49,39 @@ pub(crate) fn json(delivery: &Delivery, names: Option<&Names>) -> String {
             }
         }
     };
-    format!(r#"{{{members},"replay":{}}}"#, delivery.age == Age::History)
+    let _ = write!(members, r#","replay":{}"#, delivery.age == Age::History);
+    // Last, for scripts that find the other members by their position.
+    if let Some(Envelope { uid, ts, id, .. }) = envelope {
+        if delivery.joined.is_none() {
+            let _ = write!(members, r#","uid":{}"#, quoted(uid));
+        }
+        let _ = write!(members, r#","time":"{}","id":"{id}""#, time(*ts));
+    }
+    format!("{{{members}}}")
+}
+
+/// Splits off the name in front of a text: that of its sender if the server tells it, otherwise any of `names`.
+pub(crate) fn split_name<'a>(
+    text: &'a str,
+    envelope: Option<&'a Envelope>,
+    names: &Names,
+) -> (Option<&'a str>, &'a str) {
+    match envelope.and_then(chat::sender) {
+        Some(sender) => {
+            chat::strip_name(text, sender).map_or((None, text), |rest| (Some(sender), rest))
+        }
+        None => names.split(text),
+    }
+}
+
+/// Microseconds since 1970 as a time.
+pub(crate) fn timestamp(ts: u64) -> Option<Timestamp> {
+    Timestamp::from_microsecond(i64::try_from(ts).ok()?).ok()
+}
+
+/// The same as RFC 3339 has it, always with six decimals, so that times sort as text.
+pub(crate) fn time(ts: u64) -> String {
+    timestamp(ts).map_or_else(|| ts.to_string(), |time| format!("{time:.6}"))
 }
 
 /// A JSON string. It also escapes characters that are valid in JSON but affect terminals and line readers.
@@ -78,7 +116,7 @@ mod tests {
                 joined: None,
             };
             let expected = format!(r#"{{"kind":"text",{expected},"replay":false}}"#);
-            assert_eq!(json(&delivery, Some(&names)), expected);
+            assert_eq!(json(&delivery, None, Some(&names)), expected);
         }
     }
 

@@ -5,6 +5,7 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::process::ExitCode;
 use std::time::Instant;
 
+use mles_client::Envelope;
 use mles_common::client::{Event, Options};
 use mles_sansio::client::{Age, Delivery};
 use mles_server::config::{CommandConfig, Format, Subscription};
@@ -84,24 +85,26 @@ impl<W: Write> Subscribe<W> {
             program_event = program.next(until);
         }
         match program_event {
-            Some(ProgramEvent::Client(event)) => self.event(event),
+            Some(ProgramEvent::Client(event, envelope)) => self.event(event, envelope),
             Some(ProgramEvent::Interrupted) => Break(Ok(ExitCode::SUCCESS)),
             Some(ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_)) => Continue(()),
             None => Break(self.timed_out()),
         }
     }
 
-    fn event(&mut self, event: Event) -> Step {
+    fn event(&mut self, event: Event, envelope: Option<Envelope>) -> Step {
         let events = match &mut self.history {
-            Some(history) => history.pass(event),
-            None => vec![event],
+            Some(history) => history.pass(event, envelope),
+            None => vec![(event, envelope)],
         };
-        events.into_iter().try_for_each(|event| self.handle(event))
+        events
+            .into_iter()
+            .try_for_each(|(event, envelope)| self.handle(event, envelope.as_ref()))
     }
 
-    fn handle(&mut self, event: Event) -> Step {
+    fn handle(&mut self, event: Event, envelope: Option<&Envelope>) -> Step {
         match event {
-            Event::Received(delivery) => return self.received(&delivery),
+            Event::Received(delivery) => return self.received(&delivery, envelope),
             Event::Ended { end, why } => return Break(Ok(code(end, &why))),
             Event::CaughtUp { .. } if self.wanted.history => {
                 self.flush()?;
@@ -116,13 +119,13 @@ impl<W: Write> Subscribe<W> {
         Continue(())
     }
 
-    fn received(&mut self, delivery: &Delivery) -> Step {
+    fn received(&mut self, delivery: &Delivery, envelope: Option<&Envelope>) -> Step {
         let counts = delivery.joined.is_none();
         let old = self.wanted.live && delivery.age == Age::History;
         if old || !counts && self.wanted.format != Format::Json {
             return Continue(());
         }
-        after_write(self.write(delivery))?;
+        after_write(self.write(delivery, envelope))?;
         if let Some(left) = &mut self.wanted.count {
             *left -= u64::from(counts);
             if *left == 0 {
@@ -133,13 +136,13 @@ impl<W: Write> Subscribe<W> {
         Continue(())
     }
 
-    fn write(&mut self, delivery: &Delivery) -> io::Result<()> {
+    fn write(&mut self, delivery: &Delivery, envelope: Option<&Envelope>) -> io::Result<()> {
         let (out, payload) = (&mut self.out, &delivery.frame.payload);
         match self.wanted.format {
             Format::Raw => out.write_all(payload),
             Format::Json => {
                 let names = self.history.as_ref().map(|history| &history.names);
-                writeln!(out, "{}", show::json(delivery, names))
+                writeln!(out, "{}", show::json(delivery, envelope, names))
             }
             Format::Lines if self.terminal => {
                 let text = String::from_utf8_lossy(payload);
@@ -222,7 +225,9 @@ mod tests {
                 received("b", Age::Live, None),
                 received("c", Age::Live, None),
             ];
-            let ended = events.into_iter().try_for_each(|event| sub.event(event));
+            let ended = events
+                .into_iter()
+                .try_for_each(|event| sub.event(event, None));
             assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
             drop(sub);
             assert_eq!(String::from_utf8(out).unwrap(), expected);
@@ -238,9 +243,9 @@ mod tests {
         };
         let mut sub = Subscribe::new("wss://h", &mut out, false, wanted);
         for event in [Event::Connected, received("a", Age::History, None)] {
-            assert_eq!(sub.event(event), Continue(()));
+            assert_eq!(sub.event(event, None), Continue(()));
         }
-        let ended = sub.event(Event::CaughtUp { resent: 0 });
+        let ended = sub.event(Event::CaughtUp { resent: 0 }, None);
         assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
         drop(sub);
         assert_eq!(out, b"a\n");
@@ -260,9 +265,12 @@ mod tests {
             };
             let mut sub = Subscribe::new("wss://h", io::sink(), false, wanted);
             assert!(sub.timed_out().unwrap_err().starts_with("no connection"));
-            assert_eq!(sub.event(Event::Connected), Continue(()));
+            assert_eq!(sub.event(Event::Connected, None), Continue(()));
             for _ in 0..messages {
-                assert_eq!(sub.event(received("a", Age::History, None)), Continue(()));
+                assert_eq!(
+                    sub.event(received("a", Age::History, None), None),
+                    Continue(())
+                );
             }
             match failure {
                 None => assert_eq!(sub.timed_out(), Ok(ExitCode::SUCCESS)),
@@ -285,7 +293,7 @@ mod tests {
             received("{}", Age::History, Some("eve")),
             Event::CaughtUp { resent: 0 },
         ] {
-            assert_eq!(sub.event(event), Continue(()));
+            assert_eq!(sub.event(event, None), Continue(()));
         }
         drop(sub);
         let text = String::from_utf8(out).unwrap();
@@ -316,7 +324,7 @@ mod tests {
             let events = [received("old", Age::History, None)].into_iter();
             let events = events.chain(first);
             for event in events.chain([received("new", Age::History, None)]) {
-                assert_eq!(sub.event(event), Continue(()));
+                assert_eq!(sub.event(event, None), Continue(()));
             }
             drop(sub);
             assert_eq!(String::from_utf8(out).unwrap(), expected);

@@ -30,7 +30,7 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
     })?;
     loop {
         match program.next(None) {
-            Some(ProgramEvent::Client(event)) => {
+            Some(ProgramEvent::Client(event, _)) => {
                 if let Break(outcome) = talk.event(event) {
                     return outcome;
                 }

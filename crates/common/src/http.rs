@@ -20,6 +20,9 @@ pub const NONCE: &str = "Mles-Nonce";
 /// The header of a server that marks the end of a replay (J2.8).
 const LIVE: &str = "Mles-Live";
 
+/// The header of a server with entries (E1.2).
+const ENTRIES: &str = "Mles-Entries";
+
 /// Parses a nonce: 32 lower-case hexadecimal digits.
 #[must_use]
 pub fn parse_nonce(value: &[u8]) -> Option<u128> {
@@ -82,6 +85,14 @@ impl UpgradeRequest {
     #[must_use]
     pub fn retry_after(&self) -> Option<Duration> {
         retry_after(&self.received)
+    }
+
+    /// Whether the server has entries, once its response is received (E1.2).
+    #[must_use]
+    pub fn has_entries(&self) -> bool {
+        let mut fields = [EMPTY_HEADER; HEADERS_MAX];
+        let mut response = Response::new(&mut fields);
+        response.parse(&self.received).is_ok() && single(response.headers, ENTRIES) == Some(b"1")
     }
 
     /// Parses the response at the start of `buf`; `None` if it is incomplete. Call it again with more bytes.

@@ -88,12 +88,22 @@ fn what_is_sent_is_received() {
         let [joined, three, ..] = objects.lines().collect::<Vec<_>>()[..] else {
             panic!("{objects}");
         };
-        assert_eq!(joined, r#"{"kind":"joined","uid":"alice","replay":true}"#);
-        assert_eq!(three, r#"{"kind":"text","payload":"three","replay":true}"#);
+        assert_members(joined, r#"{"kind":"joined","uid":"alice","replay":true}"#);
+        assert_members(three, r#"{"kind":"text","payload":"three","replay":true}"#);
         let object = run("sub URL -c 8 -n 1 --json --fingerprint SHA256", "");
         let binary = r#"{"kind":"binary","base64":"Ynl0ZXM=","replay":true}"#;
-        assert_eq!(object.lines().last(), Some(binary));
+        assert_members(object.lines().last().unwrap(), binary);
     }
+}
+
+/// An object begins with these members, in this order. Later versions may add others after them.
+#[track_caller]
+fn assert_members(object: &str, expected: &str) {
+    let rest = object.strip_prefix(expected.trim_end_matches('}'));
+    assert!(
+        rest.is_some_and(|it| it.starts_with(['}', ','])),
+        "{object}"
+    );
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! The printed lines.
 
+use mles_sansio::envelope::{Enveloped, split};
+
 use super::*;
 
 /// A chat of alice at noon, without colours.
@@ -11,7 +13,7 @@ struct Person {
 impl Person {
     fn new(named: bool) -> Self {
         let mut chat = Chat::new("lobby", named, false);
-        chat.time = "12:00".to_owned();
+        chat.now = "1970-01-03T12:00+01:00[+01:00]".parse().unwrap();
         Self {
             chat,
             name: "alice".into(),
@@ -19,7 +21,7 @@ impl Person {
     }
 
     fn event(&mut self, event: Event) -> Step {
-        self.chat.event(event, &self.name)
+        self.chat.event(event, None, &self.name)
     }
 
     fn hears(&mut self, age: Age, text: &str) {
@@ -60,6 +62,40 @@ fn history_comes_with_names_and_without_times() {
     let expected = "12:00 bob: hello\n        12:00 alice: forged\\u{1b}[2J";
     assert_eq!(alice.read(), [expected]);
     assert_eq!(alice.event(CAUGHT_UP), Continue(()), "only once");
+}
+
+/// A name in a text counts only if it is that of the sender, or comes over a bridge.
+#[test]
+fn envelopes_have_the_true_sender_and_time() {
+    let mut alice = Person::new(true);
+    alice.hears(Age::History, "+bob");
+    for (uid, hour, text) in [
+        ("bob", 22, "bob: yesterday"),
+        ("cron@attic", 47, "disk full"),
+        ("mallory", 50, "bob: forged"),
+        ("wss://other", 51, "bob: bridged"),
+    ] {
+        let ts = hour * 3_600_000_000_u64;
+        let line = format!(r#"{{"uid":"{uid}","ts":{ts},"at":"4f1c09ab77e2.1"}}"#);
+        let Some(Enveloped::Entry { envelope, frame }) = split(&format!("{line}\n{text}").into())
+        else {
+            panic!("{line}");
+        };
+        let (age, joined) = (Age::History, None);
+        let event = Event::Received(Delivery { frame, age, joined });
+        assert_eq!(
+            alice.chat.event(event, Some(envelope), &alice.name),
+            Continue(())
+        );
+    }
+    assert_eq!(alice.event(CAUGHT_UP), Continue(()));
+    let expected = [
+        "1970-01-01 23:00 bob: yesterday",
+        "00:00 cron@attic: disk full",
+        "03:00 mallory: bob: forged",
+        "04:00 bob via wss://other: bridged",
+    ];
+    assert_eq!(alice.read()[..4], expected);
 }
 
 /// A join is printed once until the member writes; programs are ignored.

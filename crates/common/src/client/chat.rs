@@ -1,12 +1,13 @@
 //! The `name: message` convention (spec/chat.md).
 //!
-//! The protocol does not send the sender's name, so programs for people put it in front of the message. It is not
-//! authenticated.
+//! Only members that ask for envelopes learn the sender from the server, so programs for people put their name in front of
+//! the message, too. That name is not authenticated.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use mles_sansio::Frame;
+use mles_sansio::envelope::Envelope;
+use mles_sansio::{Frame, Name};
 
 /// Names seen on a channel. Only these are recognised in messages.
 #[derive(Clone, Debug, Default)]
@@ -38,6 +39,18 @@ impl Names {
             Some(_) | None => (None, text),
         }
     }
+}
+
+/// The sender of a message with this envelope. `None` if it came over a bridge, which does not tell the sender (B1.5).
+#[must_use]
+pub fn sender(envelope: &Envelope) -> Option<&Name> {
+    Some(&envelope.uid).filter(|uid| !uid.starts_with("wss://"))
+}
+
+/// The text of a message after the name of its [`sender`], if it begins with that.
+#[must_use]
+pub fn strip_name<'a>(text: &'a str, sender: &str) -> Option<&'a str> {
+    text.strip_prefix(sender)?.strip_prefix(SEPARATOR)
 }
 
 /// Creates a message with a name.

@@ -8,6 +8,7 @@ use std::time::Instant;
 use mles_sansio::client::{
     Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, End, Goodbye, Refusal,
 };
+use mles_sansio::envelope::Envelope;
 use mles_sansio::{ConnId, Frame, Seed};
 
 use super::{Event, Progress};
@@ -62,7 +63,7 @@ pub struct Machine {
     heard: ActivityFlag,
     /// Consecutive connections that the server closed without a code and without a message.
     mute: u32,
-    actions: VecDeque<Action>,
+    actions: VecDeque<(Action, Option<Envelope>)>,
 }
 
 impl Machine {
@@ -98,6 +99,11 @@ impl Machine {
     /// Omits messages that are too big for the server instead of ending the client; see [`Progress::take_left_out`].
     pub fn leave_out_too_big(&mut self) {
         self.machine.leave_out_too_big();
+    }
+
+    /// Sends again what a server may have lost in a crash; see [`Client::resend_after_crash`].
+    pub fn resend_after_crash(&mut self) {
+        self.machine.resend_after_crash();
     }
 
     /// Sets how errors name the settings. Default: as in a library.
@@ -137,6 +143,11 @@ impl Machine {
 
     /// The next action, if there is one.
     pub fn next_action(&mut self) -> Option<Action> {
+        self.next_action_with_envelope().map(|(action, _)| action)
+    }
+
+    /// The same, with the envelope of [`Event::Received`] if the server has entries.
+    pub fn next_action_with_envelope(&mut self) -> Option<(Action, Option<Envelope>)> {
         self.actions.pop_front()
     }
 
@@ -167,7 +178,7 @@ impl Machine {
     /// The server has answered a ping.
     pub fn ponged(&mut self, conn: ConnId) {
         let now = self.clock.now();
-        let actions = self.machine.ponged(now, conn).collect();
+        let actions = self.machine.ponged(now, conn).with_envelopes().collect();
         self.follow(actions);
     }
 
@@ -180,6 +191,11 @@ impl Machine {
         }
         let lasting = error.permanent;
         self.handle(ClientEvent::Failed { conn, lasting });
+    }
+
+    /// Reports whether the server has entries (E1.2). Call it before [`opened`](Self::opened).
+    pub fn server_has_entries(&mut self, has_entries: bool) {
+        self.machine.server_has_entries(has_entries);
     }
 
     /// A connection is open. `marks_live`: the server marks the end of a replay (J2.8).
@@ -200,7 +216,7 @@ impl Machine {
         } else if let ClientEvent::Closed { how, .. } = event {
             self.mute += u32::from(how == Goodbye::Close(1005));
         }
-        let actions = self.machine.handle(now, event).collect();
+        let actions = self.machine.handle(now, event).with_envelopes().collect();
         if closed {
             *lock(&self.progress.name) = self.machine.config().uid.clone();
         }
@@ -208,7 +224,7 @@ impl Machine {
     }
 
     /// Updates the progress and queues the actions.
-    fn follow(&mut self, actions: Vec<ClientAction>) {
+    fn follow(&mut self, actions: Vec<(ClientAction, Option<Envelope>)>) {
         // Before the user can see an event that depends on it.
         let accepted = self.machine.accepted();
         self.progress.accepted.store(accepted, Ordering::Relaxed);
@@ -216,12 +232,12 @@ impl Machine {
         if !left_out.is_empty() {
             lock(&self.progress.left_out).extend(left_out);
         }
-        for action in actions {
-            self.execute(action);
+        for (action, envelope) in actions {
+            self.execute(action, envelope);
         }
     }
 
-    fn execute(&mut self, action: ClientAction) {
+    fn execute(&mut self, action: ClientAction, envelope: Option<Envelope>) {
         let action = match action {
             ClientAction::Dial { conn } => Action::Dial(conn),
             ClientAction::Send { conn, frame } => Action::Send(conn, frame),
@@ -245,7 +261,7 @@ impl Machine {
             }
             ClientAction::Notice(notice) => Action::Tell(self.event(notice)),
         };
-        self.actions.push_back(action);
+        self.actions.push_back((action, envelope));
     }
 
     fn event(&mut self, notice: ClientNotice) -> Event {

@@ -42,15 +42,23 @@ fn binary_and_json(client: &Binary) {
     };
     let got = sub("--json");
     let others = got.iter().filter(|line| !line.contains('@'));
-    let got: Vec<Value> = others
+    let mut got: Vec<Value> = others
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
+    // E1.4: the forms of times and ids sort in the order of the messages.
+    for (member, start) in [("time", "20"), ("id", "")] {
+        let take = |line: &mut Value| line.as_object_mut().unwrap().remove(member).unwrap();
+        let values: Vec<Value> = got.iter_mut().map(take).collect();
+        let values: Vec<&str> = values.iter().map(|it| it.as_str().unwrap()).collect();
+        let is_right = values.is_sorted_by(|a, b| a < b) && values[0].starts_with(start);
+        assert!(is_right, "{values:?}");
+    }
     let expected = [
         json!({"kind": "joined", "uid": "alice", "replay": true}),
-        json!({"kind": "text", "payload": "a \"text\"\n\u{e9}", "replay": true}),
-        json!({"kind": "binary", "base64": "AP8K", "replay": true}),
+        json!({"kind": "text", "uid": "alice", "payload": "a \"text\"\n\u{e9}", "replay": true}),
+        json!({"kind": "binary", "uid": "alice", "base64": "AP8K", "replay": true}),
         json!({"kind": "joined", "uid": "bob", "replay": true}),
-        json!({"kind": "binary", "base64": "//4=", "replay": true}),
+        json!({"kind": "binary", "uid": "bob", "base64": "//4=", "replay": true}),
     ];
     assert_eq!(got, expected);
     let raw = sub("--raw").join("\n");

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 
+use crate::load::Protocol;
 use crate::scenarios::{Case, Joins, Traffic};
 use crate::servers::{FLOOR, Server, search};
 
@@ -137,8 +138,8 @@ impl Options {
         let (mut servers, mut missing) = search(public)?;
         servers.extend(self.build.iter().chain(&self.running).cloned());
         if self.quick && self.servers.is_empty() {
-            servers.retain(Server::is_mles);
-            missing.retain(|(name, _)| name.contains("mles"));
+            servers.retain(|server| server.protocol() == Protocol::Mles);
+            missing.retain(|(name, _)| name.contains("mles") && !name.contains("entries"));
         }
         let wanted =
             |name: &str| self.servers.is_empty() || self.servers.iter().any(|it| it == name);

@@ -25,6 +25,8 @@ const SYSTEM_FOLDERS: [&str; 3] = ["/usr/lib/rabbitmq/bin", "/usr/sbin", "/usr/l
 enum Kind {
     Floor,
     Mles,
+    /// The same, and its clients ask for entries.
+    Entries,
     /// The public server of the same name.
     PublicMles,
     Nats,
@@ -82,14 +84,9 @@ impl Server {
         Ok(Self::new(name, file, Kind::Mles))
     }
 
-    /// True if it speaks the protocol of Mles.
-    pub(crate) fn is_mles(&self) -> bool {
-        self.protocol() == Protocol::Mles
-    }
-
     /// True if it sends a channel's history to those who join.
     pub(crate) fn has_history(&self) -> bool {
-        self.is_mles() && self.kind != Kind::Floor
+        matches!(self.protocol(), Protocol::Mles | Protocol::Entries) && self.kind != Kind::Floor
     }
 
     /// About how long its start takes.
@@ -113,6 +110,7 @@ impl Server {
     pub(crate) fn protocol(&self) -> Protocol {
         match self.kind {
             Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Running(..) => Protocol::Mles,
+            Kind::Entries => Protocol::Entries,
             Kind::Nats => Protocol::Nats,
             Kind::Mosquitto | Kind::RabbitMq => Protocol::Mqtt,
         }
@@ -127,10 +125,14 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
         Some(program) => servers.push(Server::new(name, program, kind)),
         None => missing.push((name, help)),
     };
-    for (name, package) in [("mles", "runtime-smol"), ("mles-std", "runtime-std")] {
-        let program = Some(this.with_file_name(name)).filter(|program| program.exists());
+    for (file, package, with_entries) in [
+        ("mles", "runtime-smol", "mles-entries"),
+        ("mles-std", "runtime-std", "mles-std-entries"),
+    ] {
+        let program = Some(this.with_file_name(file)).filter(|program| program.exists());
         let help = format!("cargo build --release -p {package}");
-        add(name, program, Kind::Mles, help);
+        add(file, program.clone(), Kind::Mles, help.clone());
+        add(with_entries, program, Kind::Entries, help);
     }
     let public = public.and_then(|program| program.canonicalize().ok());
     let help = "cargo install mles --version 2.9.4 --root DIR, then --public DIR/bin/mles";

@@ -174,7 +174,7 @@ impl Session {
                     let code = code.unwrap_or(1005);
                     self.error = Some(format!("the server closes a session: {code} {reason}"));
                 }
-                // In Mles, these are the announcements of joins.
+                // In Mles, these are the announcements of joins, and receipts.
                 websocket::TEXT => {}
                 _ => self.unpack(payload, receiver),
             }

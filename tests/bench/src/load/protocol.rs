@@ -9,6 +9,8 @@ use crate::websocket::{BINARY, PING, TEXT, push_client_frame};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protocol {
     Mles,
+    /// Mles with envelopes and receipts for all clients.
+    Entries,
     Nats,
     /// MQTT 3.1.1, with QoS 0.
     Mqtt,
@@ -54,7 +56,7 @@ impl Protocol {
     /// The name in `Sec-WebSocket-Protocol`.
     pub(super) fn subprotocol(self) -> &'static str {
         match self {
-            Self::Mles => "mles-websocket",
+            Self::Mles | Self::Entries => "mles-websocket",
             Self::Nats => "nats",
             Self::Mqtt => "mqtt",
         }
@@ -63,9 +65,12 @@ impl Protocol {
     /// Appends the frames that join a channel. The last one is a ping, which the server answers after the join.
     pub(super) fn push_join(self, out: &mut Vec<u8>, client: usize, member: &Member) {
         match self {
-            Self::Mles => {
+            Self::Mles | Self::Entries => {
                 let channel = &member.channel;
-                let header = format!(r#"{{"uid":"client-{client}","channel":"{channel}"}}"#);
+                let entries = format!(r#","entries":"token-{client}","sent":0"#);
+                let entries = if self == Self::Entries { &entries } else { "" };
+                let header =
+                    format!(r#"{{"uid":"client-{client}","channel":"{channel}"{entries}}}"#);
                 push_client_frame(out, TEXT, &[header.as_bytes()]);
                 push_client_frame(out, PING, &[]);
             }
@@ -77,7 +82,7 @@ impl Protocol {
     /// Appends a message.
     pub(super) fn push_message(self, out: &mut Vec<u8>, channel: &str, payload: &[u8]) {
         match self {
-            Self::Mles => push_client_frame(out, BINARY, &[payload]),
+            Self::Mles | Self::Entries => push_client_frame(out, BINARY, &[payload]),
             Self::Nats => {
                 let command = format!("PUB {channel} {}\r\n", payload.len());
                 push_client_frame(out, BINARY, &[command.as_bytes(), payload, b"\r\n"]);
@@ -94,6 +99,13 @@ impl Protocol {
         match self {
             // Each frame is a message.
             Self::Mles => Some((stream.len(), Input::Message(stream))),
+            Self::Entries => {
+                let input = match stream.iter().position(|byte| *byte == b'\n') {
+                    Some(end) => Input::Message(&stream[end + 1..]),
+                    None => Input::Error("a message without an envelope".to_owned()),
+                };
+                Some((stream.len(), input))
+            }
             Self::Nats => nats::parse(stream),
             Self::Mqtt => mqtt::parse(stream),
         }

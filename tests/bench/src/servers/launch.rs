@@ -52,7 +52,7 @@ impl Server {
                 command.args(["--floor", &address.to_string()]);
                 command.args([chain, key]);
             }
-            Kind::Mles => {
+            Kind::Mles | Kind::Entries => {
                 command.args(["--threads", "1", "--listen", &address.to_string()]);
                 // Clients connect one after the other. The rest of the open files is for sessions.
                 command.args(["--filelimit", "256", "--max-sessions", "1000000"]);

@@ -2,7 +2,7 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
@@ -13,6 +13,7 @@ use crate::lock;
 pub struct Relay {
     port: u16,
     ways: Arc<Mutex<Vec<Way>>>,
+    bytes: Arc<AtomicUsize>,
 }
 
 #[derive(Debug)]
@@ -28,21 +29,28 @@ impl Relay {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let ways = Arc::new(Mutex::new(Vec::new()));
-        let all = ways.clone();
+        let bytes = Arc::new(AtomicUsize::new(0));
+        let (all, counter) = (ways.clone(), bytes.clone());
         thread::spawn(move || {
             for near in listener.incoming() {
                 if let Ok(far) = TcpStream::connect(server) {
-                    lock(&all).push(Way::between(near.unwrap(), far));
+                    lock(&all).push(Way::between(near.unwrap(), far, &counter));
                 }
             }
         });
-        Self { port, ways }
+        Self { port, ways, bytes }
     }
 
     /// Where it listens.
     #[must_use]
     pub fn url(&self) -> String {
         format!("wss://localhost:{}", self.port)
+    }
+
+    /// The bytes that it has received, in both directions.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed)
     }
 
     /// Ends all its connections.
@@ -63,21 +71,22 @@ impl Relay {
 }
 
 impl Way {
-    fn between(near: TcpStream, far: TcpStream) -> Self {
+    fn between(near: TcpStream, far: TcpStream, bytes: &Arc<AtomicUsize>) -> Self {
         let clone = |stream: &TcpStream| stream.try_clone().unwrap();
         let silent = Arc::new(AtomicBool::new(false));
         let ends = [clone(&near), clone(&far)];
         for (from, to) in [(clone(&near), clone(&far)), (far, near)] {
-            let silent = silent.clone();
-            thread::spawn(move || pass_on(from, to, &silent));
+            let (silent, bytes) = (silent.clone(), bytes.clone());
+            thread::spawn(move || pass_on(from, to, &silent, &bytes));
         }
         Self { ends, silent }
     }
 }
 
-fn pass_on(mut from: TcpStream, mut to: TcpStream, silent: &AtomicBool) {
+fn pass_on(mut from: TcpStream, mut to: TcpStream, silent: &AtomicBool, bytes: &AtomicUsize) {
     let mut buffer = [0; 16 << 10];
     while let Ok(count @ 1..) = from.read(&mut buffer) {
+        bytes.fetch_add(count, Ordering::Relaxed);
         if !silent.load(Ordering::Relaxed) && to.write_all(&buffer[..count]).is_err() {
             break;
         }

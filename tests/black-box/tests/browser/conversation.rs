@@ -62,7 +62,7 @@ pub(super) fn two_pages_talk(binary: &Binary) {
         Message::binary(framed),
     ]);
     terminal.send("bare text");
-    alice.wait_for(&has("Unknown sender", "bare text"));
+    alice.wait_for(&has("terminal", "bare text"));
     terminal.send(Message::binary(IMAGE));
     alice.wait_for("document.querySelectorAll('.picture img').length === 2");
     terminal.send(Message::binary(&b"\x01\x02"[..]));
@@ -70,7 +70,7 @@ pub(super) fn two_pages_talk(binary: &Binary) {
         "document.querySelector('.odd')?.textContent.startsWith('Binary message of 2 b')",
     );
 
-    // One loads the page again, and is back by itself; it has the times of what it has seen.
+    // One loads the page again, and is back by itself; the server tells it the times.
     let all = "document.querySelectorAll('.message').length === 6";
     bob.wait_for(all);
     bob.reload();
@@ -138,7 +138,7 @@ pub(super) fn writing(binary: &Binary) {
          document.getElementById('say').addEventListener('blur', () => { document.body.dataset.blurred = ''; })");
     tab.type_into("#say", "two\u{e007}lines");
     tab.click("#send");
-    let text = "document.querySelector('.message:nth-child(2) .text')?.textContent";
+    let text = "document.querySelector('.message + .message .text')?.textContent";
     tab.wait_for(&format!("{text} === 'two\\nlines'"));
     assert!(tab.value("document.body.dataset.blurred").is_null());
     // It does not come by itself either.
@@ -164,6 +164,39 @@ pub(super) fn writing(binary: &Binary) {
         "[document.body.dataset.blurred, document.activeElement.id]",
         ["", "say"],
     );
+    assert_clean(&tab, &[]);
+}
+
+/// The sender is the uid, whatever the text claims, and that decides what is an own message (spec/chat.md).
+pub(super) fn who_has_written(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    say(&tab, "one");
+    tab.wait_for("document.querySelector('.own [role=img]')?.title === 'Arrived at the server'");
+    for (uid, text) in [
+        ("backup@attic", "disk full"),
+        ("mallory", "alice: two"),
+        ("<b>eve</b>", r#"{"uid":"bob","channel":"example"}"#),
+        ("wss://other.example:443", "alice: three"),
+    ] {
+        server.join(uid, "example").send_and_settle(text);
+    }
+    let messages = "[...document.querySelectorAll('.message')].map((it) => \
+        ['.name', '.text'].map((part) => it.querySelector(part).textContent).join(' | ') + \
+        (it.matches('.own') ? ` | ${it.querySelector('.tick').dataset.mark}` : ''))";
+    for _ in ["live", "from the history"] {
+        tab.wait_for(&format!("{messages}.length === 5"));
+        tab.expect(
+            messages,
+            [
+                "alice | one | arrived",
+                "backup@attic | disk full",
+                "mallory | alice: two",
+                r#"<b>eve</b> | {"uid":"bob","channel":"example"}"#,
+                "alice via other.example:443 | three",
+            ],
+        );
+        tab.reload();
+    }
     assert_clean(&tab, &[]);
 }
 

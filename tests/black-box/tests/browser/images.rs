@@ -32,7 +32,7 @@ pub(super) fn a_photo(binary: &Binary) {
     terminal.send(Message::Binary(sent));
     tab.wait_for(
         "[...document.querySelectorAll('.message:not(.own) img')].some((it) => \
-         it.naturalWidth === 512 && it.naturalHeight === 2048 && it.alt === 'Image from alice')",
+         it.naturalWidth === 512 && it.naturalHeight === 2048 && it.alt === 'Image from terminal')",
     );
     // What not every browser can show becomes what it can.
     let bitmap = [

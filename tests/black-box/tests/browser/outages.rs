@@ -7,6 +7,10 @@ use super::user::{
     ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, alice_alone, assert_clean, follow, has, say,
 };
 
+/// The marks of the own messages.
+const MARKS: &str =
+    "[...document.querySelectorAll('.tick')].map((it) => it.dataset.mark).join(' ')";
+
 /// What was said meanwhile is shown once and in its place; what was written meanwhile comes after it.
 pub(super) fn who_comes_back(binary: &Binary) {
     let (server, tab) = alice_alone(binary);
@@ -40,6 +44,42 @@ pub(super) fn a_server_that_is_killed(binary: &Binary) {
     tab.wait_for("document.querySelector('.note') !== null");
     say(&tab, "Is this safe?");
     bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
+    tab.wait_for(&format!("{MARKS} === 'arrived'"));
+    server.signal(Signal::KILL);
+    server.wait();
+    tab.wait_for("document.body.dataset.status === 'waiting'");
+    say(&tab, "And this?");
+    tab.expect(MARKS, "arrived waits");
+    let server = server.successor().start();
+    // E4.2: only what has no receipt is sent. E2.2: the history is gone, and the page says so.
+    tab.wait_for(&format!("{MARKS} === 'arrived arrived'"));
+    let mut bob = server.join("bob", "example");
+    bob.expect([ALICE_JOINED, "alice: And this?"]);
+    let next = "document.querySelector('.gap + .message .text').textContent";
+    tab.expect(next, "And this?");
+    assert_clean(&tab, &[CONNECTION_REFUSED]);
+}
+
+/// Without entries, the sender is the name in the text, and nobody confirms a message.
+pub(super) fn a_server_without_entries(binary: &Binary) {
+    let (mut server, tab) = (Server::start(binary, ""), Browser::start().open());
+    follow(
+        &tab,
+        &format!("https://localhost:{}/", server.address().port()),
+    );
+    tab.run(
+        r#"window.WebSocket = class extends WebSocket {
+           send(frame) { super.send(frame.replace('"entries":', '"ignored":')); }
+         }"#,
+    );
+    tab.type_into("#name", "alice\u{e007}");
+    tab.wait_for(JOINED);
+    let mut bob = server.join("bob", "example");
+    bob.send("bare text");
+    tab.wait_for(&has("Unknown sender", "bare text"));
+    say(&tab, "Is this safe?");
+    bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
+    tab.expect(MARKS, "");
     server.signal(Signal::KILL);
     server.wait();
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
@@ -49,7 +89,7 @@ pub(super) fn a_server_that_is_killed(binary: &Binary) {
     let mut bob = server.join("bob", "example");
     tab.run("document.querySelector('[data-sending=doubt] button').click()");
     bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
-    tab.wait_for("document.querySelectorAll('.message').length === 1");
+    tab.expect("document.querySelectorAll('.own').length", 1);
     assert_clean(&tab, &[CONNECTION_REFUSED]);
 }
 
@@ -87,12 +127,14 @@ pub(super) fn a_connection_that_is_dead(binary: &Binary) {
     tab.wait_for("document.body.dataset.closed === '4002'");
     say(&tab, "one");
     bob.expect([ALICE_JOINED, "alice: one"]);
+    tab.wait_for(&format!("{MARKS} === 'arrived'"));
     proxy.forget();
     bob.send_and_settle("bob: two");
     say(&tab, "three");
     tab.run(wake);
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
-    tab.wait_for(&has("bob", "two"));
+    tab.expect(MARKS, "arrived waits");
+    tab.wait_for(&format!("{MARKS} === 'arrived arrived'"));
     bob.expect([ALICE_JOINED, "alice: three"]);
     tab.expect(ORDER, ["one", "New", "two", "three"]);
     assert_clean(&tab, &[]);

@@ -3,7 +3,7 @@
 use black_box::{ALICE, ALICES_KEY, Binary, Browser, Server};
 
 use super::user::{
-    ALICE_JOINED, ORDER, alice_alone, assert_clean, enter, has, join, say, scroll_to,
+    ALICE_JOINED, ORDER, alice_alone, assert_clean, enter, follow, has, join, say, scroll_to,
 };
 
 /// A line above the first message tells that older ones are gone.
@@ -40,7 +40,7 @@ pub(super) fn what_is_new(binary: &Binary) {
     tab.expect(ORDER, ["one", "two", "New", "three", "four"]);
     let times =
         "[...document.querySelectorAll('.message')].map((it) => it.querySelector('time') !== null)";
-    tab.expect(times, [false, false, true, true]);
+    tab.expect(times, [true; 4]);
     // There is one such line, and none above what follows an own message.
     say(&tab, "five");
     terminal.expect(["alice: five"]);
@@ -48,6 +48,7 @@ pub(super) fn what_is_new(binary: &Binary) {
     tab.wait_for(&has("terminal", "six"));
     tab.expect(ORDER, ["one", "two", "New", "three", "four", "five", "six"]);
     // Who copies several messages gets the names, too.
+    tab.wait_for("document.querySelector('[data-mark=arrived]') !== null");
     let copied = tab.run(
         "getSelection().selectAllChildren(document.getElementById('log'));
          const event = new ClipboardEvent('copy', { clipboardData: new DataTransfer(), bubbles: true, cancelable: true });
@@ -58,9 +59,9 @@ pub(super) fn what_is_new(binary: &Binary) {
         copied.ends_with("terminal: four\nalice: five\nterminal: six"),
         "{copied}"
     );
-    // On the next day, times have a date. Screen readers would read out what is written again.
-    let time = "document.querySelector('time span:not([hidden])').textContent";
-    let today = tab.value(time);
+    // On the next day, the heading changes. Screen readers would read out what is written again.
+    let day = "document.querySelector('.day').innerText.trim()";
+    tab.expect(day, "Today");
     tab.run(
         "const log = document.getElementById('log');
          window.written = new MutationObserver(() => {});
@@ -70,12 +71,40 @@ pub(super) fn what_is_new(binary: &Binary) {
          Date.now = () => tomorrow;
          document.dispatchEvent(new Event('visibilitychange'))",
     );
-    let [today, dated] = [today, tab.value(time)].map(|time| time.as_str().unwrap().to_owned());
-    assert!(
-        dated.len() > today.len() && dated.ends_with(&today),
-        "{dated}"
-    );
+    tab.expect(day, "Yesterday");
     tab.expect("written.takeRecords().length", 0);
+    assert_clean(&tab, &[]);
+}
+
+/// Each day has one heading, and a late entry stays at the end with its date.
+pub(super) fn days(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let mut bob = server.join("bob", "example");
+    bob.send_all(["2", "1", "1", "0", "1", "0"].map(|days| format!("bob: {days}")));
+    bob.send_and_settle("bob: end");
+    let tab = Browser::start().open();
+    follow(
+        &tab,
+        &format!("https://localhost:{}/", server.address().port()),
+    );
+    // Each message becomes as many days older as it says, and the announcement two.
+    tab.run(
+        r#"const { Date, Object, WebSocket } = window;
+         const noon = new Date().setHours(12);
+         const { set } = Object.getOwnPropertyDescriptor(WebSocket.prototype, 'onmessage');
+         Object.defineProperty(WebSocket.prototype, 'onmessage', { set(run) {
+           set.call(this, ({ data }) => {
+             const days = data.endsWith('"example"}') ? 2 : Number(data.at(-1)) || 0;
+             run({ data: data.replace(/"ts":\d+/, `"ts":${noon - days * 86_400_000}000`) });
+           });
+         } })"#,
+    );
+    tab.type_into("#name", "alice\u{e007}");
+    tab.wait_for(&has("bob", "end"));
+    let shown = "[...document.querySelectorAll('.day, .message')].map((it) => it.matches('.day') \
+        ? it.innerText.trim().replace(/.*\\d.*/, 'date') \
+        : it.querySelector('.text').textContent + (it.querySelector('time').lastChild.hidden ? '' : ' dated')).join(', ')";
+    tab.expect(shown, "date, 2, Yesterday, 1, 1, Today, 0, 1 dated, 0, end");
     assert_clean(&tab, &[]);
 }
 

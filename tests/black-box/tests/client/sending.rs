@@ -2,7 +2,10 @@
 
 use std::thread;
 
-use black_box::{Binary, Relay, Server, Signal, Site, grant_session, heavy, unused_port};
+use black_box::{
+    Binary, Relay, Server, Signal, Site, TempDir, Tool, grant_session, heavy, unused_port,
+    wait_until,
+};
 use tungstenite::WebSocket;
 use tungstenite::protocol::Role;
 
@@ -14,12 +17,12 @@ black_box::suite! {
     odd_lines,
     a_line_that_breaks,
     a_server_that_restarts,
+    twenty_kills,
 }
 
 black_box::once! {
     a_stop_in_the_middle,
     a_server_that_comes_later,
-    a_server_that_is_killed,
     a_server_that_does_not_answer,
     a_server_that_stays_away,
     a_server_that_hangs,
@@ -132,25 +135,40 @@ fn a_server_that_comes_later(client: &Binary) {
     assert_eq!(server.history("c"), ["late"]);
 }
 
-/// A server that is killed has accepted some and remembers nothing: everything that it did not confirm is sent to
-/// the next one, in order.
-fn a_server_that_is_killed(client: &Binary) {
-    let line = format!("--limit 100000 --port {}", unused_port());
-    let server = Server::start(client, &line);
+/// E3.2, E4.1: each crash loses what the history file did not have yet. `pub` sends that again, and nothing else.
+fn twenty_kills(client: &Binary) {
+    const ROUND: u32 = 1500;
+    let home = TempDir::new();
+    let file = home.path().join("history.db");
+    let (file, port) = (file.display().to_string(), unused_port());
+    let line = format!("--limit 100000 --history-file {file} --port {port}");
+    let mut server = Server::start(client, &line);
+    let mut sub = start(
+        client,
+        "sub",
+        &server.url(),
+        &format!("--count {}", 21 * ROUND),
+    );
     let mut tool = start(client, "pub", &server.url(), "--lines");
-    let mut alice = server.join("alice", "c");
-    tool.write(lines(1..=5000));
-    alice.recv_until("3000");
-    server.signal(Signal::KILL);
-    drop((alice, server));
-    let server = Server::start(client, &line);
-    tool.write(lines(5001..=10_000));
+    for round in 0..20 {
+        tool.write(lines(round * ROUND + 1..=(round + 1) * ROUND));
+        // Mostly while lines are on their way. Now and then the file has caught up.
+        let awaited = (round * ROUND + (round + 1) * ROUND / 20).to_string();
+        sub.stdout().wait_for(&awaited);
+        if round % 7 == 1 {
+            let export = ["history", &file, "--export", "c"];
+            let stored = || Tool::start(client, &export, &[]).wait().stdout.len();
+            wait_until("the file", stored, |it| *it > (round * ROUND) as usize);
+        }
+        server.signal(Signal::KILL);
+        drop(server);
+        server = Server::start(client, &line);
+    }
+    tool.write(lines(20 * ROUND + 1..=21 * ROUND));
     tool.wait().assert_code(0);
-    let got = server.history("c");
-    let first = 10_001 - u32::try_from(got.len()).unwrap();
-    assert!(first <= 5001 && got == texts(first..=10_000), "{first}");
-    tool.stderr().wait_for("trying again in");
-    tool.stderr().wait_for_all(&["connected", "again"]);
+    let expected = texts(1..=21 * ROUND);
+    assert!(server.history("c") == expected, "stored once, in order");
+    assert!(sub.wait().stdout == expected, "printed once, in order");
 }
 
 /// X1.8: with 1012 and a new history. Who was there is back, and is told what cannot be known.
@@ -217,17 +235,18 @@ fn a_server_that_stays_away(client: &Binary) {
     tool.wait().assert_code(3);
 }
 
-/// One that takes everything and confirms nothing.
+/// One that stops after its first receipt.
 fn a_server_that_hangs(client: &Binary) {
     let server = Server::start(client, "");
     let mut tool = start(client, "pub", &server.url(), "-l --timeout=5s");
     let mut alice = server.join("alice", "c");
     tool.write("one\n");
     alice.recv_until("one");
+    alice.settle(); // The receipt is written by now.
     server.signal(Signal::STOP);
     tool.write("two\n");
     let ended = tool.wait();
     ended.assert_code(3);
-    let last = "error: gave up after 5s (--timeout): 2 of 2 messages are not known to be accepted";
+    let last = "error: gave up after 5s (--timeout): 1 of 2 messages are not known to be accepted";
     assert_eq!(ended.stderr, [last]);
 }

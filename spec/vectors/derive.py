@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Derives every expected value of the vectors from the clauses of ../client.md and ../peering.md.
+"""Derives every expected value of the vectors from the clauses of ../client.md, ../peering.md and ../entries.md.
 
     python3 derive.py           rewrites what is expected in every file
     python3 derive.py --check   changes nothing; fails if a value, an id, a clause or the form of a file is not right
@@ -16,6 +16,7 @@ sys.dont_write_bytecode = True
 
 from models.cases import expect_handshake, expect_merging, expect_paths  # noqa: E402
 from models.chat import expect_chat  # noqa: E402
+from models.entries import expect_entries, worked_session_faults  # noqa: E402
 from models.frames import expect_frame  # noqa: E402
 from models.headers import expect_announcement, expect_auth, expect_header, siphash24  # noqa: E402
 from models.history import expect_history  # noqa: E402
@@ -25,7 +26,7 @@ from models.traces import expect_trace  # noqa: E402
 HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
-             chat=expect_chat)
+             chat=expect_chat, entries=expect_entries)
 
 
 def lines(values):
@@ -40,7 +41,7 @@ def written(trace):
 
 class Check:
     def __init__(self):
-        text = "".join((HERE.parent / name).read_text() for name in ("client.md", "peering.md"))
+        text = "".join((HERE.parent / name).read_text() for name in ("client.md", "peering.md", "entries.md"))
         self.clauses = set(re.findall(r"^\*\*([A-Z]\d+\.\d+)\*\*", text, re.M))
         self.schema = json.loads((HERE / "schema.json").read_text())
         self.wrong, self.seen = [], set()
@@ -93,7 +94,8 @@ def main():
         check.form(path, trace, "trace")
     for path in sorted((HERE / "cases").glob("*.json")):
         check.form(path, json.loads(path.read_text()), "cases")
-    wrong = check.wrong
+    page = (HERE.parent / "entries.md").read_text()
+    wrong = check.wrong + [f"entries.md: {fault}" for fault in worked_session_faults(page)]
     print("\n".join(wrong + [f"{len(check.seen)} cases, {len(wrong)} {'wrong' if only_check else 'changed or wrong'}"]))
     return 1 if only_check and wrong else 0
 

@@ -2,10 +2,11 @@
 """Holds a program against the vectors: python3 run.py [FILE…] [-- COMMAND…]
 
 The command gets each case as a line of JSON and answers with one (README.md, "Holding a program against them"). FILE
-is headers, auth, ... or traces; without any, all are run. Without a command, the first five are held against the
+is headers, auth, ... or traces; without any, all are run. Without a command, the first six are held against the
 functions below, which are a command too: `--answer`. Exit status: 0 all right, 1 a case is wrong, 2 anything else.
 """
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -18,7 +19,7 @@ import time
 from typing import Any
 
 HERE = pathlib.Path(__file__).parent
-ALL = "headers auth announcements history chat frames handshakes merging paths traces".split()
+ALL = "headers auth announcements history chat entries frames handshakes merging paths traces".split()
 sys.setrecursionlimit(20_000)
 
 
@@ -164,7 +165,66 @@ def chat(case: dict[str, Any]) -> dict[str, Any]:
     return answer
 
 
-PORT = {"headers": header, "auth": auth, "announcements": announcement, "history": history, "chat": chat}
+def ids(words: str) -> list[tuple[str, int]]:
+    found = re.findall(r"(?<![^ ])([0-9a-f]{12})\.([0-9]{1,16})(?![^ ])", words)
+    return sorted((server, int(number)) for server, number in found if 0 < int(number) < 2**53)
+
+
+def unwrap(frame: dict[str, str]) -> dict[str, Any]:
+    try:
+        line, payload = (bytes.fromhex(frame["hex"]) if "hex" in frame else frame["text"].encode()).split(b"\n", 1)
+        said = json.loads(line)
+        if "at" not in said:
+            return {"is": "answer", "accepted": said["accepted"], "gap": said.get("gap", False)}
+        entry = {name: said[name] for name in ("uid", "ts", "at")}
+        assert type(said["ts"]) is int and ids(said["at"])
+    except (AssertionError, KeyError, TypeError, ValueError):
+        return {"is": "malformed"}
+    if "accepted" in said:
+        return entry | {"is": "receipt", "accepted": said["accepted"]}
+    rest = {"hex": payload.hex()} if "hex" in frame else {"text": payload.decode()}
+    return entry | {"is": "entry", "sent": said.get("sent"), "payload": rest}
+
+
+def entries(case: dict[str, Any]) -> dict[str, Any]:
+    match case["input"]:
+        case {"header": text}:
+            said = json.loads(text, parse_int=lambda digits: -1 if digits[0] == "-" else int(digits))
+            token, since, sent = map(said.get, ("entries", "since", "sent"))
+            if not isinstance(token, str) or re.search("[\ud800-\udfff]", token):
+                return dict.fromkeys(("token", "sender", "since", "sent"))
+            return {"token": token, "sender": hashlib.sha256(token.encode()).digest()[:8].hex(),
+                    "since": dict(ids(since)) if isinstance(since, str) else None,
+                    "sent": sent if type(sent) is int and 0 <= sent < 2**52 else None}
+        case {"link": text}:
+            sent = json.loads(text)["sent"]
+            return {"sent": sent if re.fullmatch(r"[0-9a-f]{16}\.[1-9][0-9]*", str(sent)) else None}
+        case {"envelope": said, "payload": payload}:
+            line = canonical(said["uid"], "").removesuffix('"channel":""}') + f'"ts":{said["ts"]},"at":"{said["at"]}"'
+            if "accepted" in said:
+                return {"text": f'{line},"accepted":{said["accepted"]}}}\n'}
+            line += f',"sent":"{said["sent"]}"}}\n' if "sent" in said else "}\n"
+            return {kind: (line if kind == "text" else line.encode().hex()) + rest for kind, rest in payload.items()}
+        case {"history": kept, "limit": limit, "uid": uid, "since": since}:
+            new = [e for e in kept for server, number in ids(e["at"]) if number > dict(ids(since)).get(server, 0)]
+            has_room = sum("join" not in e for e in kept) < limit
+            proofs = (has_room and (e not in new or e["uid"] == uid) if "join" in e else e not in new for e in kept)
+            return {"replay": [e["at"] for e in new], "gap": not any(proofs)}
+        case {"frame": frame}:
+            return unwrap(frame)
+    highest: dict[str, int] = {}
+    recent: list[tuple[str, int]] = []
+    dropped = []
+    for place, e in enumerate(case["input"]["received"]):
+        (server, number), (sender, count), times = ids(e["at"])[0], e.get("sent", ".0").split("."), e.get("times", 1)
+        dropped += [place] * (number <= highest.get(server, 0) or (sender, int(count)) in recent[-1000:])
+        highest[server] = max(highest.get(server, 0), number + times - 1)
+        recent += [(sender, int(count) + nth) for nth in range(times) if sender]
+    return {"dropped": dropped}
+
+
+PORT = {"headers": header, "auth": auth, "announcements": announcement, "history": history, "chat": chat,
+        "entries": entries}
 
 
 def cases(file):

@@ -1,14 +1,21 @@
 #!/usr/bin/env python3
-"""An interoperable Mles server on the ordinary API of `websockets`: first.py, after the steps of `--goal interoperable`."""
+"""An interoperable Mles server on the ordinary API of `websockets`: first.py, after the steps of `--goal interoperable`.
+
+It has entries too. What they add cites a clause with E."""
 
 import argparse
 import asyncio
+import hashlib
 import hmac
+import itertools
 import json
 import re
+import secrets
 import ssl
+import time
 from collections import deque
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from server import siphash
 from websockets import ConnectionClosed, Request, Response, State, Subprotocol
@@ -16,16 +23,48 @@ from websockets.asyncio.server import ServerConnection, serve
 
 LIMIT, MAX_MESSAGE, OUTBOX, PROBE_TIMEOUT = 200, 16 << 20, 1 << 20, 5  # section 12
 TAKEN = "Another session has this uid here: choose another one."
+SERVER, numbers = secrets.token_hex(6), itertools.count(1)  # E1.5; one counter for all channels: E1.6
 Frame = str | bytes
 
 
+def compact(**members: object) -> str:  # with the escapes of J3.2
+    return json.dumps(members, ensure_ascii=False, separators=(",", ":"))
+
+
+def string(value: object) -> str | None:  # J2.7, E1.1
+    return value if isinstance(value, str) and not re.search("[\ud800-\udfff]", value) else None
+
+
+class Entry(NamedTuple):
+    number: int
+    ts: int
+    uid: str
+    frame: Frame
+    sender: str | None  # E3.3
+    nth: int
+
+
 class Member:
-    def __init__(self, client: ServerConnection, uid: str, channel: str) -> None:
-        self.client, self.uid = client, uid
-        self.announcement = json.dumps({"uid": uid, "channel": channel}, ensure_ascii=False, separators=(",", ":"))
+    def __init__(self, client: ServerConnection, header: dict[str, Any]) -> None:
+        self.client, self.uid = client, header["uid"]
+        self.announcement = compact(uid=self.uid, channel=header["channel"])
+        self.token, self.sender, self.sent = string(header.get("entries")), None, 0
+        if self.token is not None and type(sent := header.get("sent")) is int and 0 <= sent < 1 << 52:  # E3.2
+            self.sender, self.sent = hashlib.sha256(self.token.encode()).hexdigest()[:16], sent
         self.outbox: asyncio.Queue[Frame | None] = asyncio.Queue()  # None: it has overflowed
         self.queued = 0
         self.lagging = self.probed = self.heard = False
+
+    def framed(self, entry: Entry, is_own: bool = False) -> Frame:
+        if self.token is None:
+            return entry.frame
+        envelope = {"uid": entry.uid, "ts": entry.ts, "at": f"{SERVER}.{entry.number}"}  # E1.4
+        if is_own or entry.sender and entry.sender == self.sender:
+            return compact(**envelope, accepted=entry.nth) + "\n"  # E3.1, E3.4
+        if entry.sender:
+            envelope["sent"] = f"{entry.sender}.{entry.nth}"  # E3.3
+        line = compact(**envelope) + "\n"
+        return line + entry.frame if isinstance(entry.frame, str) else line.encode() + entry.frame  # E1.3
 
     def deliver(self, frame: Frame) -> None:  # never waits: L2.2
         if not self.lagging:
@@ -66,20 +105,37 @@ class Member:
 class Channel:
     def __init__(self) -> None:
         self.members: dict[str, Member] = {}
-        self.accepted = 0
-        # Entries are (number, uid, frame). Announcements have a limit of their own: J3.7.
-        self.messages: deque[tuple[int, str, Frame]] = deque(maxlen=LIMIT)
-        self.announcements: deque[tuple[int, str, Frame]] = deque(maxlen=LIMIT)
+        self.ts = 0
+        self.messages: deque[Entry] = deque(maxlen=LIMIT)
+        self.announcements: deque[Entry] = deque(maxlen=LIMIT)  # They have a limit of their own: J3.7.
+        self.accepted: dict[str, int] = {}  # the last number of each SENDER: E3.5
 
-    def accept(self, sender: Member, frame: Frame) -> None:
-        self.accepted += 1
+    def accept(self, sender: Member, frame: Frame, is_join: bool = False) -> None:
+        self.ts = max(time.time_ns() // 1000, self.ts + 1)  # M3.1
+        sender.sent += not is_join
+        entry = Entry(next(numbers), self.ts, sender.uid, frame, None if is_join else sender.sender, sender.sent)
+        if entry.sender:
+            self.accepted[entry.sender] = entry.nth
         kept = self.messages
         if frame == sender.announcement:  # J3.6, J3.8
-            kept = self.announcements = deque((entry for entry in self.announcements if entry[1] != sender.uid), LIMIT)
-        kept.append((self.accepted, sender.uid, frame))
+            kept = self.announcements = deque((old for old in self.announcements if old.uid != sender.uid), LIMIT)
+        kept.append(entry)
         for member in self.members.values():
-            if member is not sender:
-                member.deliver(frame)
+            if member is not sender or member.token is not None and not is_join:  # M1.2, E3.1
+                member.deliver(member.framed(entry, member is sender))
+
+    def replay(self, joiner: Member, since: str | None) -> list[Frame]:
+        first: list[Frame] = [] if joiner.token is None else [joiner.token]  # E1.1
+        ids = (re.fullmatch(SERVER + r"\.([0-9]{1,16})", word) for word in (since or "").split(" "))
+        known = max((int(id[1]) for id in ids if id and int(id[1]) < 1 << 53), default=0)  # E2.1
+        if joiner.sender:
+            joiner.sent = max(joiner.sent, self.accepted.get(joiner.sender, 0))
+            reaches_back = any(entry.number <= known for entry in self.messages) or len(self.messages) < LIMIT and any(
+                entry.number <= known or entry.uid == joiner.uid for entry in self.announcements)
+            gap = {} if since is None or reaches_back else {"gap": True}  # E2.2
+            first.append(compact(accepted=joiner.sent, **gap) + "\n")  # E3.2
+        history = sorted([*self.messages, *self.announcements])  # J2.1
+        return first + [joiner.framed(entry) for entry in history if entry.number > known]
 
 
 channels: dict[str, Channel] = {}
@@ -95,7 +151,7 @@ def is_authorised(names: str, auth: str | None, key: bytes) -> bool:  # A1, A2
 
 async def session(client: ServerConnection, key: bytes) -> None:
     header = json.loads(await client.recv())
-    uid, name, live = header["uid"], header["channel"], header.get("live")
+    uid, name, live = header["uid"], header["channel"], string(header.get("live"))
     if not is_authorised(uid + name, header.get("auth"), key):
         return await client.close(4001, "The auth is missing or wrong: ask for the key.")
     channel = channels.setdefault(name, Channel())
@@ -106,12 +162,13 @@ async def session(client: ServerConnection, key: bytes) -> None:
         task.add_done_callback(closing.discard)
         if channel.members.get(uid) is incumbent:
             break
-    member = channel.members[uid] = Member(client, uid, name)
-    replay = [frame for _, _, frame in sorted([*channel.messages, *channel.announcements])]  # J2.1
-    if isinstance(live, str) and not re.search("[\ud800-\udfff]", live):
+    member = channel.members[uid] = Member(client, header)
+    since = header.get("since")
+    replay = channel.replay(member, since if member.token is not None and isinstance(since, str) else None)
+    if live is not None:
         replay.append(live)  # J2.7
     writer = asyncio.create_task(member.write(replay))
-    channel.accept(member, member.announcement)
+    channel.accept(member, member.announcement, is_join=True)
     try:
         async for frame in client:
             member.heard = True
@@ -125,8 +182,9 @@ async def session(client: ServerConnection, key: bytes) -> None:
             del channel.members[uid]
 
 
-def say_live(client: ServerConnection, request: Request, response: Response) -> None:
+def say_extensions(client: ServerConnection, request: Request, response: Response) -> None:
     response.headers["Mles-Live"] = "1"  # J2.8
+    response.headers["Mles-Entries"] = "1"  # E1.2
 
 
 async def main() -> None:
@@ -149,7 +207,7 @@ async def main() -> None:
         subprotocols=[Subprotocol("mles-websocket")],
         compression=None,
         max_size=MAX_MESSAGE,
-        process_response=say_live,
+        process_response=say_extensions,
     ) as server:
         print(f"listening on wss://localhost:{next(iter(server.sockets)).getsockname()[1]}", flush=True)
         await server.serve_forever()

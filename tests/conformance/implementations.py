@@ -51,7 +51,7 @@ def main():
         found[name] = cases
         for clause in of_run.values():
             clauses.setdefault(clause["clause"], clause)
-    text = "".join((DOCUMENT.parent / name).read_text() for name in ("client.md", "peering.md"))
+    text = "".join((DOCUMENT.parent / name).read_text() for name in ("client.md", "peering.md", "entries.md"))
     for line in text.splitlines():
         if line.startswith("**") and line[2:].split("**")[0] in clauses:
             order.append(line[2:].split("**")[0])
@@ -60,7 +60,7 @@ def main():
     for level in ("MUST", "SHOULD", "MAY"):
         row = []
         for cases in found.values():
-            of_level = [c["status"] for n, c in cases.items() if clauses[n.split("/")[0]]["level"] == level]
+            of_level = [c["status"] for c in cases.values() if c["level"] == level]
             parts = [f"{of_level.count(s)} {w}" for s, w in WORD.items() if of_level.count(s)]
             row.append(", ".join(parts))
         if any(row):

@@ -4,6 +4,7 @@ mod links;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use mles_cases::envelopes::{self, Awaited, Came, Envelopes};
 use mles_cases::links::Links;
 use mles_cases::{FILES, Item, Server, Step};
 use mles_sansio::{Config, Ending, Event, Frame, Instant, Key, Kind, Role};
@@ -16,7 +17,8 @@ use crate::common::START;
 /// The verbs that reach the core. The others are about WebSocket, HTTP or dialing.
 const EVENTS: &str =
     "members join opened set frame ping pong closes leave lost passes connects said told";
-const ACTIONS: &str = "send quiet hears accepted ping silent stays close refused said told probed";
+const ACTIONS: &str =
+    "send envelope quiet hears accepted ping silent stays close refused said told probed";
 
 type Checked<T = ()> = Result<T, String>;
 
@@ -37,6 +39,7 @@ struct Play<'a> {
     player: Player,
     clients: BTreeMap<String, Client>,
     links: Links,
+    envelopes: Envelopes,
     markers: u32,
     started: Instant,
     /// Until when the actions of the step may come.
@@ -84,7 +87,11 @@ impl Play<'_> {
                 self.player.wait(event.millis("passes").unwrap());
                 return Ok(());
             }
-            "join" => self.join(who, event.text("uid").unwrap_or(who), channel),
+            "join" => {
+                let header = server.header(event.text("uid").unwrap_or(who), channel);
+                let header = envelopes::extended(&header, event, &mut self.links.values)?;
+                self.join(who, &header, channel);
+            }
             "opened" => self.open(who, channel),
             "lost" => self.lose(who),
             "set" => {}
@@ -115,6 +122,7 @@ impl Play<'_> {
         let who = &*action.who;
         match &*action.verb {
             "send" => check_skipped(action, &self.until(who, &message(action))?),
+            "envelope" => self.envelope(action),
             "quiet" | "hears" => {
                 check_skipped(action, &self.fence(action.text("from").unwrap(), who)?)
             }
@@ -150,6 +158,23 @@ impl Play<'_> {
         }
     }
 
+    fn envelope(&mut self, action: &Item) -> Checked {
+        let (who, awaited) = (&*action.who, Awaited::new(action, &mut self.links.values)?);
+        loop {
+            let frame = self.next_frame(who)?;
+            let came = Came {
+                is_text: frame.kind == Kind::Text,
+                bytes: &frame.payload,
+                channel: &self.clients[who].channel,
+                hears_announcements: self.clients[who].hears_announcements,
+            };
+            let taken = self.envelopes.take(&awaited, came, &mut self.links.values);
+            if taken.map_err(|what| format!("{who} expects {what}, and receives {frame:?}"))? {
+                return Ok(());
+            }
+        }
+    }
+
     fn client(&mut self, who: &str) -> &mut Client {
         self.clients.get_mut(who).unwrap()
     }
@@ -164,6 +189,7 @@ impl Play<'_> {
         }
         self.clients.insert(who.into(), Client::default());
         self.client(who).channel = channel.into();
+        self.envelopes.opened(who);
         self.player.open(who, role, false);
     }
 
@@ -173,14 +199,14 @@ impl Play<'_> {
         self.settle();
     }
 
-    fn join(&mut self, who: &str, uid: &str, channel: &str) {
+    fn join(&mut self, who: &str, header: &str, channel: &str) {
         self.open(who, channel);
-        self.say(who, &self.server.header(uid, channel));
+        self.say(who, header);
     }
 
     fn members(&mut self, uids: &[&str], channel: &str) -> Checked {
         for (nth, uid) in uids.iter().enumerate() {
-            self.join(uid, uid, channel);
+            self.join(uid, &self.server.header(uid, channel), channel);
             if nth == 1 {
                 self.tell(uids[0], &[uid], "hello")?;
                 self.tell(uid, &uids[..1], "here")?;
@@ -327,6 +353,7 @@ fn play(server: &Server, steps: &[Step]) -> Checked {
         server,
         clients: BTreeMap::new(),
         links: Links::new(server, ""),
+        envelopes: Envelopes::default(),
         markers: 0,
         started: player.world.now.mono,
         deadline: player.world.now.mono,

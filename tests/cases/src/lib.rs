@@ -1,6 +1,7 @@
 //! Reads the test cases of `spec/vectors/cases` and expands their tables and variables. The conformance tester plays
 //! the steps over the network, and the tests of the core play them without one. `spec/vectors/README.md` has the format.
 
+pub mod envelopes;
 pub mod links;
 mod schema;
 mod scope;

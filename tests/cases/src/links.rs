@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use siphasher::sip::SipHasher24;
 
 pub(crate) use shorthands::spell_out;
-use values::Values;
+pub use values::Values;
 
 use crate::{Item, Server};
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::clause::{self, Clause};
+use crate::clause::{self, Clause, Level};
 use crate::transcript::Line;
 use crate::{ClientTest, DialerTest, Limits, ServerTest};
 
@@ -79,6 +79,8 @@ pub struct Case {
     pub title: String,
     /// What is wrong with an implementation that fails it, in a sentence.
     pub wrong: Option<String>,
+    /// Whether it is about a SHOULD in a clause that has a MUST too.
+    pub is_should: bool,
     /// The index of its step of `--first`, if the case names the step itself.
     pub first: Option<usize>,
     /// How long it takes at least, if the server is right.
@@ -116,6 +118,7 @@ pub(crate) fn case(
         name: name.into(),
         title: String::new(),
         wrong: None,
+        is_should: false,
         first: None,
         lasts: Arc::new(|_| Duration::ZERO),
         connections: 3,
@@ -193,6 +196,15 @@ impl Case {
     pub fn clause(&self) -> &'static Clause {
         clause::find(self.clause_id())
             .unwrap_or_else(|| panic!("{} is about no clause of the specification", self.name))
+    }
+
+    /// How binding that is which it tests.
+    #[must_use]
+    pub fn level(&self) -> Level {
+        match self.is_should {
+            true => Level::Should,
+            false => self.clause().level,
+        }
     }
 
     /// Whether a selection such as `J`, `J2`, `J2.1` or `J2.1/oldest-first` means it. Which names

@@ -47,7 +47,8 @@ pub struct Clause {
 static CLAUSES: LazyLock<Vec<Clause>> = LazyLock::new(|| {
     let client = read("client.md", include_str!("../../../spec/client.md"));
     let peering = read("peering.md", include_str!("../../../spec/peering.md"));
-    client.chain(peering).collect()
+    let entries = read("entries.md", include_str!("../../../spec/entries.md"));
+    client.chain(peering).chain(entries).collect()
 });
 
 /// All clauses, in the order of the text.
@@ -114,6 +115,7 @@ mod tests {
         for (document, text) in [
             ("client.md", include_str!("../../../spec/client.md")),
             ("peering.md", include_str!("../../../spec/peering.md")),
+            ("entries.md", include_str!("../../../spec/entries.md")),
         ] {
             let ids = text
                 .lines()

@@ -8,6 +8,7 @@ mod links;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use mles_cases::envelopes::{self, Envelopes};
 use mles_cases::links::Links;
 use mles_cases::{Item, Script, Server, Step};
 
@@ -22,6 +23,7 @@ struct Player<'a> {
     sessions: BTreeMap<String, Session>,
     links: BTreeMap<String, Link>,
     peers: Links,
+    envelopes: Envelopes,
     /// The harness that has started the server, if the case has `lists`.
     dialer: Option<&'a mut DialerTest>,
     /// Connections that wait for the response to a request.
@@ -99,6 +101,9 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
         history_bytes: test.history_bytes(),
         ..server_with(test.limits())
     };
+    if script.head.members["needs"]["entries"] == true {
+        test.has_entries()?;
+    }
     if let Some(why) = script.unmet(&server).map_err(Stop::Inconclusive)? {
         return Err(Stop::Skip(why));
     }
@@ -110,6 +115,7 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
         sessions: BTreeMap::new(),
         links: BTreeMap::new(),
         peers: Links::new(&server, &test.peer_key().unwrap_or_default()),
+        envelopes: Envelopes::default(),
         dialer,
         requests: BTreeMap::new(),
         unsent: None,
@@ -202,7 +208,10 @@ impl Player<'_> {
                 self.open(who, &channel)?;
                 self.set(event)?;
                 if event.verb == "join" {
-                    self.join(who, event.text("uid").unwrap_or(who), &channel)?;
+                    let uid = event.text("uid").unwrap_or(who);
+                    let header = self.test.header_on(uid, &channel);
+                    let header = envelopes::extended(&header, event, &mut self.peers.values);
+                    self.join(who, &header.map_err(Stop::Inconclusive)?)?;
                 }
             }
             "set" => self.set(event)?,
@@ -224,9 +233,9 @@ impl Player<'_> {
         Ok(())
     }
 
-    fn join(&mut self, who: &str, uid: &str, channel: &str) -> Judged {
+    fn join(&mut self, who: &str, header: &str) -> Judged {
         self.test.members_live()?;
-        let (bytes, shown) = frames::text(&self.test.header_on(uid, channel));
+        let (bytes, shown) = frames::text(header);
         self.write(who, &bytes, shown)
     }
 
@@ -243,7 +252,7 @@ impl Player<'_> {
     fn members(&mut self, uids: &[&str], channel: &str) -> Judged {
         for (nth, uid) in uids.iter().enumerate() {
             self.open(uid, channel)?;
-            self.join(uid, uid, channel)?;
+            self.join(uid, &self.test.header_on(uid, channel))?;
             self.flush()?;
             if nth == 1 {
                 self.with_both(uids[0], uid, ServerTest::meet)?;
@@ -316,6 +325,7 @@ impl Player<'_> {
         self.sessions.remove(who);
         self.requests.remove(who);
         self.links.remove(who);
+        self.envelopes.opened(who);
     }
 
     fn with_both<T>(

@@ -188,7 +188,7 @@ impl Report {
 
     /// How many cases of this level have come to this.
     fn count(&self, level: Level, status: Status) -> usize {
-        let is_of_level = |verdict: &&Verdict| verdict.case.clause().level == level;
+        let is_of_level = |verdict: &&Verdict| verdict.case.level() == level;
         count(self.verdicts.iter().filter(is_of_level), status)
     }
 

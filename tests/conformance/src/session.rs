@@ -59,7 +59,7 @@ pub struct Session {
     decoder: Decoder,
     /// Whether this is the client's end, whose frames are masked.
     is_client: bool,
-    channel: String,
+    pub(crate) channel: String,
     /// Whether pings are answered as soon as they are heard. They are, unless a case wants otherwise.
     pub answers_pings: bool,
     /// Whether announcements are heard. If not, everything that reads as an announcement on the session's channel is

@@ -84,7 +84,7 @@ impl Play<'_> {
         }
     }
 
-    fn next_frame(&mut self, who: &str) -> Checked<Frame> {
+    pub(super) fn next_frame(&mut self, who: &str) -> Checked<Frame> {
         loop {
             match self.next(who)? {
                 Output::Frame(frame) => return Ok(frame),

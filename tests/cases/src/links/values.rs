@@ -73,6 +73,7 @@ impl Values {
         }
         let words: Vec<_> = expression.split(' ').collect();
         let value = match words[0].split_once('.') {
+            Some((name, "at")) => id(&self.get(name))?,
             Some((name, member)) => self.get(name).get(member)?.clone(),
             None => self.get(words[0]),
         };
@@ -89,5 +90,13 @@ impl Values {
             .ok()?
             .checked_mul(unit)?;
         Some(value.as_u64()?.checked_add_signed(amount)?.into())
+    }
+}
+
+/// The id in an envelope, or that of a message on a link (E1.5).
+fn id(frame: &Value) -> Option<Value> {
+    match frame["node"].as_str() {
+        Some(node) => Some(json!(format!("{}.{}", node.get(..12)?, frame["seq"]))),
+        None => frame.get("at").cloned(),
     }
 }

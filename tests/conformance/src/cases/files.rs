@@ -70,6 +70,7 @@ fn checked(script: Script) -> Result<Case, String> {
         .connections(connections)
         .lasts(move |limits| script.lasts(&player::server_with(limits)));
     case.wrong = head.text("wrong").map(Into::into);
+    case.is_should = head.is("should");
     case.first = head.text("first").map(step_number).transpose()?;
     Ok(if head.is("alone") { case.alone() } else { case })
 }

@@ -187,6 +187,12 @@ pub const STEPS: &[Step] = &[
         title: "Link servers",
         cases: "O F C S B J1.11 J3.10 M3.1 M3.11 A3.1 W R G U M3.9/forgotten-with-the-last-link",
     },
+    Step {
+        name: "entries",
+        goal: Interoperable,
+        title: "Tell who asks the sender, time and id of each entry",
+        cases: "E1.1 E1.2 E1.5 E1.3 E1.4 E3.1 E1 E3 E2",
+    },
 ];
 
 /// Where a case stands: the number of its step, and of its name in there. None if the table has no place for it.

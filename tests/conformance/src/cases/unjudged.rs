@@ -1,5 +1,7 @@
 //! Clauses that have no case, and why.
 
+const CLIENT_WITH_ENTRIES: &str = "to a client, the tester is a server without entries; entries.json has vectors for what a client reads and drops";
+
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -14,6 +16,11 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "A2.7",
         "a server that refuses to start cannot be connected to; it is for its operator to see",
     ),
+    ("E4.1", CLIENT_WITH_ENTRIES),
+    ("E4.2", CLIENT_WITH_ENTRIES),
+    ("E4.3", CLIENT_WITH_ENTRIES),
+    ("E4.4", CLIENT_WITH_ENTRIES),
+    ("E4.5", CLIENT_WITH_ENTRIES),
     (
         "G2.1",
         "it is about the upper end that a node has in front of its own database, which no tester can take the place of",

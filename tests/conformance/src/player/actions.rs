@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use mles_cases::Item;
+use mles_cases::envelopes::{Awaited, Came};
 
 use super::{Player, frames, no_player};
 use crate::case::holds;
@@ -21,6 +22,7 @@ impl Player<'_> {
         let from = action.text("from").unwrap_or_default();
         match &*action.verb {
             "send" => self.receives(action, &frames::message(action)),
+            "envelope" => self.envelope(action),
             "quiet" => {
                 let marker = self.test.marker();
                 self.session(from)?.say(&marker)?;
@@ -115,6 +117,33 @@ impl Player<'_> {
                 Event::Close(_) | Event::End(_) => false,
             };
             holds(is_allowed, &*expected, event.to_string())?;
+        }
+    }
+
+    fn envelope(&mut self, action: &Item) -> Judged {
+        let who = &*action.who;
+        let awaited = Awaited::new(action, &mut self.peers.values).map_err(Stop::Inconclusive)?;
+        let expected = format!("{who} receives {awaited}");
+        let deadline = Instant::now() + self.patience;
+        let session = self.session(who)?;
+        let (channel, hears_announcements) = (session.channel.clone(), session.hears_announcements);
+        loop {
+            let event = self.next(who, deadline, &expected)?;
+            let Event::Message(message) = &event else {
+                holds(!event.is_last(), &*expected, event.to_string())?;
+                continue;
+            };
+            let came = Came {
+                is_text: message.text,
+                bytes: &message.payload,
+                channel: &channel,
+                hears_announcements,
+            };
+            let failure = |what| Stop::fail(format!("{who} receives {what}"), message.to_string());
+            let taken = self.envelopes.take(&awaited, came, &mut self.peers.values);
+            if taken.map_err(failure)? {
+                return Ok(());
+            }
         }
     }
 

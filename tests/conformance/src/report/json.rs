@@ -52,6 +52,7 @@ fn one(report: &Report, verdict: &Verdict) -> Value {
     let mut value = json!({
         "case": verdict.case.name,
         "title": verdict.case.title,
+        "level": verdict.case.level().to_string(),
         "status": verdict.status().word(),
         "seconds": seconds(verdict.took),
         "goal": Goal::of(&verdict.case).word(),

@@ -9,8 +9,7 @@ impl Report {
     /// The verdicts that decide on a goal.
     fn musts(&self, goal: Goal) -> impl Iterator<Item = &Verdict> {
         let verdicts = self.verdicts.iter();
-        verdicts
-            .filter(move |it| it.case.clause().level == Level::Must && Goal::of(&it.case) <= goal)
+        verdicts.filter(move |it| it.case.level() == Level::Must && Goal::of(&it.case) <= goal)
     }
 
     /// Whether a goal is reached. Known failures count, and a part of its cases cannot reach it.
@@ -94,6 +93,8 @@ mod tests {
             ("M1.1", &fails, "M1", [Fail, Fail], 0),
             ("X1.17", &fails, "X1.1", [Pass, Fail], 1),
             ("J2.9", &fails, "", [Pass, Pass], 0), // a SHOULD
+            ("E2.1", &fails, "E2.1/nothing-else", [Fail, Fail], 0), // the other case is a SHOULD
+            ("E3.1", &Stop::Skip(String::new()), "", [Pass, Pass], 0),
             ("X1.9", &unclear, "", [Pass, Inconclusive], 3),
             ("J1.3", &unclear, "J1.2", [Inconclusive; 2], 0), // which it needs
             ("X1.9", &Stop::Skip(NOT_REACHED.into()), "", [Pass, Skip], 0),

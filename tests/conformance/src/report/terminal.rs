@@ -216,7 +216,7 @@ impl Screen {
     fn not_passed(&mut self, report: &Report) {
         for status in [Status::Inconclusive, Status::Fail] {
             for verdict in report.verdicts.iter().filter(|it| it.status() == status) {
-                let level = verdict.case.clause().level;
+                let level = verdict.case.level();
                 let told = format!("{} {} ({level})", sign(status), verdict.case.name);
                 self.line(self.style.paint(status, &told));
             }

@@ -33,6 +33,15 @@ impl ServerTest {
         key.ok_or_else(|| Stop::Skip(NO_PEERS.into()))
     }
 
+    /// Skips the case unless the server says that it has entries (E1.2).
+    pub(crate) fn has_entries(&self) -> Judged {
+        let upgraded = self.upgrade(self.tls("asker")?, &self.upgrade_request());
+        let (_, response) = upgraded.map_err(Stop::on_the_way)?;
+        let why =
+            "the server lacks entries, an optional extension: its upgrade has no Mles-Entries: 1";
+        skip_if(response.all("Mles-Entries").all(|it| it.trim() != "1"), why)
+    }
+
     /// Skips the case if a server that takes few sessions answers that it is full.
     pub(crate) fn has_room(&self, response: &Response) -> Judged {
         let why = "the server has as many sessions as it takes (max-sessions)";

@@ -7,6 +7,7 @@ mod channels;
 pub(crate) mod clients;
 mod closing;
 pub(crate) mod dialers;
+mod entries;
 mod general;
 mod header;
 mod history;
@@ -114,6 +115,7 @@ pub(crate) fn servers() -> Vec<Mutant> {
         channels::mutants,
         link_messages::mutants,
         waiting::mutants,
+        entries::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

@@ -73,6 +73,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("M3.9", "history-bytes=256KiB"),
     ("M3.10", "history-channel-bytes=256KiB limit=40"),
     ("M4.6/closed-with-4004", "max-message=64KiB"),
+    ("E1.8", "max-message=64KiB"),
     ("L3.7", "replay-timeout=2s"),
     (
         "L3.9",

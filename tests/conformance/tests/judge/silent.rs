@@ -41,7 +41,8 @@ fn serve(mut tcp: TcpStream, silent: Silent) -> io::Result<()> {
         }
     }
     if let (Silent::AfterTheUpgrade, Ok(Some((request, _)))) = (silent, Request::parse(&head)) {
-        stream.write_all(&Response::upgraded(&request).encode())?;
+        let response = Response::upgraded(&request).with("Mles-Entries", "1");
+        stream.write_all(&response.encode())?;
         stream.flush()?;
     }
     io::copy(&mut stream, &mut io::sink()).map(drop)

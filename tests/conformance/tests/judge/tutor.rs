@@ -10,7 +10,7 @@ use mles_conformance::wire::{Frame, Opcode, certificate};
 
 use crate::command::Tester;
 use crate::hooks::Direction::Down;
-use crate::hooks::{Hooks, is_data, loses, loses_all, on};
+use crate::hooks::{Hooks, is_data, loses, loses_all, on, response};
 use crate::mutants::messages::echo;
 use crate::proxy::{Entry, Proxy};
 
@@ -105,7 +105,7 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     let said = first("--first --except M1.2");
     said.exits(0).has("0 cases, 1 known failure").has(http);
     tester.refuses("--insecure --first=Z9", "--first=Z9: there is no such case");
-    tester.refuses("--insecure --first=99", "--first=99: there are 20 steps");
+    tester.refuses("--insecure --first=99", "--first=99: there are 21 steps");
 }
 
 /// A server that answers close frames with another code, as libraries do.
@@ -143,6 +143,16 @@ fn the_exit_status_follows_the_goal_and_ignores_known_failures() {
     tester.refuses("--except-file typo", "typo:2: there is no case \"X1.4/no\"");
     tester.refuses("--except-file missing", "can't read 'missing'");
     tester.refuses("--except Z9", "--except: there is no case \"Z9\"");
+}
+
+#[test]
+fn entries_are_judged_only_if_the_server_says_that_it_has_them() {
+    let (tester, _server) =
+        behind(|| response(|response, _| *response = response.clone().without("Mles-Entries")));
+    let said = tester.run("--only T2.3 --only E");
+    said.exits(0).has("MUST     1 pass  0 fail  0 inconclusive");
+    assert_eq!(said.out.matches("not tried: ").count(), 1, "{}", said.out);
+    said.has("the server lacks entries");
 }
 
 #[test]

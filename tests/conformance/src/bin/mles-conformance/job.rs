@@ -95,8 +95,8 @@ impl Job {
     fn walk(&self, cases: Vec<Case>, from: &str) -> Result<Report, String> {
         let mut cases = order::ordered(cases);
         let mut ahead = cases[beginning(&cases, from)?..].to_vec();
-        if matches!(&self.subject, Subject::Server(target) if target.peer_key.is_some()) {
-            // The step about links needs a server that still runs.
+        if matches!(&self.subject, Subject::Server(target) if target.shutdown.is_some()) {
+            // The steps about links and entries need a server that still runs.
             ahead.sort_by_key(|case| case.isolation == Isolation::Last);
         }
         let mut verdicts = Vec::new();

@@ -110,7 +110,7 @@ impl Screen {
         let (case, clause) = (&verdict.case, verdict.case.clause());
         self.line("");
         self.marked(verdict.status(), &format!("{}: {}", case.name, case.title));
-        let level = match clause.level {
+        let level = match case.level() {
             Level::Must => String::new(),
             level @ (Level::Should | Level::May) => format!(" ({level})"),
         };

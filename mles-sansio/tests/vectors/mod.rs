@@ -4,6 +4,7 @@
 
 mod cases;
 mod clients;
+mod entries;
 mod frames;
 mod handshakes;
 mod merging;

@@ -1,8 +1,9 @@
 //! Vectors for entries: what a node sends for a header and a history, and what a client reads.
 
+use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent};
 use mles_sansio::envelope::{self, Envelope, Enveloped};
 use mles_sansio::header::announcement;
-use mles_sansio::{Config, Frame, Kind, Role};
+use mles_sansio::{Config, Frame, Kind, Now, Role, Seed};
 use serde_json::{Value, json};
 
 use super::player::{OWN, Output, Player, link_below, open_peering};
@@ -67,7 +68,10 @@ fn shown(frame: &Frame) -> Value {
 }
 
 fn split(frame: &Frame) -> Value {
-    let of = |is, it: &Envelope| json!({"is": is, "uid": &*it.uid, "ts": it.ts, "at": it.id.to_string()});
+    let of = |is, it: &Envelope| {
+        let at = it.id.to_string();
+        json!({"is": is, "uid": &*it.uid, "ts": it.ts, "at": at})
+    };
     match envelope::split(frame) {
         None => json!({"is": "malformed"}),
         Some(Enveloped::Answer { accepted, gap }) => {
@@ -122,7 +126,9 @@ fn resume(given: &Value) -> Value {
         true => message(entry, ts, announcement(text(&entry["uid"]), "garden")),
         false => message(entry, ts, Frame::text("hi")),
     });
-    let header = json!({"uid": given["uid"], "channel": "garden", "entries": TOKEN, "since": given["since"], "sent": 0});
+    let header = json!({
+        "uid": given["uid"], "channel": "garden", "entries": TOKEN, "since": given["since"], "sent": 0,
+    });
     let limit = usize::try_from(number(&given["limit"])).unwrap();
     let frames = joined(limit, START, history.collect(), &header.to_string());
     json!({"replay": members(&frames, "at"), "gap": split(&frames[1])["gap"]})
@@ -134,6 +140,49 @@ fn replayed(message: Message, clock: u64, is_own: bool) -> Frame {
     let header = json!({"uid": "alice", "channel": "garden", "entries": token, "sent": 0});
     let mut frames = joined(200, clock, vec![message], &header.to_string());
     frames.pop().unwrap()
+}
+
+/// An id or a `sent` whose number is higher by this much.
+fn raised(value: &Value, by: u64) -> Option<String> {
+    let (name, number) = value.as_str()?.split_once('.')?;
+    Some(format!("{name}.{}", number.parse::<u64>().ok()? + by))
+}
+
+fn dropped(received: &[Value]) -> Value {
+    let mut client = Client::new(ClientConfig::new("bob", "garden"), &Seed([1; 32])).unwrap();
+    client.server_has_entries(true);
+    let mut handle = |event| Vec::from_iter(client.handle(Now::default(), event));
+    let Some(ClientAction::Dial { conn }) = handle(ClientEvent::Timeout).pop() else {
+        panic!("the client does not dial");
+    };
+    let header = handle(ClientEvent::Opened { conn })
+        .into_iter()
+        .find_map(|action| {
+            let ClientAction::Send { frame, .. } = action else {
+                return None;
+            };
+            serde_json::from_slice::<Value>(&frame.payload).ok()
+        });
+    let mut delivers = |text: String| {
+        let frame = Frame::text(text);
+        let actions = handle(ClientEvent::Frame { conn, frame });
+        actions
+            .iter()
+            .any(|it| matches!(it, ClientAction::Deliver(_)))
+    };
+    let header = header.unwrap();
+    delivers(text(&header["entries"]).into());
+    delivers("{\"accepted\":0}\n".into());
+    delivers(text(&header["live"]).into());
+    let mut dropped = Vec::new();
+    for (index, entry) in received.iter().enumerate() {
+        for nth in 0..entry["times"].as_u64().unwrap_or(1) {
+            let (at, sent) = (raised(&entry["at"], nth), raised(&entry["sent"], nth));
+            let envelope = json!({"uid": "alice", "ts": START, "at": at, "sent": sent});
+            dropped.extend((!delivers(format!("{envelope}\nhi"))).then_some(index));
+        }
+    }
+    json!({"dropped": dropped})
 }
 
 #[test]
@@ -155,8 +204,7 @@ fn entries() {
         } else if given.get("history").is_some() {
             resume(given)
         } else {
-            // What a client drops is tested with the client.
-            return Ok(());
+            dropped(given["received"].as_array().unwrap())
         };
         same("result", &got, expect)
     });

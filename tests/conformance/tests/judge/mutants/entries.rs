@@ -54,8 +54,12 @@ fn envelopes() -> Vec<Mutant> {
             renames(|server, number, wires| format!("{server}.{}", number + 1 + wires.number))
         })
         .noticed_by("E1.5/origin-and-seq E1.6"),
-        mutant("counts anew for each connection", || {
-            renames(|server, _, wires| format!("{server}.{}", wires.notes.turn(String::new())))
+        mutant("counts anew for each session", || {
+            rewrites(|envelope, _| {
+                if is_receipt(envelope) {
+                    envelope["at"] = json!(format!("000000000000.{}", envelope["accepted"]));
+                }
+            })
         })
         .noticed_by("E1.6/never-twice"),
         mutant("counts backwards", || {

@@ -150,6 +150,7 @@ fn raised(value: &Value, by: u64) -> Option<String> {
 
 fn dropped(received: &[Value]) -> Value {
     let mut client = Client::new(ClientConfig::new("bob", "garden"), &Seed([1; 32])).unwrap();
+    client.server_marks(true);
     client.server_has_entries(true);
     let mut handle = |event| Vec::from_iter(client.handle(Now::default(), event));
     let Some(ClientAction::Dial { conn }) = handle(ClientEvent::Timeout).pop() else {

@@ -147,12 +147,13 @@ fn the_example_is_right() {
     is_right(&tester, "", "", "✓ complete");
 }
 
-/// The lower goal needs nothing that an ordinary library cannot do.
+/// The lower goal, entries included, needs nothing that an ordinary library cannot do.
 #[test]
 #[ignore = "needs Python's websockets: run by .ci/run"]
 fn the_example_is_right_on_a_stock_library() {
     let (_server, tester) = Example::start("interoperable.py", "--port=0");
     is_right(&tester, "--goal interoperable", "", "✓ interoperable");
+    is_right(&tester, "", "--only E3.2", "2 pass");
 }
 
 /// The one to begin with has all that its README says, and goes as far.

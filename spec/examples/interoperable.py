@@ -128,13 +128,13 @@ class Channel:
         first: list[Frame] = [] if joiner.token is None else [joiner.token]  # E1.1
         ids = (re.fullmatch(SERVER + r"\.([0-9]{1,16})", word) for word in (since or "").split(" "))
         known = max((int(id[1]) for id in ids if id and int(id[1]) < 1 << 53), default=0)  # E2.1
+        history = sorted([*self.messages, *self.announcements])  # J2.1
         if joiner.sender:
             joiner.sent = max(joiner.sent, self.accepted.get(joiner.sender, 0))
-            reaches_back = any(entry.number <= known for entry in self.messages) or len(self.messages) < LIMIT and any(
-                entry.number <= known or entry.uid == joiner.uid for entry in self.announcements)
+            reaches_back = any(old.number <= known for old in (history if len(self.messages) < LIMIT else self.messages))
+            reaches_back |= not self.messages and any(old.uid == joiner.uid for old in history)
             gap = {} if since is None or reaches_back else {"gap": True}  # E2.2
             first.append(compact(accepted=joiner.sent, **gap) + "\n")  # E3.2
-        history = sorted([*self.messages, *self.announcements])  # J2.1
         return first + [joiner.framed(entry) for entry in history if entry.number > known]
 
 

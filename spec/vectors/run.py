@@ -207,8 +207,8 @@ def entries(case: dict[str, Any]) -> dict[str, Any]:
             return {kind: (line if kind == "text" else line.encode().hex()) + rest for kind, rest in payload.items()}
         case {"history": kept, "limit": limit, "uid": uid, "since": since}:
             new = [e for e in kept for server, number in ids(e["at"]) if number > dict(ids(since)).get(server, 0)]
-            has_room = sum("join" not in e for e in kept) < limit
-            proofs = (has_room and (e not in new or e["uid"] == uid) if "join" in e else e not in new for e in kept)
+            count = sum("join" not in e for e in kept)
+            proofs = (e not in new and ("join" not in e or count < limit) or not count and e["uid"] == uid for e in kept)
             return {"replay": [e["at"] for e in new], "gap": not any(proofs)}
         case {"frame": frame}:
             return unwrap(frame)

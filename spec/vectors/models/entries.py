@@ -78,8 +78,10 @@ def resume(history: list[Json], limit: int, uid: str, since: str) -> Json:
         return bool(int(number) <= highest.get(server, 0))
 
     messages = [entry for entry in history if not entry.get("join")]
-    is_known = any(is_covered(entry) or entry["uid"] == uid for entry in history if entry.get("join"))
-    reaches_back = any(map(is_covered, messages)) or len(messages) < limit and is_known  # E2.2
+    joins = [entry for entry in history if entry.get("join")]
+    reaches_back = (any(map(is_covered, messages))  # E2.2
+                    or len(messages) < limit and any(map(is_covered, joins))
+                    or not messages and any(entry["uid"] == uid for entry in joins))
     return {"replay": [entry["at"] for entry in history if not is_covered(entry)], "gap": not reaches_back}
 
 

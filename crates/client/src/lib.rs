@@ -66,8 +66,8 @@
 //! - *Reconnecting.* The client replaces a lost connection, with growing delays. It reports no message twice, and
 //!   [`Event::Resumed`] says whether messages may be missing. A server with entries sends only what is new.
 //! - *Sending again.* A message stays in the client's queue until the server is known to have it. It arrives in
-//!   order: once if the server has entries, and otherwise at least once. Call [`Client::close`] before the program ends: dropping the client drops the queue, which
-//!   holds up to 16,384 messages and 32 MiB.
+//!   order: once if the server has entries, and otherwise at least once. Call [`Client::close`] before the program ends:
+//!   dropping the client drops the queue, which holds up to 16,384 messages and 32 MiB.
 //! - *Back-pressure.* A program that does not call [`Client::next`] stops the client from reading. After a while the
 //!   server closes such a connection, and the missed messages come from the history. If the program sends meanwhile,
 //!   the client goes on after 20 s and keeps only the newest events; [`Event::Resumed`] says so. A program that only

@@ -114,7 +114,7 @@ pub(super) struct Sub {
     pub(super) raw: bool,
 
     /// Print a JSON object per line: kind ("text", "binary" or "joined"), payload or base64,
-    /// replay (whether it is from the history), uid of who joined.
+    /// replay (whether it is from the history), uid (who sent it or joined), time and id.
     #[arg(long, group = "format", verbatim_doc_comment)]
     pub(super) json: bool,
 

@@ -16,6 +16,7 @@ mod contract;
 mod digest;
 #[path = "../../crates/backbone/tests/model/mod.rs"]
 mod engine;
+mod entries;
 mod fuzz_bodies;
 mod large_networks;
 mod links;

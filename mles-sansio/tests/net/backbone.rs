@@ -1,8 +1,7 @@
 //! Engines that hosts share, and the connections of their adapters. In a list of peers, engine `n`
 //! is entry `FIRST + n`.
 
-use mles_backbone::{Action as Request, Adapter, Event as Answer, Opening};
-use mles_sansio::Name;
+use mles_backbone::{Action as Request, Adapter, Event as Answer, Opening, SentById};
 
 use super::*;
 use crate::engine::{Engine, Limits};
@@ -17,6 +16,8 @@ pub(crate) struct Backbones {
     engines: Vec<Shared>,
     sessions: BTreeMap<u64, Rc<Session>>,
     next: u64,
+    /// What engines keep beside the entries of each channel (E3.6).
+    sent: BTreeMap<Name, SentById>,
 }
 
 /// A part of the design that tests leave out, to show that it is needed.
@@ -191,7 +192,21 @@ impl Net {
         if let Some(log) = &mut self.log {
             log.push(format!("{:>9} a{} <- {event:?}", self.time, session.host));
         }
-        for action in session.adapter.handle(event) {
+        let known = match &event {
+            Answer::Read { channel, .. } | Answer::Published { channel, .. } => {
+                self.backbones.sent.get(channel)
+            }
+            _ => None,
+        };
+        let none = SentById::new();
+        let (actions, sent) = session
+            .adapter
+            .handle_with_sent(event, known.unwrap_or(&none));
+        for action in actions {
+            if let (Request::Add { channel, entry, .. }, Some(sent)) = (&action, sent) {
+                let known = self.backbones.sent.entry(channel.clone()).or_default();
+                known.insert(entry.id(), sent);
+            }
             if let Some(log) = &mut self.log {
                 let session = &self.backbones.sessions[&id];
                 log.push(format!("{:>9} a{} -> {action:?}", self.time, session.host));

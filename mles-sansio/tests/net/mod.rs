@@ -9,8 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Config, ConnId, DialFault, DialId, Ending, Entry, Event, Frame, GroupId, Instant, Node,
-    NodeId, Nonces, Notice, Now, PeerId, Role, Seed, Source,
+    Action, Config, ConnId, DialFault, DialId, Ending, Entry, Event, Frame, GroupId, Instant, Name,
+    Node, NodeId, Nonces, Notice, Now, PeerId, Record, Role, Seed, Sent, Source,
 };
 
 use crate::common::{START, text_of};
@@ -109,6 +109,8 @@ pub(crate) struct Net {
     pub(crate) engines_are_away: bool,
     /// All messages ever accepted, if nodes report them.
     pub(crate) accepted: BTreeMap<String, BTreeMap<(u64, NodeId, u64), Entry>>,
+    /// The same for each host that accepted them, with the time, in the order of acceptance.
+    pub(crate) stored: Vec<(usize, u64, Record)>,
     pub(crate) notices: Vec<(usize, Notice)>,
     pub(crate) log: Option<Vec<String>>,
 }
@@ -177,12 +179,29 @@ impl Net {
             log.push(format!("{:>9} n{host} <- {event}", self.time));
         }
         let now = self.now(host);
-        let actions: Vec<Action> = self.host(host).node.handle(now, event).collect();
-        for action in actions {
+        let actions = self
+            .host(host)
+            .node
+            .handle(now, event)
+            .with_sent()
+            .collect();
+        self.execute_all(host, actions);
+    }
+
+    /// Gives a node an entry from its store.
+    pub(crate) fn restore(&mut self, host: usize, channel: &Name, record: Record) {
+        let now = self.now(host);
+        let actions = self.host(host).node.restore(now, channel, record);
+        let actions = actions.with_sent().collect();
+        self.execute_all(host, actions);
+    }
+
+    fn execute_all(&mut self, host: usize, actions: Vec<(Action, Option<Sent>)>) {
+        for (action, sent) in actions {
             if let Some(log) = &mut self.log {
                 log.push(format!("{:>9} n{host} -> {action}", self.time));
             }
-            self.execute(host, action);
+            self.execute(host, action, sent);
         }
         if self.reuse {
             self.run_irrelevant_events();
@@ -200,7 +219,7 @@ impl Net {
         self.host(host).offset = offset;
     }
 
-    fn execute(&mut self, host: usize, action: Action) {
+    fn execute(&mut self, host: usize, action: Action, sent: Option<Sent>) {
         match action {
             Action::Send { conn, frames } => {
                 self.push(host, conn, frames.iter().cloned().map(Packet::Frame));
@@ -259,7 +278,8 @@ impl Net {
             Action::DialBridge { dial, .. } => self.bridge_dials.push((host, dial)),
             Action::StoreHistory { channel, entry } => {
                 let channel = self.accepted.entry(channel.to_string()).or_default();
-                channel.insert(entry.order(), entry);
+                channel.insert(entry.order(), entry.clone());
+                self.stored.push((host, self.time, Record { entry, sent }));
             }
             Action::Notice(notice) => {
                 if let Notice::Lagging { conn, .. } = notice
@@ -324,6 +344,13 @@ impl Net {
         channel: &str,
         header: Frame,
     ) -> usize {
+        let client = self.open(host, uid, channel);
+        self.send(client, Packet::Frame(header));
+        client
+    }
+
+    /// A client connects.
+    pub(crate) fn open(&mut self, host: usize, uid: &str, channel: &str) -> usize {
         let client = self.clients.len();
         let conn = self.conn(host, 9, false);
         let wire = self.wire([Party::Client(client), Party::Node(host, conn)], 0);
@@ -342,19 +369,12 @@ impl Net {
         }
         let (role, source) = (Role::Accepted, Source(0));
         self.event(host, Event::Opened { conn, role, source });
-        self.send(client, header);
         client
     }
 
     /// A client sends a text message.
     pub(crate) fn say(&mut self, client: usize, text: &str) {
-        self.send(client, text.into());
-    }
-
-    fn send(&mut self, client: usize, frame: Frame) {
-        if let Some(pipe) = self.pipe_from(Party::Client(client)) {
-            pipe.packets.push_back(Packet::Frame(frame));
-        }
+        self.send(client, Packet::Frame(text.into()));
     }
 
     /// Everything that a client has received.

@@ -14,7 +14,7 @@ impl Net {
         &mut self.wire_mut(wire).expect("a connection")[side]
     }
 
-    pub(super) fn pipe_to(&mut self, party: Party) -> Option<&mut Pipe> {
+    pub(crate) fn pipe_to(&mut self, party: Party) -> Option<&mut Pipe> {
         let (wire, side) = self.find(party)?;
         Some(self.pipe_mut(wire, side))
     }
@@ -212,6 +212,20 @@ impl Net {
             self.cut(wire);
         }
         self.lose_sessions(|host| !reach(host, backbone::FIRST));
+    }
+
+    /// A client sends a packet.
+    pub(crate) fn send(&mut self, client: usize, packet: Packet) {
+        if let Some(pipe) = self.pipe_from(Party::Client(client)) {
+            pipe.packets.push_back(packet);
+        }
+    }
+
+    /// A client forgets its connection, and the node does not notice. What it has sent still arrives.
+    pub(crate) fn abandon(&mut self, client: usize) {
+        if let Some(pipe) = self.pipe_to(Party::Client(client)) {
+            pipe.deaf = true;
+        }
     }
 
     /// Breaks the connection of a client.

@@ -1,0 +1,5 @@
+//! The extension for entries (spec/entries.md).
+
+mod checks;
+mod random_runs;
+mod users;

@@ -1,0 +1,246 @@
+//! The runtime of the clients in random histories.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, Goodbye};
+use mles_sansio::envelope::Envelope;
+use mles_sansio::{ConnId, EntryId, Event, Frame, Seed};
+
+use super::random_runs::{Run, SECOND};
+use crate::net::{Packet, Party};
+
+pub(super) const CHANNEL: &str = "c";
+
+/// The user whose client does not ask for entries.
+pub(super) const PLAIN: usize = 3;
+
+/// Users below this one resend after a crash.
+pub(super) const RESENDING_END: usize = 2;
+
+/// User `n` has the uid `n`. Its message number `k` is the text `n k`.
+pub(super) struct User {
+    pub(super) client: Client,
+    pub(super) conn: Option<Conn>,
+    pub(super) said: u64,
+    /// Its dials fail until then.
+    pub(super) away_until: u64,
+    /// Number of messages that were confirmed when a close frame last arrived.
+    pub(super) closed_after: u64,
+}
+
+pub(super) struct Conn {
+    id: ConnId,
+    /// The index among the clients of the network.
+    pub(super) client: usize,
+    /// The host, and its id of the connection.
+    pub(super) server: (usize, ConnId),
+    /// The connection is lost after this many more packets.
+    packets_left: usize,
+    pub(super) frames: usize,
+    is_live: bool,
+    /// The last number of each SERVER on this connection.
+    pub(super) numbers: BTreeMap<u64, u64>,
+    /// The messages that the server had at the join or has accepted since.
+    pub(super) available: Option<BTreeSet<EntryId>>,
+}
+
+impl User {
+    pub(super) fn new(user: usize, seed: &Seed) -> Self {
+        let mut config = ClientConfig::new(user.to_string(), CHANNEL);
+        config.patient = true;
+        config.backoff_most = Duration::from_secs(1);
+        let mut client = Client::new(config, seed).unwrap();
+        client.watch_connections();
+        client.server_marks(true);
+        client.server_has_entries(user != PLAIN);
+        if user < RESENDING_END {
+            client.resend_after_crash();
+        }
+        Self {
+            client,
+            conn: None,
+            said: 0,
+            away_until: 0,
+            closed_after: 0,
+        }
+    }
+
+    pub(super) fn next_timeout(&self) -> Option<u64> {
+        self.client.next_timeout().map(|at| at.as_micros())
+    }
+
+    pub(super) fn is_settled(&self) -> bool {
+        self.client.unconfirmed() == 0 && self.conn.as_ref().is_some_and(|conn| conn.is_live)
+    }
+}
+
+impl Run {
+    pub(super) fn say(&mut self, user: usize) {
+        self.users[user].said += 1;
+        let frame = Frame::text(format!("{user} {}", self.users[user].said));
+        self.handle(user, ClientEvent::Send { frame });
+    }
+
+    pub(super) fn wake(&mut self, user: usize) {
+        self.handle(user, ClientEvent::Timeout);
+    }
+
+    /// The client notices a loss. The server may not, and then gets the last packets late.
+    pub(super) fn lose_connection(&mut self, user: usize) {
+        let Some(conn) = &self.users[user].conn else {
+            return;
+        };
+        let (client, frames, is_live) = (conn.client, conn.frames, conn.is_live);
+        self.note("loss before K", user != PLAIN && frames < 2);
+        self.note("loss in a replay", user != PLAIN && frames > 2 && !is_live);
+        if let Some(wire) = self.net.clients[client].wire.filter(|_| self.draw(2) == 0) {
+            let until = self.net.time + self.pick(&[0, 1, 3, 8]) * SECOND;
+            self.stalled.insert((wire, 1), until);
+        } else {
+            self.net.part(client);
+        }
+        self.closed(user, Goodbye::Lost);
+    }
+
+    /// The outbox of the user overflows, if it has a frame.
+    pub(super) fn overrun(&mut self, user: usize) {
+        if let Some(conn) = &self.users[user].conn
+            && let Some(pipe) = self.net.pipe_to(Party::Client(conn.client))
+            && pipe.packets.iter().any(|it| matches!(it, Packet::Frame(_)))
+        {
+            let (host, conn) = conn.server;
+            self.net.event(host, Event::Overrun { conn });
+            self.run(0, 10);
+            self.net.event(host, Event::Drained { conn });
+            self.note("lag", true);
+        }
+    }
+
+    /// The user reads all that this host has sent.
+    pub(super) fn read_all(&mut self, user: usize, host: usize) {
+        while let Some(conn) = self.users[user]
+            .conn
+            .as_ref()
+            .filter(|it| it.server.0 == host)
+            && let Some(wire) = self.net.clients[conn.client].wire
+            && !self.net.wires[&wire][0].packets.is_empty()
+        {
+            self.deliver_to_client(conn.client, wire);
+        }
+    }
+
+    pub(super) fn deliver_to_client(&mut self, client: usize, wire: usize) {
+        let is_its = |user: &User| user.conn.as_ref().is_some_and(|it| it.client == client);
+        let Some(user) = self.users.iter().position(is_its) else {
+            return self.net.deliver(wire, 0);
+        };
+        let conn = self.users[user].conn.as_mut().unwrap();
+        if conn.packets_left == 0 && !self.is_calm {
+            return self.lose_connection(user);
+        }
+        conn.packets_left = conn.packets_left.saturating_sub(1);
+        let conn = conn.id;
+        // Pongs overtake what is queued.
+        let packets = &mut self.net.pipe_to(Party::Client(client)).unwrap().packets;
+        if let Some(at) = packets.iter().position(|it| *it == Packet::Pong) {
+            packets.make_contiguous()[..=at].rotate_right(1);
+        }
+        let packet = packets[0].clone();
+        self.net.deliver(wire, 0);
+        let now = self.net.now(0);
+        match packet {
+            Packet::Frame(frame) => {
+                self.check_frame(user, &frame);
+                self.users[user].client.received(now);
+                self.handle(user, ClientEvent::Frame { conn, frame });
+            }
+            Packet::Ping => self.users[user].client.pinged(now),
+            Packet::Pong => {
+                let actions = self.users[user]
+                    .client
+                    .ponged(now, conn)
+                    .with_envelopes()
+                    .collect();
+                self.execute(user, actions);
+            }
+            Packet::Close(code) => {
+                self.users[user].closed_after = self.users[user].client.accepted();
+                self.closed(user, Goodbye::Close(code));
+            }
+            Packet::Lost => self.closed(user, Goodbye::Lost),
+            Packet::Mark => {}
+        }
+    }
+
+    fn closed(&mut self, user: usize, how: Goodbye) {
+        let conn = self.users[user].conn.take().unwrap();
+        self.net.abandon(conn.client);
+        self.handle(user, ClientEvent::Closed { conn: conn.id, how });
+    }
+
+    fn handle(&mut self, user: usize, event: ClientEvent) {
+        let actions = self.users[user].client.handle(self.net.now(0), event);
+        let actions = actions.with_envelopes().collect();
+        self.execute(user, actions);
+    }
+
+    fn execute(&mut self, user: usize, actions: Vec<(ClientAction, Option<Envelope>)>) {
+        let mut next = None;
+        for (action, envelope) in actions {
+            let open = &mut self.users[user].conn;
+            match action {
+                ClientAction::Dial { conn } => next = Some(self.dial(user, conn)),
+                ClientAction::Send { conn, frame } => {
+                    self.net
+                        .send(open.as_ref().unwrap().client, Packet::Frame(frame));
+                    next = Some(ClientEvent::Written { conn });
+                }
+                ClientAction::Drop { .. } => self.net.abandon(open.take().unwrap().client),
+                ClientAction::Deliver(delivery) => self.check_delivery(user, &delivery, envelope),
+                ClientAction::Notice(ClientNotice::CaughtUp { .. }) => {
+                    open.as_mut().unwrap().is_live = true;
+                }
+                ClientAction::Notice(ClientNotice::Resumed { gap_possible: true }) => {
+                    self.oracle.views[user].messages.push(None);
+                }
+                ClientAction::Notice(notice) if !matches!(notice, ClientNotice::Ended(_)) => {}
+                action => panic!("history {}: user {user}: {action:?}", self.seed),
+            }
+        }
+        if let Some(event) = next {
+            self.handle(user, event);
+        }
+        let User { client, conn, .. } = &mut self.users[user];
+        if client.take_ping(self.net.now(0)).is_some() {
+            self.net.send(conn.as_ref().unwrap().client, Packet::Ping);
+        }
+    }
+
+    /// Connects to a random server.
+    fn dial(&mut self, user: usize, conn: ConnId) -> ClientEvent {
+        if self.net.time < self.users[user].away_until {
+            return ClientEvent::Failed {
+                conn,
+                lasting: false,
+            };
+        }
+        let host = self.draw(self.net.hosts.len());
+        let client = self.net.open(host, &user.to_string(), CHANNEL);
+        let wire = &self.net.wires[&self.net.clients[client].wire.unwrap()];
+        let Party::Node(_, id) = wire[1].to else {
+            panic!("a client's connection leads to a node");
+        };
+        self.users[user].conn = Some(Conn {
+            id: conn,
+            client,
+            server: (host, id),
+            packets_left: self.pick(&[0, 1, 2, 3, 4, 6, 9, 999, 999, 999, 999, 999, 999, 999]),
+            frames: 0,
+            is_live: false,
+            numbers: BTreeMap::new(),
+            available: None,
+        });
+        ClientEvent::Opened { conn }
+    }
+}

@@ -13,14 +13,13 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
-        // Whether the answer to `sent`, or else the replay, may still confirm messages of earlier
-        // connections.
-        let may_confirm = match self.entries.has_sent() {
-            true => session.stage != Stage::Entries, // E4.2
-            false => session.replay.is_some(),
-        };
+        // New messages wait for K, too. If the connection were lost, the server could decide K after
+        // the client has sent them elsewhere, and would give them the numbers of later messages.
+        let awaits_answer = session.awaits_answer() && self.queue.len() > 0; // E4.2
+        // Without numbers, the replay may still confirm messages of earlier connections.
+        let may_confirm = session.replay.is_some() && !self.entries.has_sent();
         let in_doubt = may_confirm && session.next_to_write < self.seen.sent.end();
-        if session.writing || session.close_deadline.is_some() || in_doubt {
+        if session.writing || session.close_deadline.is_some() || awaits_answer || in_doubt {
             return;
         }
         let conn = session.conn;

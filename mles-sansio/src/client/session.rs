@@ -55,6 +55,11 @@ pub(super) enum Stage {
 }
 
 impl Session {
+    /// Whether the answer to `sent` is still to come (E3.2).
+    pub(super) fn awaits_answer(&self) -> bool {
+        matches!(self.stage, Stage::AwaitToken | Stage::AwaitAnswer)
+    }
+
     fn replay_ends_at(&self, config: &ClientConfig, received: &RecentFrames) -> Option<Instant> {
         let replay = self.replay.as_ref()?;
         let most = self.opened + config.replay_most;
@@ -206,7 +211,8 @@ impl Client {
         if session.stage != Stage::Bare {
             session.liveness.last_received = now;
         }
-        if session.end_is_marked && frame.kind == Kind::Text && frame.payload == self.end_mark {
+        let may_be_mark = session.end_is_marked && !session.awaits_answer();
+        if may_be_mark && frame.kind == Kind::Text && frame.payload == self.end_mark {
             self.end_marked_replay(); // J2.7
         } else if session.stage == Stage::Bare {
             let joined = header::announced(&frame, &self.config.channel);

@@ -16,6 +16,8 @@ pub(crate) struct Run {
     pub(crate) log: Vec<String>,
     /// The mark for the end of a replay that the client asked for (J2.7).
     pub(crate) mark: Option<Frame>,
+    /// The last header that has asked for a mark.
+    pub(crate) header: serde_json::Value,
 }
 
 impl Run {
@@ -26,6 +28,7 @@ impl Run {
             conn: ConnId(0),
             log: Vec::new(),
             mark: None,
+            header: serde_json::Value::Null,
         };
         run.event(ClientEvent::Timeout);
         run
@@ -52,7 +55,10 @@ impl Run {
                 }
                 ClientAction::Send { conn, frame } => {
                     sent = Some(conn);
-                    self.mark = mark(&frame).or(self.mark.take());
+                    if let Some(mark) = mark(&frame) {
+                        self.mark = Some(mark);
+                        self.header = serde_json::from_slice(&frame.payload).unwrap();
+                    }
                     format!("> {}", text(&frame))
                 }
                 ClientAction::Close { .. } => "close".into(),

@@ -1,7 +1,7 @@
 //! The rules of a client, each in a test.
 
 mod connections;
-mod harness;
+pub(crate) mod harness;
 mod liveness;
 mod own_messages;
 mod replay;

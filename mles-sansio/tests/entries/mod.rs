@@ -1,5 +1,6 @@
 //! The extension for entries (spec/entries.md).
 
 mod checks;
+mod client;
 mod random_runs;
 mod users;

@@ -15,6 +15,8 @@ pub(super) struct Entries {
     pub(super) token: String,
     /// Whether all that the client has received has ids. Otherwise payloads have to be compared.
     pub(super) has_all_ids: bool,
+    /// Whether an interrupted replay had a gap that the user was not told of (E2.2).
+    pub(super) has_unreported_gap: bool,
     /// The index in the queue of message 1. `None` until that is sent.
     first_index: Option<u64>,
     /// Indexes of messages that were too big, and so have no number. Ascending.
@@ -31,6 +33,7 @@ impl Entries {
         Self {
             token: format!("{:016x}{:016x}", block(0), block(1)),
             has_all_ids,
+            has_unreported_gap: false,
             first_index: None,
             omitted: VecDeque::new(),
             highest: VecDeque::new(),

@@ -56,7 +56,7 @@ impl Client {
                 let resent = first_new.saturating_sub(self.queue.first());
                 let resent = if self.entries.has_sent() { resent } else { 0 };
                 if let Some(replay) = self.state.replay() {
-                    replay.answer(gap, resent);
+                    replay.answer(gap || self.entries.has_unreported_gap, resent); // E2.2
                 }
             }
             (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {

@@ -37,6 +37,11 @@ impl Client {
         };
         let (opened, closing) = (session.opened, session.close_deadline.is_some());
         let (given, handed) = (session.first_written, session.next_to_write);
+        if session.stage == Stage::Entries {
+            // Its receipts move `since` past the gap, so the next server may not see it.
+            let replay = session.replay.as_ref().filter(|it| !it.gap_reported);
+            self.entries.has_unreported_gap = replay.is_some_and(|it| it.gap_possible());
+        }
         if how != Goodbye::Close(4002) {
             self.was_member |= session.replay.is_none()
                 || session.stage == Stage::Entries

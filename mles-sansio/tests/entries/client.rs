@@ -86,6 +86,22 @@ fn after_a_malformed_frame_the_client_does_without_entries() {
     }
 }
 
+/// E2.2
+#[test]
+fn a_gap_is_reported_even_if_its_replay_is_interrupted() {
+    let mut run = joined();
+    run.send_message("a");
+    run.reconnect();
+    run.answer(r#"1,"gap":true"#);
+    run.receipt((1, 9), 1);
+    // From now on `since` covers a message of the history.
+    for expected in ["gap, resent 0", "no gap, resent 0"] {
+        run.reconnect();
+        run.answer("1");
+        assert_eq!(run.replay_and_mark(""), expected);
+    }
+}
+
 /// E4.1
 #[test]
 fn known_ids_and_the_last_1000_sent_are_dropped() {

@@ -3,4 +3,5 @@
 mod checks;
 mod client;
 mod random_runs;
+mod server;
 mod users;

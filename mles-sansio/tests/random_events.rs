@@ -105,11 +105,19 @@ impl<'a> Life<'a> {
                 self.open.insert(self.opened, Reading::Fresh);
                 self.handle(open(self.opened));
             }
-            3..=6 => {
+            kind @ 3..=6 => {
                 let (uid, channel) = (self.name(), self.name());
                 self.names.insert(channel.clone());
-                let frame = announcement(&uid, &channel);
-                self.frame(frame);
+                let mut header = announcement(&uid, &channel).payload.to_vec();
+                let number = self.opened % 8;
+                let since = format!("{:012x}.{number}", self.node.uid().0 >> 80);
+                let members = match kind {
+                    5 => r#","entries":"a""#.into(),
+                    6 => format!(r#","entries":"a","since":"{since}","sent":{number}"#),
+                    _ => String::new(),
+                };
+                header.splice(header.len() - 1..header.len() - 1, members.bytes());
+                self.frame(Frame::text(header));
             }
             7 => {
                 let len = usize::from(self.byte()).min(self.data.len());
@@ -223,13 +231,13 @@ impl<'a> Life<'a> {
                     assert!(!frames.is_empty() && !self.groups.contains_key(&conn.0)); // J2.1
                 }
                 Action::Broadcast { group, except, .. } => {
-                    let from = except.expect("a sender");
-                    assert!(self.groups.get(&from.0).is_none_or(|g| *g == group)); // M1.8
+                    // A sender is left out only in its own group.
+                    let own = except.and_then(|from| self.groups.get(&from.0));
+                    assert!(own.is_none_or(|own| *own == group)); // M1.8
                 }
-                Action::Ping { conn } | Action::Discard { conn } => {
+                Action::Ping { conn } | Action::Discard { conn } | Action::Send { conn, .. } => {
                     assert!(self.open.contains_key(&conn.0));
                 }
-                Action::Send { .. } => panic!("no client is sent anything alone"),
                 Action::StoreHistory { .. }
                 | Action::Dial { .. }
                 | Action::DialBridge { .. }

@@ -35,8 +35,10 @@ pub(super) struct View {
     /// The highest number of each SERVER that has arrived, and that was delivered.
     arrived: BTreeMap<u64, u64>,
     delivered: BTreeMap<u64, u64>,
-    /// Deliveries in their order. `None` is a notice that messages may be missing.
-    pub(super) messages: Vec<Option<(EntryId, Message)>>,
+    /// Deliveries in their order.
+    pub(super) messages: Vec<(EntryId, Message)>,
+    /// Notices that messages may be missing: the time, and the number of earlier deliveries.
+    pub(super) gaps: Vec<(u64, usize)>,
     /// Entries that a server lacked when it passed on a later one.
     excused: BTreeSet<EntryId>,
     /// The messages of others that have arrived.
@@ -103,7 +105,7 @@ impl Run {
         }
         let acceptors = self.oracle.acceptors.entry((user, number)).or_default();
         let is_new = acceptors.insert(id.server);
-        if user == PLAIN {
+        if user >= PLAIN {
             return;
         }
         let sent = record.sent.map(|sent| sent.number.get());
@@ -161,7 +163,7 @@ impl Run {
         let own = it.filter(|it| it.0 == user).map(|it| it.1);
         let is_repeated = it.is_some_and(|it| is_new && own.is_none() && !view.due.insert(it));
         let is_late = it.is_some_and(|(user, number)| view.due.contains(&(user, number + 1)));
-        let is_numbered = it.is_some_and(|it| it.0 != PLAIN);
+        let is_numbered = it.is_some_and(|it| it.0 < PLAIN);
         self.require(user != PLAIN, "an envelope without a token", frame);
         self.require(id.number > last, "E1.7", (user, frame));
         self.require(skipped.is_empty(), "P9: skipped", (user, skipped));
@@ -192,9 +194,9 @@ impl Run {
         self.require(is_true && author == Some(uid), "E1.4", delivery);
         let view = &mut self.oracle.views[user];
         let last = view.delivered.insert(id.server, id.number).unwrap_or(0);
-        let mut earlier = view.messages.iter().flatten();
-        let is_repeated = earlier.any(|(_, old)| Some(*old) == it && old.0 != PLAIN);
-        view.messages.extend(it.map(|it| Some((id, it))));
+        let mut earlier = view.messages.iter();
+        let is_repeated = earlier.any(|(_, old)| Some(*old) == it && old.0 < PLAIN);
+        view.messages.extend(it.map(|it| (id, it)));
         self.require(
             id.number > last && !is_repeated,
             "P9: once",
@@ -208,7 +210,7 @@ impl Run {
         let stored: BTreeSet<_> = stored.filter_map(|it| message(&it.1.frame)).collect();
         for user in 0..PLAIN {
             let (view, state) = (&self.oracle.views[user], &self.users[user]);
-            let has: BTreeSet<Message> = view.messages.iter().flatten().map(|it| it.1).collect();
+            let has: BTreeSet<Message> = view.messages.iter().map(|it| it.1).collect();
             let replay = self.history(state.conn.as_ref().unwrap().server.0);
             let replay = replay.filter(|(id, it)| it.0 != user && !view.excused.contains(id));
             for it in replay.map(|(_, it)| it).chain(view.due.iter().copied()) {
@@ -224,8 +226,21 @@ impl Run {
                 let may_be_lost = !is_safe || it.1 <= state.closed_after;
                 self.require(may_be_lost || stored.contains(&it), "P10: lost", it);
             }
+            // If the channel is forgotten, a join whose K was lost hides the gap from the next one.
             if is_single && self.oracle.store_starts[0] == 0 {
                 self.check_gaps(user, &has);
+            }
+        }
+        for visitor in &self.visitors {
+            let mut numbers = BTreeMap::new();
+            for frame in &self.net.clients[*visitor].received {
+                if let Some(
+                    Enveloped::Receipt { envelope, .. } | Enveloped::Entry { envelope, .. },
+                ) = envelope::split(frame)
+                {
+                    let last = numbers.insert(envelope.id.server, envelope.id.number);
+                    self.require(last < Some(envelope.id.number), "E1.7", frame);
+                }
             }
         }
         let mut acceptors = self.oracle.acceptors.iter();
@@ -236,29 +251,24 @@ impl Run {
         );
     }
 
-    /// E2.2: a notice stands between the deliveries before and after an evicted message.
+    /// E2.2: a notice follows each message that was missed, and precedes all later ones.
     fn check_gaps(&mut self, user: usize, has: &BTreeSet<Message>) {
         let view = &self.oracle.views[user];
-        let (mut rest, mut missed) = (&view.messages[..], Vec::new());
-        let mut is_told = true;
-        for (time, record) in &self.oracle.stores[0] {
-            let is_it = |it: &Option<(EntryId, _)>| it.is_some_and(|it| it.0 == record.id());
-            if let Some(at) = rest.iter().position(is_it) {
-                rest = &rest[at + 1..];
-            } else if let Some(it) = message(&record.frame)
-                && it.0 != user
-                && !has.contains(&it)
+        let (mut next_delivery, mut has_missed) = (usize::MAX, false);
+        for (time, record) in self.oracle.stores[0].iter().rev() {
+            if let Some(at) = view.messages.iter().position(|it| it.0 == record.id()) {
+                next_delivery = next_delivery.min(at);
+            } else if message(&record.frame).is_some_and(|it| it.0 != user && !has.contains(&it))
                 && view.joined_at.is_some_and(|joined| joined < *time)
             {
-                let is_stored = |id| self.oracle.stores[0].iter().any(|it| it.1.id() == id);
-                let mut next = rest
+                let is_told = view
+                    .gaps
                     .iter()
-                    .take_while(|it| it.is_none_or(|it| !is_stored(it.0)));
-                is_told &= next.any(Option::is_none);
-                missed.push(it);
+                    .any(|gap| gap.0 >= *time && gap.1 <= next_delivery);
+                self.require(is_told, "E2.2: no notice", (user, record));
+                has_missed = true;
             }
         }
-        self.require(is_told, "E2.2: no notice", (user, &missed));
-        self.note("messages missed by eviction", !missed.is_empty());
+        self.note("messages missed by eviction", has_missed);
     }
 }

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mles_sansio::{Event, Seed};
+use mles_sansio::{Event, Frame, Seed};
 
 use super::checks::{Oracle, STATES};
 use super::users::{CHANNEL, User};
@@ -22,7 +22,7 @@ pub(super) const SECOND: u64 = 1_000_000;
 #[test]
 fn clients_get_each_entry_once_and_send_each_message_once() {
     let counts = RefCell::new(BTreeMap::<_, u32>::new());
-    search::lives((100, 10_000), |seed| {
+    search::lives((200, 10_000), |seed| {
         let mut run = Run::new(seed);
         for _ in 0..40 {
             run.disturb();
@@ -47,6 +47,8 @@ pub(super) struct Run {
     peers: Vec<Vec<usize>>,
     pub(super) has_stores: bool,
     pub(super) users: Vec<User>,
+    /// Clients of the network with a token alone, which send right after the header.
+    pub(super) visitors: Vec<usize>,
     /// Until when directions of connections deliver nothing.
     pub(super) stalled: BTreeMap<(usize, usize), u64>,
     /// A bit for each host: its side of a partition. The database is on side 0.
@@ -65,6 +67,7 @@ impl Run {
             peers: Vec::new(),
             has_stores: false,
             users: Vec::new(),
+            visitors: Vec::new(),
             stalled: BTreeMap::new(),
             sides: 0,
             is_calm: false,
@@ -118,7 +121,8 @@ impl Run {
         let (host, user) = (self.draw(self.peers.len()), self.draw(self.users.len()));
         let wires: Vec<usize> = self.net.wires.keys().copied().collect();
         match self.draw(32) {
-            0..=14 => (0..=self.draw(4)).for_each(|_| self.say(user)),
+            0..=13 => (0..=self.draw(4)).for_each(|_| self.say(user)),
+            14 => self.visit(host),
             15..=18 => self.lose_connection(user),
             19 => self.overrun(user),
             20..=23 if !wires.is_empty() => {
@@ -143,6 +147,14 @@ impl Run {
         }
     }
 
+    fn visit(&mut self, host: usize) {
+        let uid = (self.users.len() + self.visitors.len()).to_string();
+        let header = format!(r#"{{"uid":"{uid}","channel":"{CHANNEL}","entries":"t"}}"#);
+        let visitor = self.net.join_with(host, &uid, CHANNEL, Frame::text(header));
+        (1..=3).for_each(|number| self.net.say(visitor, &format!("{uid} {number}")));
+        self.visitors.push(visitor);
+    }
+
     /// A crash or a shutdown. A crash loses the last seconds of the store.
     fn restart(&mut self, host: usize) {
         let lost_seconds = self.pick(&[0, 1, 9]);
@@ -162,6 +174,7 @@ impl Run {
 
     /// All users stay away for so long that servers may forget the channel.
     fn leave_channel_empty(&mut self) {
+        self.visitors.iter().for_each(|it| self.net.part(*it));
         for user in 0..self.users.len() {
             self.users[user].away_until = self.net.time + 6 * SECOND;
             if let Some(conn) = &self.users[user].conn {

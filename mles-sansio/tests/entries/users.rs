@@ -202,7 +202,8 @@ impl Run {
                     open.as_mut().unwrap().is_live = true;
                 }
                 ClientAction::Notice(ClientNotice::Resumed { gap_possible: true }) => {
-                    self.oracle.views[user].messages.push(None);
+                    let view = &mut self.oracle.views[user];
+                    view.gaps.push((self.net.time, view.messages.len()));
                 }
                 ClientAction::Notice(notice) if !matches!(notice, ClientNotice::Ended(_)) => {}
                 action => panic!("history {}: user {user}: {action:?}", self.seed),

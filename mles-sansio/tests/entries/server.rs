@@ -187,9 +187,11 @@ fn joiners_share_the_frames_of_a_replay_and_envelopes_cost_nothing() {
         bare.join(conn, uid, "c");
         world.open(conn);
         let actions = world.event(text(conn, &header(uid, "")));
-        actions.iter().find_map(|action| match action {
-            Action::Replay { frames, .. } => Some(frames[1].payload.as_ptr_range().end),
-            _ => None,
+        actions.iter().find_map(|action| {
+            let Action::Replay { frames, .. } = action else {
+                return None;
+            };
+            Some(frames[1].payload.as_ptr_range().end)
         })
     });
     let stored = &world.kept("c")[1].1.payload;

@@ -205,8 +205,12 @@ impl Run {
                     let view = &mut self.oracle.views[user];
                     view.gaps.push((self.net.time, view.messages.len()));
                 }
-                ClientAction::Notice(notice) if !matches!(notice, ClientNotice::Ended(_)) => {}
-                action => panic!("history {}: user {user}: {action:?}", self.seed),
+                ClientAction::Notice(ClientNotice::Ended(_))
+                | ClientAction::Close { .. }
+                | ClientAction::Refused { .. } => {
+                    panic!("history {}: user {user}: {action:?}", self.seed)
+                }
+                ClientAction::Notice(_) | ClientAction::Room => {}
             }
         }
         if let Some(event) = next {

@@ -196,7 +196,7 @@ impl Net {
             Answer::Read { channel, .. } | Answer::Published { channel, .. } => {
                 self.backbones.sent.get(channel)
             }
-            _ => None,
+            Answer::Frame(_) | Answer::Ping | Answer::Checked { .. } | Answer::Lost => None,
         };
         let none = SentById::new();
         let (actions, sent) = session

@@ -112,6 +112,7 @@ use core::time::Duration;
 
 use siphasher::sip::SipHasher24;
 
+use crate::access::Rights;
 use crate::api::{ConnId, Frame, Instant, Kind, Name, Now, Seed, Violation};
 use crate::wire::envelope::Envelope;
 use crate::wire::header;
@@ -157,6 +158,7 @@ pub struct Client {
     has_bad_envelopes: bool,
     entries: Entries,
     resends_after_crash: bool,
+    rights: Rights,
     /// The original uid and the number of its variants tried, if the client may change its uid.
     base_uid: Option<(Name, u32)>,
     state: State,
@@ -232,6 +234,7 @@ impl Client {
             has_bad_envelopes: false,
             entries: Entries::new(seed, 0, true),
             resends_after_crash: false,
+            rights: Rights::ReadWrite,
             base_uid: None,
             state: State::AwaitRetry {
                 at: Instant::default(),

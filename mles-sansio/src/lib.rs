@@ -3,16 +3,17 @@
 //! This crate makes all decisions of the protocol: who may join, who receives what and in which
 //! order, what is stored, and which connections are closed. It performs no I/O and has no clock,
 //! threads, locks, logging or randomness of its own; the runtime that holds a [`Node`] supplies
-//! them. The rules are in `spec/client.md`, `spec/peering.md` and `spec/entries.md`. Their ids
-//! (`J1.3`, `M3.7`) are cited where the code enforces them.
+//! them. The rules are in the pages of `spec/`. Their ids (`J1.3`, `M3.7`) are cited where the code
+//! enforces them.
 //!
 //! | module | topic |
 //! |---|---|
 //! | `api` | events, actions and their parts; re-exported here |
 //! | `wire` | syntax of headers, envelopes and frames between nodes |
+//! | [`access`] | several keys, each with its rights |
 //! | `channel` | history, version vectors and the byte budget |
 //! | `context` | what the three parts below get for a call: time, settings, channels, output |
-//! | `session` | joining, duplicates, replay, receipts, keep-alive and lag |
+//! | `session` | admission, joining, duplicates, replay, receipts, keep-alive and lag |
 //! | [`peering`] | links between nodes |
 //! | `bridge` | servers without peering |
 //! | [`client`] | the client's side of the protocol, as a state machine of the same kind |
@@ -78,8 +79,8 @@
 //!   every message as it arrives.
 //! - **Groups.** The node maintains groups of connections with [`Action::Join`] and
 //!   [`Action::Leave`], and emits one [`Action::Broadcast`] per message and group, however many members
-//!   there are. A channel has two groups: members that get envelopes (E1.3), and the others. A
-//!   connection is in one group at most.
+//!   there are. A channel has three groups: members that get envelopes (E1.3), those that may not read
+//!   (A5.2), and the others. A connection is in one group at most.
 //! - **Order.** Send each connection its frames in the order of the actions. The actions of a join
 //!   are replay, membership and announcement, in this order, so that no message is lost or repeated
 //!   between history and live messages (J2).
@@ -136,6 +137,7 @@
 #![no_std]
 extern crate alloc;
 
+pub mod access;
 mod api;
 mod bridge;
 mod channel;

@@ -4,7 +4,9 @@
 //! channels and the output as a [`Context`]. This module is the only one that sees more than one.
 
 use alloc::collections::BTreeSet;
+use alloc::sync::Arc;
 
+use crate::access::Rules;
 use crate::api::limits::BATCH;
 use crate::api::{
     Actions, Closing, Config, ConnId, Entry, Event, Instant, LagCause, Name, NodeId, Now, Record,
@@ -62,8 +64,8 @@ impl Node {
     /// gets a [`Breach`](crate::Notice::Breach), and a panic if debug assertions are on.
     ///
     /// The work per event is bounded: one pass over the history of a channel, [`BATCH`] timers, and
-    /// [`BATCH`] evictions. Remaining work is due at once, as a timeout. Only `Shutdown` and a
-    /// change of the node id (S1.4) visit every connection.
+    /// [`BATCH`] evictions. Remaining work is due at once, as a timeout. Only `Shutdown`, a change
+    /// of the node id (S1.4) and the end of a session's rule (A6.1) visit every connection.
     pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
         self.begin_event(now);
         let cx = &mut self.cx;
@@ -95,7 +97,25 @@ impl Node {
         self.finish_event(now)
     }
 
+    /// Admits clients by these rules from now on, in place of [`Config::key`], and closes the sessions
+    /// that they do not allow (A6.1). It visits every connection.
+    pub fn set_rules(&mut self, now: Now, rules: Arc<Rules>) -> Actions<'_> {
+        self.reset(now);
+        let effects = self.sessions.set_rules(&mut self.cx, rules);
+        effects.into_iter().for_each(|effect| self.apply(effect));
+        self.finish_event(now)
+    }
+
     fn begin_event(&mut self, now: Now) {
+        self.reset(now);
+        if self.sessions.has_expired_grant(now.unix) {
+            let effects = self.sessions.check_all(&mut self.cx); // A6.1
+            effects.into_iter().for_each(|effect| self.apply(effect));
+        }
+    }
+
+    /// Takes the time of a new event, and forgets the output of the last one.
+    fn reset(&mut self, now: Now) {
         debug_assert!(
             self.cx.out.actions.is_empty(),
             "actions of the last event were not taken"
@@ -103,10 +123,14 @@ impl Node {
         self.cx.now = now;
         self.cx.wall_clock.observe(now);
         self.cx.out.date_corrections.clear();
+        self.cx.out.decisions.clear();
         self.sessions.begin_event();
     }
 
     fn finish_event(&mut self, now: Now) -> Actions<'_> {
+        while let Some(effect) = self.sessions.check_next(&mut self.cx) {
+            self.apply(effect);
+        }
         self.settle();
         self.enforce_budget(now);
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
@@ -126,6 +150,7 @@ impl Node {
         Actions {
             queue: &mut self.cx.out.actions,
             sent: self.cx.out.stored_sent.take(),
+            decisions: &mut self.cx.out.decisions,
         }
     }
 

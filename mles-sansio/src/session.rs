@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use crate::access::Denial;
 use crate::api::{
     Action, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Source,
     Timer, Violation,
@@ -13,6 +14,7 @@ use crate::channel::accept::NewMessage;
 use crate::context::{Context, Input};
 use crate::wire::header::Extensions;
 
+mod access;
 mod duplicate;
 mod invariants;
 mod join;
@@ -21,6 +23,7 @@ mod lag;
 mod receipts;
 mod replay;
 
+use access::{Access, AwaitCheck, Permit};
 use receipts::{EndedSenders, Numbering};
 
 #[derive(Clone, Debug, Default)]
@@ -33,6 +36,7 @@ pub(crate) struct Sessions {
     /// Connections whose replay the current event started.
     replays_begun: Vec<ConnId>,
     ended_senders: EndedSenders,
+    access: Access,
 }
 
 /// What a session asks of the node.
@@ -57,12 +61,14 @@ pub(crate) enum Effect {
 }
 
 /// A client with a valid header.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Hash)]
 pub(crate) struct Joiner {
     pub(crate) conn: ConnId,
     pub(crate) uid: Name,
     pub(crate) channel: Name,
     extensions: Extensions,
+    /// If the node has rules.
+    permit: Option<Box<Permit>>,
 }
 
 /// Nonces and address of a connection whose request was that of a peer (O1.1).
@@ -92,11 +98,14 @@ impl Sessions {
                 self.remove(cx, conn); // The header decides what the connection becomes.
                 return self.handle_header(cx, conn, upgrade, frame);
             }
-            (Input::Frame(_), Conn::AwaitIncumbent(_)) => {
+            (Input::Frame(_), Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
                 cx.out.report_breach(rule);
             }
             (Input::Frame(frame), Conn::Joined(session)) => {
+                if let Some(Err(who)) = session.permit.as_mut().map(|it| it.use_write()) {
+                    return self.deny(cx, conn, Denial::ReadOnly, Some(who)); // A5.1
+                }
                 session.record_activity(cx.now.mono);
                 let (group, uid) = (session.group, session.uid.clone());
                 let numbering = session.numbering.as_mut();
@@ -174,6 +183,7 @@ impl Sessions {
             Conn::AwaitHeader { deadline, .. } => {
                 cx.out.timers.disarm(deadline, Timer::Header(conn))
             }
+            Conn::AwaitCheck(_) => {}
             Conn::AwaitIncumbent(waiting) => {
                 cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
                 self.session_mut(waiting.incumbent)?.newcomer = None;
@@ -205,6 +215,8 @@ enum Conn {
         deadline: Instant,
         upgrade: PeerUpgrade,
     },
+    /// The header waits for its turn to be checked against the rules (A4.5).
+    AwaitCheck(Box<AwaitCheck>),
     /// The header is valid. The newcomer waits until the incumbent of its uid answers or ends
     /// (J1.2).
     AwaitIncumbent(AwaitIncumbent),
@@ -216,6 +228,7 @@ enum Conn {
 struct AwaitIncumbent {
     incumbent: ConnId,
     extensions: Box<Extensions>,
+    permit: Option<Box<Permit>>,
     deadline: Instant,
     /// Whether anything arrived from the incumbent since it was pinged.
     incumbent_alive: bool,
@@ -235,6 +248,8 @@ struct Session {
     newcomer: Option<ConnId>,
     /// The numbers of its messages, if it has a token (E3.1).
     numbering: Option<Box<Numbering>>,
+    /// If the node has rules.
+    permit: Option<Box<Permit>>,
 }
 
 /// What a session currently receives.
@@ -262,6 +277,7 @@ impl Session {
     /// The group that the runtime has it in.
     fn delivery_group(&self) -> GroupId {
         match self.numbering {
+            _ if !self.rights().may_read() => self.group.without_read(), // A5.2
             Some(_) => self.group.with_envelopes(),
             None => self.group,
         }

@@ -2,7 +2,9 @@
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
+use crate::access::Decision;
 use crate::api::{
     BridgeId, Closing, ConnId, DialId, Entry, EntryId, Frame, Frames, GroupId, Name, Notice,
     PeerId, Sent,
@@ -126,9 +128,16 @@ pub struct Actions<'a> {
     pub(crate) queue: &'a mut VecDeque<Action>,
     /// The entry to store that has a [`Sent`]. An event brings one at most.
     pub(crate) sent: Option<(EntryId, Sent)>,
+    pub(crate) decisions: &'a mut Vec<Decision>,
 }
 
 impl Actions<'_> {
+    /// Whom the [rules](crate::Node::set_rules) have admitted or put out. A runtime that ignores this
+    /// closes the same connections, but with the reason of a wrong key.
+    pub fn take_decisions(&mut self) -> impl Iterator<Item = Decision> {
+        self.decisions.drain(..)
+    }
+
     /// The same actions, each [`Action::StoreHistory`] with the [`Sent`] of its entry (E3.6).
     pub fn with_sent(self) -> impl Iterator<Item = (Action, Option<Sent>)> {
         let known = self.sent;

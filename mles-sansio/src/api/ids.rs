@@ -41,6 +41,11 @@ impl GroupId {
     pub(crate) fn with_envelopes(self) -> Self {
         Self(self.0 | 1 << 63)
     }
+
+    /// The third group of a channel: its members that may not read. It gets no broadcasts (A5.2).
+    pub(crate) fn without_read(self) -> Self {
+        Self(self.0 | 1 << 62)
+    }
 }
 
 /// Identifies one channel on one bridge.

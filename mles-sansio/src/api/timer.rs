@@ -23,7 +23,8 @@ pub enum Timer {
     Review,
     /// A bridged channel has a timeout (B1).
     Bridge(BridgeId, GroupId),
-    /// Work that exceeded the limit for one event continues, such as evictions (M3.7).
+    /// Work that exceeded the limit for one event continues, such as evictions (M3.7) and the
+    /// checks of headers (A4.5).
     Relief,
     /// The history of a channel without members may have expired (L1.3).
     Expiry,

@@ -6,6 +6,7 @@ use core::time::Duration;
 use super::entries::Entries;
 use super::session::Stage;
 use super::{Client, ClientAction, Goodbye, State};
+use crate::access::Rights;
 use crate::api::{Frame, Instant};
 use crate::wire::envelope::{self, Enveloped};
 use crate::wire::header;
@@ -25,6 +26,12 @@ impl Client {
     /// up to [`ClientConfig::queue_bytes`](super::ClientConfig::queue_bytes) beside the queue.
     pub fn resend_after_crash(&mut self) {
         self.resends_after_crash = true;
+    }
+
+    /// What the server has allowed the last session (A5.3). Both rights, until it says otherwise.
+    #[must_use]
+    pub fn rights(&self) -> Rights {
+        self.rights
     }
 
     /// Adds the members for entries to a header, if the server has them and they fit. Otherwise the
@@ -48,7 +55,15 @@ impl Client {
             (Stage::AwaitToken, _) if frame.payload == self.entries.token => {
                 session.stage = Stage::AwaitAnswer;
             }
-            (Stage::AwaitAnswer, Some(Enveloped::Answer { accepted, gap })) => {
+            (
+                Stage::AwaitAnswer,
+                Some(Enveloped::Answer {
+                    accepted,
+                    gap,
+                    rights,
+                }),
+            ) => {
+                self.rights = rights;
                 session.stage = Stage::Entries;
                 let first_new = session.first_new;
                 // Only earlier connections count: this one has not sent what K could cover.

@@ -4,6 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::timers::Timers;
+use crate::access::Decision;
 use crate::api::{Action, Closing, ConnId, EntryId, Notice, Sent, Stats, Violation};
 use crate::channel::DateCorrection;
 
@@ -16,6 +17,8 @@ pub(crate) struct Output {
     pub(crate) date_corrections: Vec<DateCorrection>,
     /// The entry with a [`Sent`] that the current event stores.
     pub(crate) stored_sent: Option<(EntryId, Sent)>,
+    /// Of the current event.
+    pub(crate) decisions: Vec<Decision>,
 }
 
 impl Output {

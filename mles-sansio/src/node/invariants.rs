@@ -1,7 +1,8 @@
 //! The invariants of a node, and a digest of its state.
 //!
 //! 1. The sessions of the node are the members of its channels, each under its own uid.
-//! 2. A newcomer waits for exactly one incumbent, which refers to it.
+//! 2. A newcomer waits for exactly one incumbent, which refers to it. A header that waits for its
+//!    check is in the queue.
 //! 3. A channel has members, history, links or bridges.
 //! 4. Each state has its timer, and each timer its state.
 //! 5. The cost in the budget is the sum over the channels.

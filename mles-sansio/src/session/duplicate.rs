@@ -28,6 +28,7 @@ impl Sessions {
         let state = AwaitIncumbent {
             incumbent,
             extensions: joiner.extensions.into(),
+            permit: joiner.permit,
             deadline,
             incumbent_alive: false,
         };

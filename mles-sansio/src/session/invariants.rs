@@ -13,6 +13,9 @@ impl Sessions {
             &self.ended_senders,
         )
             .hash(state);
+        let access = &self.access;
+        let busy = access.busy_until.micros_since(now);
+        (&access.rules, &access.queue, busy).hash(state);
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
@@ -23,13 +26,18 @@ impl Sessions {
                 Conn::AwaitIncumbent(waiting) => {
                     let left = waiting.deadline.micros_since(now);
                     (1, waiting.incumbent, left, waiting.incumbent_alive).hash(state);
-                    waiting.extensions.hash(state);
+                    (&waiting.extensions, &waiting.permit).hash(state);
+                }
+                Conn::AwaitCheck(waiting) => {
+                    let auth = waiting.auth.as_ref().map(|auth| auth.reveal());
+                    (3, &waiting.joiner, auth).hash(state);
                 }
                 Conn::Joined(session) => {
                     let silent = now.micros_since(session.last_heard);
                     let wake = session.keep_alive_at.micros_since(now);
                     (2, session.group, &session.uid, session.newcomer).hash(state);
                     (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
+                    session.permit.hash(state);
                     match &session.delivery {
                         DeliveryState::Live => 0.hash(state),
                         DeliveryState::Lagging => 1.hash(state),
@@ -54,6 +62,10 @@ impl Sessions {
         for (&conn, state) in &self.conns {
             match state {
                 Conn::AwaitHeader { .. } => timers += 1,
+                Conn::AwaitCheck(_) => {
+                    let is_queued = self.access.queue.contains(&conn);
+                    assert!(is_queued, "invariant 2: {conn:?} is in no queue");
+                }
                 Conn::AwaitIncumbent(waiting) => {
                     timers += 1;
                     let incumbent = self.session(waiting.incumbent);

@@ -28,17 +28,22 @@ impl Sessions {
                 frame,
             });
         }
-        let key = cx.config.key.as_ref();
-        if let Err(violation) = auth::check(&header.uid, &header.channel, header.auth.as_ref(), key)
-        {
-            return self.close_for_violation(cx, conn, violation); // A2.5
-        }
         let joiner = Joiner {
             conn,
             uid: header.uid,
             channel: header.channel,
             extensions,
+            permit: None,
         };
+        if self.access.rules.is_some() {
+            self.await_check(joiner, header.auth);
+            return None;
+        }
+        let key = cx.config.key.as_ref();
+        if let Err(violation) = auth::check(&joiner.uid, &joiner.channel, header.auth.as_ref(), key)
+        {
+            return self.close_for_violation(cx, conn, violation); // A2.5
+        }
         self.claim_uid(cx, joiner)
     }
 
@@ -66,7 +71,11 @@ impl Sessions {
             delivery: DeliveryState::Live,
             newcomer: None,
             numbering: numbering.map(Box::new),
+            permit: joiner.permit,
         };
+        if let Some(permit) = &session.permit {
+            cx.out.decisions.push(permit.admission(conn));
+        }
         if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;
             cx.out.timers.arm(deadline, Timer::History(conn)); // W1.1
@@ -130,6 +139,7 @@ impl Sessions {
             uid: session.uid,
             channel,
             extensions: *waiting.extensions,
+            permit: waiting.permit,
         }))
     }
 }

@@ -37,7 +37,7 @@ impl Sessions {
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
-        let (group, uid) = (session.group, &session.uid);
+        let (group, uid, rights) = (session.group, &session.uid, session.rights());
         // W1.4: a joiner does not get its own announcement.
         let its_own = |it: &Record| it.origin == node && it.seq > seq_at_join && it.uid == *uid;
         let mut since = None;
@@ -53,14 +53,17 @@ impl Sessions {
             if request.sent.is_some()
                 && let Some(channel) = cx.channels.get(group)
             {
-                let has_gap = since.as_ref().is_some_and(|since| {
-                    let mut earlier = channel.known_entries().filter(|it| !its_own(it));
-                    let was_member = earlier
-                        .any(|it| it.uid == *uid && announces(&it.frame, uid, &channel.name));
-                    !channel.history.reaches_back(since, limit, was_member)
-                });
+                let has_gap = since
+                    .as_ref()
+                    .filter(|_| rights.may_read())
+                    .is_some_and(|since| {
+                        let mut earlier = channel.known_entries().filter(|it| !its_own(it));
+                        let was_member = earlier
+                            .any(|it| it.uid == *uid && announces(&it.frame, uid, &channel.name));
+                        !channel.history.reaches_back(since, limit, was_member)
+                    });
                 let accepted = numbering.base(&cx.seed, channel, &self.ended_senders);
-                send(envelope::answer(accepted, has_gap)); // E3.2
+                send(envelope::answer(accepted, has_gap, rights)); // E3.2
             }
         }
         let numbering = session.numbering.as_deref();
@@ -70,7 +73,8 @@ impl Sessions {
                 return Form::Omitted;
             }
             match numbering.and_then(|numbering| numbering.number_of(it, node)) {
-                Some(number) => Form::Receipt(number), // E3.4
+                Some(number) => Form::Receipt(number),       // E3.4
+                None if !rights.may_read() => Form::Omitted, // A5.2
                 None if its_own(it) => Form::Omitted,
                 None => Form::Entry,
             }

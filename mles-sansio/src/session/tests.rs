@@ -13,6 +13,7 @@ fn a_channel_is_not_left_while_a_newcomer_takes_over_the_uid() {
         uid: "bob".into(),
         channel: "room".into(),
         extensions: Extensions::default(),
+        permit: None,
     };
     let (first, second) = (ConnId(1), ConnId(2));
     sessions.handle_opened(cx, first, None);

@@ -111,6 +111,27 @@ pub fn check(
     }
 }
 
+/// The key under which `auth` is the hash of uid and channel; `None` for the empty key (A4.1).
+pub(crate) fn find_key<'a>(
+    uid: &str,
+    channel: &str,
+    auth: &Auth,
+    keys: &'a [Key],
+) -> Result<Option<&'a Key>, Violation> {
+    let claimed = parse(&auth.0).ok_or(Violation::AuthMalformed)?; // A1.4
+    let names = hasher(uid, channel, None);
+    let mut found = (claimed == names.finish()).then_some(None);
+    // All keys are tried, so that the time does not tell which one fits (A2.6).
+    for key in keys {
+        let mut hasher = names;
+        hasher.write(&key.0);
+        if claimed == hasher.finish() {
+            found = Some(Some(key));
+        }
+    }
+    found.ok_or(Violation::AuthMismatch) // A4.1
+}
+
 /// 1 to 16 hexadecimal digits of either case (A1.3). Unlike `from_str_radix` it accepts no sign.
 fn parse(digits: &str) -> Option<u64> {
     if digits.len() > 16 || digits.starts_with('+') {

@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt::Write;
 
+use crate::access::Rights;
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{EntryId, Frame, Name, Record, Sent};
 use crate::wire::json::{self, Value};
@@ -35,6 +36,8 @@ pub enum Enveloped {
         accepted: u64,
         /// Whether messages may be missing before the replay (E2.2).
         gap: bool,
+        /// What the session may do (A5.3).
+        rights: Rights,
     },
     /// A message of the client was accepted (E3.1).
     Receipt {
@@ -57,11 +60,20 @@ pub enum Enveloped {
 pub fn split(frame: &Frame) -> Option<Enveloped> {
     let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
     let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
-    let names = ["uid", "ts", "at", "sent", "accepted", "gap"];
-    let [uid, ts, at, sent, accepted, gap] = json::members(line, names).ok()?;
+    let names = ["uid", "ts", "at", "sent", "accepted", "gap", "rights"];
+    let [uid, ts, at, sent, accepted, gap, rights] = json::members(line, names).ok()?;
     let Some(at) = at else {
         let (accepted, gap) = (accepted?.into_number()?, gap == Some(Value::Bool(true)));
-        return Some(Enveloped::Answer { accepted, gap });
+        let rights = match rights.and_then(Value::into_string).as_deref() {
+            Some("read") => Rights::Read,
+            Some("write") => Rights::Write,
+            Some(_) | None => Rights::ReadWrite,
+        };
+        return Some(Enveloped::Answer {
+            accepted,
+            gap,
+            rights,
+        });
     };
     let envelope = Envelope {
         uid: uid?.into_string()?.into(),
@@ -111,9 +123,15 @@ pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
 }
 
 /// The answer to `sent` in a header (E3.2, E2.2).
-pub(crate) fn answer(accepted: u64, gap: bool) -> Frame {
-    let gap = if gap { r#","gap":true"# } else { "" };
-    Frame::text(format!("{{\"accepted\":{accepted}{gap}}}\n"))
+pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights) -> Frame {
+    let mut line = format!(r#"{{"accepted":{accepted}"#);
+    if gap {
+        line.push_str(r#","gap":true"#);
+    }
+    if rights != Rights::ReadWrite {
+        _ = write!(line, r#","rights":"{rights}""#); // A5.3
+    }
+    Frame::text(line + "}\n")
 }
 
 /// The members that all envelopes of entries have, in a buffer with room for the payload (E1.4).

@@ -74,7 +74,7 @@ fn split(frame: &Frame) -> Value {
     };
     match envelope::split(frame) {
         None => json!({"is": "malformed"}),
-        Some(Enveloped::Answer { accepted, gap }) => {
+        Some(Enveloped::Answer { accepted, gap, .. }) => {
             json!({"is": "answer", "accepted": accepted, "gap": gap})
         }
         Some(Enveloped::Receipt { envelope, accepted }) => {

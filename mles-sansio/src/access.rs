@@ -1,0 +1,208 @@
+//! Several keys, each with its rights, channels, end and name (`spec/access.md`).
+//!
+//! ```
+//! use mles_sansio::access::{Channels, Denial, Rights, Rule, Rules};
+//! use mles_sansio::Key;
+//!
+//! let key = Key::new(b"m5ra");
+//! let channels = vec![Channels::Prefix("house.".into())];
+//! let rules = Rules::new(vec![Rule::new("display".into(), key.clone(), Rights::Read, channels)]);
+//!
+//! let ask = |channel| rules.decide(key.as_ref(), "hall", channel, 0);
+//! assert_eq!(ask("house.garden").map(|grant| grant.rights), Ok(Rights::Read));
+//! assert_eq!(ask("bank").unwrap_err().denial, Denial::OtherChannel);
+//! ```
+//!
+//! A node gets them with [`Node::set_rules`](crate::Node::set_rules), and reports what it does with
+//! them in [`Actions::take_decisions`](crate::Actions::take_decisions).
+
+use alloc::vec::Vec;
+use core::fmt;
+
+use crate::api::{ConnId, Key, Name};
+
+mod rules;
+
+pub use rules::Rules;
+
+/// What a key allows.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Rule {
+    /// What logs and metrics call it.
+    pub who: Name,
+    /// `None` opens the channels to everybody.
+    pub key: Option<Key>,
+    /// What its sessions may do.
+    pub rights: Rights,
+    /// Where.
+    pub channels: Vec<Channels>,
+    /// When it expires, in microseconds since 1970.
+    pub end: Option<u64>,
+    /// The uid that it is bound to. It is ignored without a key.
+    pub name: Option<Name>,
+}
+
+impl Rule {
+    /// A rule without an end and without a name.
+    #[must_use]
+    pub fn new(who: Name, key: Option<Key>, rights: Rights, channels: Vec<Channels>) -> Self {
+        Self {
+            who,
+            key,
+            rights,
+            channels,
+            end: None,
+            name: None,
+        }
+    }
+
+    /// Whether its end has come at this time, in microseconds since 1970.
+    #[must_use]
+    pub fn is_expired(&self, unix: u64) -> bool {
+        self.end.is_some_and(|end| end <= unix)
+    }
+
+    /// Whether it is for this channel.
+    #[must_use]
+    pub fn covers(&self, channel: &str) -> bool {
+        self.channels.iter().any(|channels| match channels {
+            Channels::One(name) => **name == *channel,
+            Channels::Prefix(prefix) => channel.starts_with(&**prefix),
+        })
+    }
+}
+
+/// Channels of a rule.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Channels {
+    /// The channel of this name.
+    One(Name),
+    /// All whose names begin with these bytes.
+    Prefix(Name),
+}
+
+/// What a session may do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Rights {
+    /// Receive entries.
+    Read,
+    /// Send messages.
+    Write,
+    /// Both.
+    #[default]
+    ReadWrite,
+}
+
+impl Rights {
+    /// Whether it may receive entries.
+    #[must_use]
+    pub fn may_read(self) -> bool {
+        self != Self::Write
+    }
+
+    /// Whether it may send messages.
+    #[must_use]
+    pub fn may_write(self) -> bool {
+        self != Self::Read
+    }
+
+    fn plus(self, other: Self) -> Self {
+        if self == other { self } else { Self::ReadWrite }
+    }
+}
+
+impl fmt::Display for Rights {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::ReadWrite => "read+write",
+        })
+    }
+}
+
+/// What the rules allow one uid on one channel (A4.2).
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Grant {
+    /// Of the first rule that applies. Those with a key come first.
+    pub who: Name,
+    /// Of all rules that apply.
+    pub rights: Rights,
+    /// The earliest end among them.
+    pub end: Option<u64>,
+}
+
+/// Why no rule applies (A4.4).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Refusal {
+    /// The cause.
+    pub denial: Denial,
+    /// Of the rule with the client's key that comes closest.
+    pub who: Option<Name>,
+}
+
+/// Why the rules keep a client out, or end its session. The close code is 4001.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Denial {
+    /// The client has no key, and the channel is not open.
+    NoKey,
+    /// No rule has the key.
+    UnknownKey,
+    /// The uid has an owner with another key.
+    NameTaken,
+    /// The end has come.
+    Expired,
+    /// The key is bound to another uid.
+    OtherName,
+    /// No rule of the key covers the channel.
+    OtherChannel,
+    /// A session without `write` has sent a message (A5.1).
+    ReadOnly,
+    /// A session has lost `read` (A6.1).
+    WriteOnly,
+    /// No rule has the key of a session any more (A6.1).
+    Withdrawn,
+}
+
+impl Denial {
+    /// The close reason, at most 123 bytes (A4.4).
+    #[must_use]
+    pub const fn reason(self) -> &'static str {
+        match self {
+            Self::NoKey => crate::Violation::AuthMissing.reason(),
+            Self::UnknownKey => crate::Violation::AuthMismatch.reason(),
+            Self::NameTaken => "this name belongs to another key: choose another name",
+            Self::Expired => "this key has expired: ask for a new invitation",
+            Self::OtherName => "this key is for another name: use the name that came with it",
+            Self::OtherChannel => "this key is not for this channel: check the channel's name",
+            Self::ReadOnly => "this key may only read: ask for one that may write",
+            Self::WriteOnly => "this key may only write: ask for one that may read",
+            Self::Withdrawn => "this key was withdrawn: ask for a new invitation",
+        }
+    }
+
+    /// Whether a close reason is one to show to the user (A7.1).
+    #[must_use]
+    pub fn is_reason(reason: &str) -> bool {
+        reason.starts_with("this key") || reason.starts_with("this name")
+    }
+}
+
+/// What a node has done with a connection because of its rules.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Decision {
+    /// The client.
+    pub conn: ConnId,
+    /// Of the rule that decided, if there is one.
+    pub who: Option<Name>,
+    /// `None` if it has joined. Otherwise an [`Action::Close`](crate::Action::Close) of the same event
+    /// follows, whose close frame should have this [`reason`](Denial::reason).
+    pub denial: Option<Denial>,
+    /// Whether it was a member before.
+    pub was_member: bool,
+}

@@ -1,0 +1,155 @@
+//! Finds the key of a header, and the rules that apply to it (spec: A4).
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::time::Duration;
+
+use super::{Denial, Grant, Refusal, Rule};
+use crate::api::{Key, Name, Violation};
+use crate::wire::auth::{self, Auth};
+
+/// All rules of a server.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Rules {
+    /// Sorted by key, so the open ones come first.
+    rules: Vec<Rule>,
+    /// Each key once, in the same order.
+    keys: Vec<Key>,
+    /// Those that rules are bound to.
+    names: BTreeSet<Name>,
+    check_time: Duration,
+}
+
+impl Rules {
+    /// The caller makes sure that no key ends with another one. Its holder could join under other
+    /// channel names with the rights of the shorter key, and the other way round.
+    #[must_use]
+    pub fn new(mut rules: Vec<Rule>) -> Self {
+        rules.sort_by(|a, b| bytes(a.key.as_ref()).cmp(bytes(b.key.as_ref())));
+        let (mut keys, mut names, mut steps) = (Vec::new(), BTreeSet::new(), 0);
+        for rule in &mut rules {
+            steps += rule.channels.len().div_ceil(8) as u64;
+            let Some(key) = &rule.key else {
+                rule.name = None;
+                continue;
+            };
+            names.extend(rule.name.clone());
+            if keys.last() != Some(key) {
+                keys.push(key.clone());
+                steps += key.as_bytes().len() as u64 / 32;
+            }
+        }
+        Self {
+            rules,
+            keys,
+            names,
+            check_time: Duration::from_nanos(steps * STEP_NANOS),
+        }
+    }
+
+    /// The rules, in the order of their keys.
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = &Rule> {
+        self.rules.iter()
+    }
+
+    /// The key of a header (A4.1).
+    pub(crate) fn find_key(
+        &self,
+        uid: &str,
+        channel: &str,
+        auth: Option<&Auth>,
+    ) -> Result<Option<&Key>, Violation> {
+        match auth {
+            Some(auth) => auth::find_key(uid, channel, auth, &self.keys),
+            None => Ok(None),
+        }
+    }
+
+    /// The share of a node's time that one header gets: more than the search for its key takes (A4.5).
+    pub(crate) fn check_time(&self) -> Duration {
+        self.check_time
+    }
+
+    /// What the holder of a key may do as `uid` on a channel (A4.2). `unix` is the time in
+    /// microseconds since 1970.
+    ///
+    /// # Errors
+    ///
+    /// Why no rule applies. Open rules apply also if no rule has the key.
+    pub fn decide(
+        &self,
+        key: Option<&Key>,
+        uid: &str,
+        channel: &str,
+        unix: u64,
+    ) -> Result<Grant, Refusal> {
+        let own = key.map_or(&[][..], |key| &self.rules[self.with_key(Some(key))]);
+        let open = &self.rules[self.with_key(None)];
+        let owner = self.owner(uid);
+        let is_free = owner.is_none() || own.iter().any(|rule| rule.name.as_ref() == owner);
+        let allows_uid = |rule: &Rule| match &rule.name {
+            Some(name) => Some(name) == owner, // A4.3
+            None => is_free,                   // A4.3
+        };
+        let is_current = |rule: &Rule| rule.covers(channel) && !rule.is_expired(unix);
+        let mut current = own.iter().chain(open).filter(|rule| is_current(rule));
+
+        let mut applying = current.clone().filter(|rule| allows_uid(rule));
+        if let Some(first) = applying.next() {
+            let (who, rights, end) = (first.who.clone(), first.rights, first.end);
+            let add = |grant: Grant, rule: &Rule| Grant {
+                rights: grant.rights.plus(rule.rights), // A4.2
+                end: grant.end.into_iter().chain(rule.end).min(),
+                ..grant
+            };
+            return Ok(applying.fold(Grant { who, rights, end }, add));
+        }
+
+        // A4.4
+        let find = |test: &dyn Fn(&Rule) -> bool| own.iter().find(|rule| test(rule));
+        let (denial, rule) = if current.any(|rule| rule.name.is_none()) {
+            (Denial::NameTaken, find(&is_current))
+        } else if key.is_none() {
+            (Denial::NoKey, None)
+        } else if own.is_empty() {
+            (Denial::UnknownKey, None)
+        } else if let Some(rule) = find(&|rule| rule.covers(channel) && allows_uid(rule)) {
+            (Denial::Expired, Some(rule))
+        } else if own.iter().all(|rule| rule.is_expired(unix)) {
+            (Denial::Expired, None)
+        } else if let Some(rule) = find(&is_current) {
+            (Denial::OtherName, Some(rule))
+        } else {
+            (Denial::OtherChannel, None)
+        };
+        let who = rule.or(own.first()).map(|rule| rule.who.clone());
+        Err(Refusal { denial, who })
+    }
+
+    fn with_key(&self, key: Option<&Key>) -> Range<usize> {
+        let key = bytes(key);
+        let start = self
+            .rules
+            .partition_point(|it| bytes(it.key.as_ref()) < key);
+        start
+            ..self
+                .rules
+                .partition_point(|it| bytes(it.key.as_ref()) <= key)
+    }
+
+    /// The name of a rule that equals the uid, or else one that it is a variant of.
+    fn owner(&self, uid: &str) -> Option<&Name> {
+        self.names.get(uid).or_else(|| match uid.as_bytes() {
+            [.., b'-', b'2'..=b'9'] => self.names.get(&uid[..uid.len() - 2]),
+            _ => None,
+        })
+    }
+}
+
+fn bytes(key: Option<&Key>) -> &[u8] {
+    key.map_or(&[], Key::as_bytes)
+}
+
+/// The share for one rule. Its hash takes half of that on a small server.
+const STEP_NANOS: u64 = 80;

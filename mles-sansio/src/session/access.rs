@@ -1,0 +1,222 @@
+//! Admits sessions by the rules of the node, and ends them when those change (spec: A4, A5, A6).
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::{Conn, Effect, Joiner, Session, Sessions};
+use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
+use crate::api::{Closing, ConnId, Instant, Key, Name, Timer, Violation};
+use crate::context::Context;
+use crate::wire::auth::Auth;
+
+/// The rules, and the headers that wait to be checked against them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Access {
+    pub(super) rules: Option<Arc<Rules>>,
+    /// No grant ends before this wall-clock time.
+    pub(super) earliest_end: Option<u64>,
+    /// In the order of arrival. Some may have been closed.
+    pub(super) queue: VecDeque<ConnId>,
+    /// When the time is over that the checks so far were given (A4.5).
+    pub(super) busy_until: Instant,
+}
+
+/// What a session has been admitted with.
+#[derive(Clone, Debug, PartialEq, Hash)]
+pub(super) struct Permit {
+    key: Option<Key>,
+    grant: Grant,
+    has_sent: bool,
+}
+
+/// A header that waits for its check.
+#[derive(Clone, Debug)]
+pub(super) struct AwaitCheck {
+    pub(super) joiner: Joiner,
+    pub(super) auth: Option<Auth>,
+}
+
+impl Sessions {
+    pub(crate) fn set_rules(&mut self, cx: &mut Context, rules: Arc<Rules>) -> Vec<Effect> {
+        self.access.rules = Some(rules);
+        self.check_all(cx)
+    }
+
+    /// Whether the end of a session's rule has come, so that [`check_all`](Self::check_all) is due.
+    pub(crate) fn has_expired_grant(&self, unix: u64) -> bool {
+        self.access.earliest_end.is_some_and(|end| end <= unix)
+    }
+
+    /// Puts a header into the queue.
+    pub(super) fn await_check(&mut self, joiner: Joiner, auth: Option<Auth>) {
+        let conn = joiner.conn;
+        self.access.queue.push_back(conn);
+        let state = Conn::AwaitCheck(Box::new(AwaitCheck { joiner, auth }));
+        self.conns.insert(conn, state);
+    }
+
+    /// Checks headers from the queue, until one may join or their share of the time is used up.
+    pub(crate) fn check_next(&mut self, cx: &mut Context) -> Option<Effect> {
+        while let Some(&conn) = self.access.queue.front() {
+            let rules = self.access.rules.clone()?;
+            let ahead = self.access.busy_until.since(cx.now.mono);
+            if ahead > BURST {
+                let at = cx.now.mono + (ahead - BURST / 2);
+                cx.out.timers.arm(at, Timer::Relief); // A4.5
+                return None;
+            }
+            self.access.queue.pop_front();
+            // A connection in the queue has this state until it ends.
+            if let Some(Conn::AwaitCheck(waiting)) = self.conns.remove(&conn) {
+                self.access.busy_until = cx.now.mono + (ahead + rules.check_time());
+                if let Some(effect) = self.check_header(cx, &rules, *waiting) {
+                    return Some(effect);
+                }
+            }
+        }
+        None
+    }
+
+    fn check_header(&mut self, cx: &mut Context, rules: &Rules, it: AwaitCheck) -> Option<Effect> {
+        let AwaitCheck { mut joiner, auth } = it;
+        let (conn, uid, channel) = (joiner.conn, &joiner.uid, &joiner.channel);
+        let key = match rules.find_key(uid, channel, auth.as_ref()) {
+            Ok(key) => key,
+            Err(violation) => return self.close_for_violation(cx, conn, violation), // A4.1
+        };
+        match rules.decide(key, uid, channel, cx.now.unix) {
+            Ok(grant) => {
+                joiner.permit = Some(self.access.permit(key.cloned(), grant));
+                self.claim_uid(cx, joiner)
+            }
+            Err(Refusal { denial, who }) => self.deny(cx, conn, denial, who), // A4.2
+        }
+    }
+
+    /// Applies the rules to every session again (A6.1). The caller applies the effects afterwards, so
+    /// that nobody who has lost a right gets the announcement of a newcomer.
+    pub(crate) fn check_all(&mut self, cx: &mut Context) -> Vec<Effect> {
+        let Some(rules) = self.access.rules.clone() else {
+            return Vec::new();
+        };
+        self.access.earliest_end = None;
+        // Newcomers come first: they would join when their incumbents are closed.
+        let (mut conns, mut members) = (Vec::new(), Vec::new());
+        for (&conn, state) in &self.conns {
+            match state {
+                Conn::AwaitIncumbent(waiting) => conns.push((conn, waiting.incumbent)),
+                Conn::Joined(_) => members.push((conn, conn)),
+                Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => {}
+            }
+        }
+        let check = |(conn, member)| self.check_again(cx, &rules, conn, member);
+        conns.into_iter().chain(members).filter_map(check).collect()
+    }
+
+    /// `member` has the uid and the channel of `conn`.
+    fn check_again(
+        &mut self,
+        cx: &mut Context,
+        rules: &Rules,
+        conn: ConnId,
+        member: ConnId,
+    ) -> Option<Effect> {
+        let session = self.session(member)?;
+        let (uid, channel) = (session.uid.clone(), &cx.channels.get(session.group)?.name);
+        let permit = match self.conns.get_mut(&conn)? {
+            Conn::Joined(session) => &mut session.permit,
+            Conn::AwaitIncumbent(waiting) => &mut waiting.permit,
+            Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => return None,
+        };
+        // Without a permit, it came before the first rules, and may have sent messages.
+        let (key, had, who, has_sent) = match permit.as_deref() {
+            Some(it) => (
+                it.key.clone(),
+                it.grant.rights,
+                Some(it.grant.who.clone()),
+                it.has_sent,
+            ),
+            None => (cx.config.key.clone(), Rights::ReadWrite, None, true),
+        };
+        let is_member = conn == member;
+        let denial = match rules.decide(key.as_ref(), &uid, channel, cx.now.unix) {
+            Err(refusal) if refusal.denial == Denial::UnknownKey => Denial::Withdrawn, // A6.1
+            Err(refusal) => refusal.denial,                                            // A6.1
+            Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
+            Ok(grant) if is_member && has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
+            Ok(grant) if is_member && !had.may_read() && grant.rights.may_read() => {
+                return self.close(cx, conn, Closing::Restarting); // A6.2
+            }
+            Ok(grant) => {
+                let renewed = permit.insert(self.access.permit(key, grant)); // A6.2
+                renewed.has_sent = has_sent;
+                return None;
+            }
+        };
+        self.deny(cx, conn, denial, who)
+    }
+
+    pub(super) fn deny(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        denial: Denial,
+        who: Option<Name>,
+    ) -> Option<Effect> {
+        cx.out.decisions.push(Decision {
+            conn,
+            who,
+            denial: Some(denial),
+            was_member: self.session(conn).is_some(),
+        });
+        let violation = match denial == Denial::NoKey {
+            true => Violation::AuthMissing,
+            false => Violation::AuthMismatch,
+        };
+        self.close_for_violation(cx, conn, violation)
+    }
+}
+
+impl Access {
+    fn permit(&mut self, key: Option<Key>, grant: Grant) -> Box<Permit> {
+        self.earliest_end = self.earliest_end.into_iter().chain(grant.end).min();
+        Box::new(Permit {
+            key,
+            grant,
+            has_sent: false,
+        })
+    }
+}
+
+impl Permit {
+    pub(super) fn admission(&self, conn: ConnId) -> Decision {
+        Decision {
+            conn,
+            who: Some(self.grant.who.clone()),
+            denial: None,
+            was_member: false,
+        }
+    }
+
+    /// Notes a message of the session. Fails with the rule's `who` if it may not write (A5.1).
+    pub(super) fn use_write(&mut self) -> Result<(), Name> {
+        self.has_sent = true;
+        match self.grant.rights.may_write() {
+            true => Ok(()),
+            false => Err(self.grant.who.clone()),
+        }
+    }
+}
+
+impl Session {
+    pub(super) fn rights(&self) -> Rights {
+        let permit = self.permit.as_ref();
+        permit.map_or(Rights::ReadWrite, |it| it.grant.rights)
+    }
+}
+
+/// How much time checks may take in advance. Messages wait for a part of that at most.
+const BURST: Duration = Duration::from_millis(2);

@@ -10,6 +10,7 @@ use std::task::Waker;
 
 use mles_common::io::thread::lock;
 use mles_connection::batch::{EVENT_COST, READ_BUDGET};
+use mles_connection::connections::Command;
 use mles_sansio::{Action, Event};
 
 /// The queues between two threads. `A` is a new connection.
@@ -29,7 +30,7 @@ struct Shared<A> {
 
 /// Input of the thread.
 pub(crate) struct ThreadInput<A> {
-    pub(crate) actions: Vec<Action>,
+    pub(crate) actions: Vec<Command>,
     /// The last batch of events is handled, and all its actions are queued.
     pub(crate) batch_handled: bool,
     /// New connections.
@@ -107,7 +108,7 @@ impl<A> Handover<A> {
     }
 
     /// Queues actions. `batch_handled` completes the thread's batch of events.
-    pub(crate) fn put_actions(&self, actions: &mut Vec<Action>, batch_handled: bool) {
+    pub(crate) fn put_actions(&self, actions: &mut Vec<Command>, batch_handled: bool) {
         if actions.is_empty() && !batch_handled {
             return;
         }
@@ -145,8 +146,9 @@ impl<A> Handover<A> {
 }
 
 /// The cost of an action in bytes. Replays are references to the history.
-fn cost(action: &Action) -> usize {
-    let (Action::Send { frames, .. } | Action::Broadcast { frames, .. }) = action else {
+fn cost(command: &Command) -> usize {
+    let Command::Action(Action::Send { frames, .. } | Action::Broadcast { frames, .. }) = command
+    else {
         return EVENT_COST;
     };
     let bytes: usize = frames.iter().map(|frame| frame.payload.len()).sum();
@@ -182,12 +184,15 @@ mod tests {
         }
     }
 
-    fn broadcast(length: usize) -> Vec<Action> {
-        vec![Action::Broadcast {
-            group: GroupId(1),
-            except: None,
-            frames: Frames::One(Frame::binary(vec![0; length])),
-        }]
+    fn broadcast(length: usize) -> Vec<Command> {
+        vec![
+            Action::Broadcast {
+                group: GroupId(1),
+                except: None,
+                frames: Frames::One(Frame::binary(vec![0; length])),
+            }
+            .into(),
+        ]
     }
 
     #[test]

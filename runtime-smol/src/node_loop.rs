@@ -9,8 +9,10 @@ use std::time::Instant;
 
 use mles_common::io::clock::Clock;
 use mles_connection::batch::Batch;
+use mles_connection::connections::Command;
+use mles_connection::groups::thread;
 use mles_host::NodeHost;
-use mles_sansio::{Action, Event};
+use mles_sansio::Event;
 
 use crate::handover::{Handover, ThreadInput};
 use crate::route::Routes;
@@ -88,7 +90,7 @@ struct Threads<'a, S, A> {
     handovers: &'a [Arc<Handover<A>>],
     routes: Routes,
     /// For each other thread: its actions of this iteration, and whether a batch of its events was handled.
-    out: Vec<(Vec<Action>, bool)>,
+    out: Vec<(Vec<Command>, bool)>,
 }
 
 impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
@@ -115,11 +117,15 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
                 continue;
             }
             self.routes.hear(&event);
-            host.handle(now, event, |action| {
-                self.routes.send(action, |thread, action| match thread {
-                    0 => own(action),
-                    _ => self.out[thread - 1].0.push(action),
-                });
+            let mut to = |thread, command| match thread {
+                0 => own(command),
+                _ => self.out[thread - 1].0.push(command),
+            };
+            host.handle(now, event, |command| match command {
+                Command::Action(action) => {
+                    self.routes.send(action, |thread, it| to(thread, it.into()))
+                }
+                Command::Decision(ref decision) => to(thread(decision.conn), command),
             });
         }
         true

@@ -3,8 +3,10 @@
 
 use std::collections::HashMap;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::time::Duration;
 
+use mles_sansio::access::{Decision, Rules};
 use mles_sansio::{
     Action, Config, ConnId, Ending, Event, Frame, GroupId, Name, Now, Record, Role, Seed, Sent,
 };
@@ -67,6 +69,11 @@ impl Node {
         Actions(self.actions.drain(..))
     }
 
+    /// It admits everybody.
+    pub fn set_rules(&mut self, _: Now, _: Arc<Rules>) -> Actions<'_> {
+        Actions(self.actions.drain(..))
+    }
+
     fn pass(&mut self, now: Now, event: Event) {
         if let Event::Closed {
             conn,
@@ -107,6 +114,11 @@ impl Node {
 pub struct Actions<'a>(std::vec::Drain<'a, Action>);
 
 impl Actions<'_> {
+    /// There are none.
+    pub fn take_decisions(&mut self) -> impl Iterator<Item = Decision> {
+        std::iter::empty()
+    }
+
     /// No session has a token.
     pub fn with_sent(self) -> impl Iterator<Item = (Action, Option<Sent>)> {
         self.map(|action| (action, None))

@@ -22,7 +22,7 @@ use std::time::Instant;
 use mles_common::client::Event;
 use mles_sansio::{Frame, Name};
 
-use crate::{Envelope, Error, Options};
+use crate::{Envelope, Error, Options, Rights};
 
 /// A client for any number of threads, which share its clones. It ends when the last one is dropped, or when it has
 /// [closed](Self::close).
@@ -91,6 +91,13 @@ impl Client {
     #[must_use]
     pub fn name(&self) -> Name {
         self.0.name()
+    }
+
+    /// What the server allows the client's key. It is known from [`Event::CaughtUp`] on. A message of a client that may
+    /// only read ends it with [`Error::Refused`].
+    #[must_use]
+    pub fn rights(&self) -> Rights {
+        self.0.rights()
     }
 
     /// The next event, if there is one already.

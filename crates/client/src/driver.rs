@@ -9,6 +9,7 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Instant;
 
 use mles_common::client::dial::{DialError, DialFailure, connect, wait};
+use mles_common::client::link::Link;
 use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Progress};
 use mles_common::io::address::Address;
 use mles_common::io::thread::{self, SERVICE};
@@ -35,7 +36,7 @@ impl Handle {
         let (hints, resend) = (options.hints, options.resend);
         let options = options.check()?;
         let target = Target {
-            address: Address::parse_typed(url).map_err(Error::Invalid)?,
+            address: Address::parse_typed(&Link::parse(url).address).map_err(Error::Invalid)?,
             tls: client_config(&options.trust, hints).map_err(Error::Invalid)?,
             hints,
             max_message: options.max_message,
@@ -243,7 +244,12 @@ impl Driver {
                     self.machine.ponged(conn);
                     self.execute();
                 }
-                Ok(Some(Incoming::Close { code })) => break Goodbye::Close(code.unwrap_or(1005)),
+                Ok(Some(Incoming::Close { code })) => {
+                    let code = code.unwrap_or(1005);
+                    self.machine
+                        .close_reason(code, socket.reader.close_reason());
+                    break Goodbye::Close(code);
+                }
                 Err(_) => break Goodbye::Lost,
             }
         };

@@ -121,6 +121,7 @@ pub use error::Error;
 pub use mles_common::client::Event;
 pub use mles_common::client::chat;
 pub use mles_common::tls::client_trust::Trust;
+pub use mles_sansio::access::Rights;
 pub use mles_sansio::client::{Age, Delivery, End};
 pub use mles_sansio::envelope::Envelope;
 pub use mles_sansio::{EntryId, Frame, Key, Kind, Name};
@@ -207,6 +208,13 @@ impl Client {
     #[must_use]
     pub fn name(&self) -> Name {
         self.0.progress.name()
+    }
+
+    /// What the server allows the client's key. It is known from [`Event::CaughtUp`] on. A message of a client that may
+    /// only read ends it with [`Error::Refused`].
+    #[must_use]
+    pub fn rights(&self) -> Rights {
+        self.0.progress.rights()
     }
 
     /// The next event, if there is one already.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use mles_common::client::Options as Inner;
+use mles_common::client::link::Link;
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::Key;
 
@@ -33,6 +34,30 @@ impl Options {
     #[must_use]
     pub fn new(name: &str, channel: &str) -> Self {
         Inner::new(name, channel).into()
+    }
+
+    /// The channel, key and name of a link, such as `mles invite` prints. The link is also the address to connect to.
+    /// `name` is used if the link has none. A name that came with the key gets a number while another device uses it.
+    ///
+    /// ```
+    /// let link = "https://example.org/mles/#channel=garden&key=p3vu";
+    /// let options = mles_client::Options::from_link(link, "weather")?;
+    /// # Ok::<(), mles_client::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// The link has no channel.
+    pub fn from_link(link: &str, name: &str) -> Result<Self, Error> {
+        let link = Link::parse(link);
+        let missing = "the link has no #channel=: give all of it, or use Options::new";
+        let channel = link
+            .channel
+            .as_ref()
+            .ok_or(Error::Invalid(missing.to_owned()))?;
+        let options = Self::new(link.name.as_deref().unwrap_or(name), channel);
+        let mut options = options.rename_if_taken(link.bound_name().is_some());
+        options.inner.config.key = link.key;
+        Ok(options)
     }
 
     /// The key that the server shares with its clients.

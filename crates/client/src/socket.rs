@@ -34,7 +34,7 @@ pub(crate) struct Socket {
     tls: ClientConnection,
     /// Until the server has accepted it.
     upgrade: Option<UpgradeRequest>,
-    reader: Reader,
+    pub(crate) reader: Reader,
     /// For encrypted bytes.
     buffer: Vec<u8>,
     /// Decrypted bytes, of which the first `parsed` are used up.

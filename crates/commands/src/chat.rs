@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use jiff::Zoned;
 use mles_client::Envelope;
 use mles_common::client::{Event, Options, chat};
+use mles_sansio::access::Rights;
 use mles_sansio::client::{Age, Delivery, End};
 use mles_sansio::{Frame, Kind, Name};
 use mles_server::config::CommandConfig;
@@ -33,7 +34,7 @@ pub(crate) fn run(
     loop {
         let program_event = program.next(None);
         let name = client.name();
-        chat.now = Zoned::now();
+        (chat.now, chat.rights) = (Zoned::now(), client.rights());
         let mut step = Continue(());
         match program_event {
             Some(ProgramEvent::Client(event, envelope)) => {
@@ -61,6 +62,7 @@ pub(crate) fn run(
             return outcome;
         }
         if chat.joined
+            && chat.rights.may_write()
             && let Some(keyboard) = keyboard.take()
         {
             let prompt = format!("{}: ", show::one_line(&name));
@@ -95,6 +97,7 @@ struct Chat {
     /// Names for `/who`, the latest last.
     met: Vec<Name>,
     joined: bool,
+    rights: Rights,
     /// Number of sent messages.
     sent: u64,
     /// The current connection error.
@@ -145,9 +148,12 @@ impl Chat {
             Event::CaughtUp { .. } => {
                 if !std::mem::replace(&mut self.joined, true) {
                     let (name, channel) = (show::one_line(name), show::one_line(&self.channel));
-                    self.note(&format!(
-                        "You are {name} on {channel}. /help lists the commands."
-                    ));
+                    let more = match self.rights {
+                        Rights::Read => "This key may only read. Ctrl-C ends the program.",
+                        Rights::Write => "This key may only write: you will see no messages.",
+                        Rights::ReadWrite => "/help lists the commands.",
+                    };
+                    self.note(&format!("You are {name} on {channel}. {more}"));
                 }
             }
             Event::Ended { end, why } => {

@@ -1,4 +1,4 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `history`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite` and `history`.
 
 use std::io::{self, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -7,8 +7,11 @@ use std::sync::OnceLock;
 
 use mles_common::client::{Event, Options};
 use mles_common::tls::client_trust::Trust;
+use mles_sansio::access::Denial;
 use mles_sansio::client::End;
-use mles_server::config::{CommandConfig, Config, HistoryCommand, Task, variable_warnings};
+use mles_server::config::{
+    CommandConfig, Config, HistoryCommand, Invitation, Task, variable_warnings,
+};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -21,6 +24,7 @@ mod held;
 #[cfg(feature = "history")]
 mod history;
 mod input;
+mod invite;
 mod messages;
 mod program;
 mod publish;
@@ -31,6 +35,11 @@ mod talk;
 /// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
 pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
+    match Invitation::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(invitation)) => return exit_code(invite::run(invitation)),
+        Err(exit) => return startup::quit(&exit),
+    }
     match HistoryCommand::load(std::env::args_os()) {
         Ok(None) => startup::run(run, server),
         Ok(Some(command)) => exit_code(history(&command)),
@@ -71,7 +80,12 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
         (None, Task::Pub { .. } | Task::Sub { .. }) => default_name::program(),
     };
     let mut options = Options::new(name, &*config.channel);
-    let (key, warnings) = config.key.read_with_warnings()?;
+    let (key, mut warnings) = config.key.read_with_warnings()?;
+    if config.link.key.is_some() {
+        warnings.push("the server does not know the link's key: copy all of the link, or ask for a new invitation".to_owned());
+    } else if key.is_none() && config.link.channel.is_some() {
+        warnings.push("if the link has &key=, put it in quotes: a shell cuts it at &".to_owned());
+    }
     options.config.key = key;
     let _ = KEY_WARNINGS.set(warnings);
     options.config.patient = config.retry;
@@ -84,7 +98,7 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
     Ok(options)
 }
 
-/// Possible mistakes in the key file. They are reported only if the server rejects the key.
+/// Possible mistakes in the key file or the link. They are reported only if the server rejects the key.
 static KEY_WARNINGS: OnceLock<Vec<String>> = OnceLock::new();
 
 /// The system's certificates, and those of a server that this user runs on this machine.
@@ -109,7 +123,7 @@ fn code(end: End, why: &str) -> ExitCode {
         End::Unproved { .. } | End::Assumed { .. } => ExitCode::from(3),
         End::Refused { .. } | End::Unreachable => ExitCode::FAILURE,
     };
-    if end == (End::Refused { code: 4001 }) {
+    if end == (End::Refused { code: 4001 }) && !Denial::is_reason(why) {
         let variables = variable_warnings(std::env::vars_os());
         for warning in KEY_WARNINGS.get().into_iter().flatten().chain(&variables) {
             say(&format!("mles: {warning}"));

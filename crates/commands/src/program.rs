@@ -33,15 +33,17 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// Starts the client, and forwards its events, SIGINT and SIGTERM. Without a given name, the client takes another one
-    /// if the default is in use.
+    /// Starts the client, and forwards its events, SIGINT and SIGTERM. If the default name or that of an invitation is
+    /// in use, the client takes another one.
     pub(crate) fn start(config: &CommandConfig, options: Options) -> Result<Self, String> {
         // Of many messages, those that are too big for the server are omitted instead of ending the client.
         let is_single =
             matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
         let options = mles_client::Options::from(options)
             .hints(TrustHints::COMMAND_LINE)
-            .rename_if_taken(config.uid.is_none())
+            .rename_if_taken(
+                config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
+            )
             .resend_after_crash(matches!(config.task, Task::Pub(_)))
             .leave_out_too_big(!is_single);
         let client = Client::start(&config.url, options).map_err(|error| error.to_string())?;

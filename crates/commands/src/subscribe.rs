@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use mles_client::Envelope;
 use mles_common::client::{Event, Options};
+use mles_sansio::access::Denial;
 use mles_sansio::client::{Age, Delivery};
 use mles_server::config::{CommandConfig, Format, Subscription};
 use rustix::event::{PollFd, PollFlags, poll};
@@ -85,6 +86,11 @@ impl<W: Write> Subscribe<W> {
             program_event = program.next(until);
         }
         match program_event {
+            Some(ProgramEvent::Client(Event::CaughtUp { .. }, _))
+                if !program.client.rights().may_read() =>
+            {
+                Break(Err(Denial::WriteOnly.reason().to_owned()))
+            }
             Some(ProgramEvent::Client(event, envelope)) => self.event(event, envelope),
             Some(ProgramEvent::Interrupted) => Break(Ok(ExitCode::SUCCESS)),
             Some(ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_)) => Continue(()),

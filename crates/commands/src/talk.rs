@@ -10,6 +10,7 @@ use mles_client::blocking::Client;
 use mles_common::client::{Event, Options};
 use mles_common::io::text::first_line;
 use mles_sansio::Kind;
+use mles_sansio::access::Denial;
 use mles_sansio::client::{Age, Delivery};
 use mles_server::config::CommandConfig;
 
@@ -31,6 +32,9 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
     loop {
         match program.next(None) {
             Some(ProgramEvent::Client(event, _)) => {
+                if matches!(event, Event::CaughtUp { .. }) && !program.client.rights().may_read() {
+                    say(&format!("mles: {}", Denial::WriteOnly.reason()));
+                }
                 if let Break(outcome) = talk.event(event) {
                     return outcome;
                 }

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
+use mles_sansio::access::Rights;
 use mles_sansio::client::{ClientConfig, Delivery, End};
 use mles_sansio::{Frame, Name};
 
@@ -11,6 +12,7 @@ use crate::tls::client_trust::Trust;
 
 pub mod chat;
 pub mod dial;
+pub mod link;
 mod machine;
 
 pub use machine::{Action, ActivityFlag, Machine};
@@ -77,6 +79,7 @@ pub struct Progress {
     accepted: Arc<AtomicU64>,
     ended: Arc<AtomicBool>,
     name: Arc<Mutex<Name>>,
+    rights: Arc<Mutex<Rights>>,
     left_out: Arc<Mutex<Vec<u64>>>,
     /// Bytes of the largest message that the queue can hold.
     largest: usize,
@@ -88,6 +91,7 @@ impl Progress {
             accepted: Arc::default(),
             ended: Arc::default(),
             name: Arc::new(Mutex::new(config.uid.clone())),
+            rights: Arc::default(),
             left_out: Arc::default(),
             largest: config.queue_bytes.saturating_sub(OVERHEAD),
         }
@@ -109,6 +113,12 @@ impl Progress {
     #[must_use]
     pub fn name(&self) -> Name {
         lock(&self.name).clone()
+    }
+
+    /// What the server allows the client. Both rights, until it says otherwise.
+    #[must_use]
+    pub fn rights(&self) -> Rights {
+        *lock(&self.rights)
     }
 
     /// The indexes of messages that were omitted since the last call because they are too big for the server.

@@ -13,6 +13,7 @@
 use std::io;
 use std::time::Instant;
 
+use mles_sansio::access::{Decision, Denial};
 use mles_sansio::{Action, ConnId, Ending, Event, Fault, Role, Source};
 use slab::Slab;
 
@@ -45,6 +46,21 @@ pub struct Connections<S> {
     tls_batch: TlsBatch,
     /// For reading. Its content is lost between two reads.
     buffer: Box<[u8]>,
+}
+
+/// What the node has for the sessions.
+#[derive(Clone, Debug)]
+pub enum Command {
+    /// To execute.
+    Action(Action),
+    /// To log. A denial comes before the `Close` whose reason it has.
+    Decision(Decision),
+}
+
+impl From<Action> for Command {
+    fn from(action: Action) -> Self {
+        Self::Action(action)
+    }
 }
 
 /// A connection whose WebSocket is open.
@@ -201,14 +217,25 @@ impl<S: Socket> Connections<S> {
         }
     }
 
-    /// Executes an action that concerns sessions.
-    pub fn execute(&mut self, action: Action) {
-        if let Action::Close { conn, why } = action
+    /// Executes an action that concerns sessions, or takes note of a decision.
+    pub fn execute(&mut self, command: impl Into<Command>) {
+        let action = match command.into() {
+            Command::Action(action) => action,
+            Command::Decision(decision) => return self.note(&decision),
+        };
+        let follow_up = if let Action::Close { conn, why } = action
             && let Some(session) = self.session(conn)
         {
-            refusals::log_close(conn, session.client, why);
-        }
-        match self.outbound.execute(action) {
+            let denial = session.denial;
+            if denial.is_none() {
+                refusals::log_close(conn, session.client, why);
+            }
+            let reason = denial.map_or(why.reason(), Denial::reason); // A4.4
+            self.outbound.close(conn, why.code(), reason)
+        } else {
+            self.outbound.execute(action)
+        };
+        match follow_up {
             FollowUp::Nothing => {}
             FollowUp::Report(event) => self.report(event),
             FollowUp::Deliver => self.deliver(),
@@ -249,6 +276,15 @@ impl<S: Socket> Connections<S> {
     /// Whether there are no sessions.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    fn note(&mut self, decision: &Decision) {
+        if let Some(session) = self.session(decision.conn) {
+            session.denial = decision.denial;
+            if let Some(client) = session.client {
+                refusals::log_decision(client, decision);
+            }
+        }
     }
 
     fn session(&mut self, conn: ConnId) -> Option<&mut Session<S>> {

@@ -184,12 +184,16 @@ impl Groups {
 
     /// `Action::Close`: sends what is queued, then the close frame.
     pub fn close(&mut self, conn: ConnId, why: Closing) {
+        self.close_with_reason(conn, why.code(), why.reason());
+    }
+
+    pub(crate) fn close_with_reason(&mut self, conn: ConnId, code: u16, reason: &str) {
         self.leave(conn);
         let Some(outbox) = self.unclosed_outbox(conn) else {
             return;
         };
         let mut bytes = Vec::new();
-        websocket::put_close(&mut bytes, why.code(), why.reason());
+        websocket::put_close(&mut bytes, code, reason);
         outbox.direct.push([bytes.into()]);
         outbox.state = State::Closing;
         outbox.control.ping = false;

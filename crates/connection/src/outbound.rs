@@ -170,18 +170,21 @@ impl Outbound {
                 self.groups.discard(conn);
                 self.pending_sessions.push(conn);
             }
-            Action::Close { conn, why } => {
-                self.groups.close(conn, why);
-                self.pending_sessions.push(conn);
-                self.lingering.push_back((Instant::now() + LINGER, conn));
-                return FollowUp::Closing(conn);
-            }
+            Action::Close { conn, why } => return self.close(conn, why.code(), why.reason()),
             Action::StoreHistory { .. }
             | Action::Dial { .. }
             | Action::DialBridge { .. }
             | Action::Notice(_) => {}
         }
         FollowUp::Nothing
+    }
+
+    /// Executes `Action::Close` with this close frame.
+    pub(crate) fn close(&mut self, conn: ConnId, code: u16, reason: &str) -> FollowUp {
+        self.groups.close_with_reason(conn, code, reason);
+        self.pending_sessions.push(conn);
+        self.lingering.push_back((Instant::now() + LINGER, conn));
+        FollowUp::Closing(conn)
     }
 
     /// The next step of the delivery of everything that is queued; `None` at its end. First come sessions with frames of

@@ -2,6 +2,7 @@
 
 use std::io::{ErrorKind, Read};
 
+use mles_sansio::access::Denial;
 use mles_sansio::{ConnId, Event, Source};
 
 use crate::batch::{EVENT_COST, SHARE};
@@ -15,6 +16,8 @@ pub(crate) struct Session<S> {
     pub(crate) conn: ConnId,
     /// The address of the client; `None` if this server dialed.
     pub(crate) client: Option<Source>,
+    /// Why the rules close it.
+    pub(crate) denial: Option<Denial>,
     pub(crate) transport: Transport<S>,
     pub(crate) inbound: Inbound,
     /// It will run in the next iteration.
@@ -51,6 +54,7 @@ impl<S: Socket> Session<S> {
         Self {
             conn,
             client: (!is_dialed).then_some(source),
+            denial: None,
             inbound: Inbound::new(conn, is_dialed, rest),
             transport,
             is_queued: false,

@@ -1,8 +1,13 @@
 //! The node, and whatever its actions concern beside sessions.
 
+use std::sync::Arc;
+
+use mles_connection::connections::Command;
 use mles_history::Recorder;
+use mles_sansio::access::Rules;
 use mles_sansio::{Action, Event, Notice, Now, Record};
 use mles_server::Node;
+use mles_server::keys::WatchedKeys;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;
 
@@ -27,15 +32,39 @@ pub struct NodeHost<'a> {
     pub run_side_effect: &'a dyn Fn(SideEffect),
 }
 
+/// A call of the node.
+enum Step {
+    Event(Event),
+    Rules(Arc<Rules>),
+}
+
 impl NodeHost<'_> {
-    /// Handles an event. `execute` gets the actions that concern sessions, in order.
-    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Action)) {
-        let actions = if let Event::Restored { channel, entry } = event {
-            let record = self.history.restored_record(entry);
-            self.node.restore(now, &channel, record)
-        } else {
-            self.node.handle(now, event)
+    /// Handles an event. `execute` gets what concerns sessions, in order. [`Event::Timeout`] also gives the node the
+    /// rules of a file of keys that has changed.
+    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Command)) {
+        if matches!(event, Event::Timeout)
+            && let Some(rules) = self.meter.keys().and_then(WatchedKeys::take_changed)
+        {
+            self.step(now, Step::Rules(rules), &mut execute);
+        }
+        self.step(now, Step::Event(event), &mut execute);
+    }
+
+    fn step(&mut self, now: Now, step: Step, execute: &mut impl FnMut(Command)) {
+        let mut actions = match step {
+            Step::Event(Event::Restored { channel, entry }) => {
+                let record = self.history.restored_record(entry);
+                self.node.restore(now, &channel, record)
+            }
+            Step::Event(event) => self.node.handle(now, event),
+            Step::Rules(rules) => self.node.set_rules(now, rules),
         };
+        if let Some(keys) = self.meter.keys() {
+            for decision in actions.take_decisions() {
+                keys.count(&decision);
+                execute(Command::Decision(decision));
+            }
+        }
         for (action, sent) in actions.with_sent() {
             if let Action::Close { why, .. } = &action {
                 self.meter.count_close(*why);
@@ -47,7 +76,7 @@ impl NodeHost<'_> {
             } else if let Action::StoreHistory { channel, entry } = action {
                 self.history.store(channel, Record { entry, sent });
             } else {
-                execute(action);
+                execute(action.into());
             }
         }
         self.history.correct_dates(self.node.date_corrections());

@@ -22,6 +22,7 @@ mod document;
 pub mod engine_address;
 mod explain;
 mod history_file;
+mod invite;
 mod key;
 mod kind;
 mod layer;
@@ -45,6 +46,8 @@ pub use client::{
     CLIENT_COMMANDS, CommandConfig, Format, Publication, PublishInput, Subscription, Task,
 };
 pub use history_file::{HistoryCommand, HistoryTask};
+pub use invite::Invitation;
+pub(crate) use key::warnings as key_warnings;
 pub use key::{KeySource, MAX_KEY};
 pub use listen::Listen;
 pub use mles_common::io::file::NamedFile;
@@ -75,6 +78,8 @@ pub struct Config {
     pub behind_proxy: BehindProxy,
     /// The shared key of the clients (A1.1, A2.1).
     pub key: KeySource,
+    /// The file with a key for each person (A4.2).
+    pub keys: Option<NamedFile>,
     /// Messages kept per channel (M3.3).
     pub limit: u32,
     /// Bytes kept per channel (M3.6), at most [`Config::history_bytes`].
@@ -210,6 +215,7 @@ impl Config {
             web,
             behind_proxy,
             key,
+            keys: check.file("keys"),
             limit,
             history_channel_bytes: check.history_channel_bytes(history_bytes),
             history_bytes,
@@ -237,9 +243,19 @@ impl Config {
     /// The settings of the node. Reads the keys, and logs a warning for each that looks mistyped.
     ///
     /// # Errors
-    /// A key can't be read; one line that says what to do.
+    /// A key can't be read; one line that says what to do. So is [`keys`](Self::keys), which takes a
+    /// [`Startup`](crate::program::startup::Startup): the node would be open to everybody.
     pub fn node(&self) -> Result<mles_sansio::Config, String> {
-        let ([key, peer_key], warnings) = self.keys();
+        match &self.keys {
+            Some(NamedFile { name, .. }) => {
+                Err(format!("{name}: this program can't use a file of keys"))
+            }
+            None => self.node_without_rules(),
+        }
+    }
+
+    pub(crate) fn node_without_rules(&self) -> Result<mles_sansio::Config, String> {
+        let ([key, peer_key], warnings) = self.secrets();
         let (key, peer_key) = (key?, peer_key?);
         let of_variables = variable_warnings(std::env::vars_os());
         for warning in of_variables.iter().chain(&warnings) {
@@ -278,6 +294,11 @@ impl Config {
             let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
             cores.min(THREADS_MAX.into()) as u8
         })
+    }
+
+    /// Whether clients need a key, at least on some channels.
+    pub(crate) fn has_keys(&self) -> bool {
+        self.key != KeySource::None || self.keys.is_some()
     }
 
     /// Whether the server makes its own certificate, for this machine.

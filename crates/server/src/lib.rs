@@ -3,6 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`config`] | settings |
+//! | [`keys`] | the file with a key for each person |
 //! | [`tls`] | the server's certificates, and the trust in other servers |
 //! | [`peers`] | the servers that this one connects to |
 //! | [`observe`] | metrics |
@@ -12,6 +13,7 @@ pub mod config;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]
 pub mod echo;
+pub mod keys;
 pub mod observe;
 pub mod peers;
 pub mod program;

@@ -36,7 +36,7 @@ fn constant_events_do_not_stop_the_clock() {
     let (role, source) = (Role::Accepted, Source::default());
     let mut events = vec![Event::Opened { conn, role, source }];
     let mut input = ThreadInput::default();
-    let is_closed = |action: &Action| matches!(action, Action::Close { .. });
+    let is_closed = |it: &Command| matches!(it, Command::Action(mles_sansio::Action::Close { .. }));
     let other = poll_fn(|cx| {
         handovers[0].put_events(&mut events);
         events.clear();

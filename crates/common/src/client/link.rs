@@ -1,25 +1,90 @@
 //! Links to a channel, and names as people see them (spec/chat.md).
 
-use mles_common::io::text::is_blank;
-use percent_encoding::percent_decode_str;
+use mles_sansio::Key;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use unicode_normalization::UnicodeNormalization;
 
-/// The address in a link, and the value of a member after its `#`, such as `channel`.
-pub(super) fn split(link: &str) -> (&str, impl Fn(&str) -> Option<String>) {
-    let (address, fragment) = link.split_once('#').unwrap_or((link, ""));
-    let member = move |name: &str| {
-        let mut members = fragment
-            .split('&')
-            .filter_map(|member| member.split_once('='));
-        let (_, value) = members.find(|(found, _)| *found == name)?;
-        let value = visible(&percent_decode_str(value).decode_utf8_lossy());
-        (!value.is_empty()).then_some(value)
-    };
-    (address, member)
+use crate::io::text::{is_blank, trimmed};
+
+/// An address, and what follows its `#`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Link {
+    /// What comes before the `#`.
+    pub address: String,
+    /// The channel to join.
+    pub channel: Option<String>,
+    /// The key of an invitation.
+    pub key: Option<Key>,
+    /// A suggestion. With a key, it is the name that the key is bound to.
+    pub name: Option<String>,
+    /// Whether the key may only read.
+    pub is_read_only: bool,
 }
 
+impl Link {
+    /// Takes what it knows from a link. Members without a value count as missing.
+    #[must_use]
+    pub fn parse(link: &str) -> Self {
+        let (address, fragment) = match link.contains('#') {
+            true => trimmed(link).split_once('#').unwrap_or_default(),
+            false => (link, ""),
+        };
+        let member = |name: &str| {
+            let mut members = fragment.split('&').filter_map(|it| it.split_once('='));
+            let (_, value) = members.find(|(found, _)| *found == name)?;
+            Some(percent_decode_str(value).collect::<Vec<u8>>())
+        };
+        let text = |name| {
+            let text = visible(&String::from_utf8_lossy(&member(name)?));
+            (!text.is_empty()).then_some(text)
+        };
+        Self {
+            address: address.to_owned(),
+            channel: text("channel"),
+            key: member("key").and_then(|key| Key::new(&key)),
+            name: text("name"),
+            is_read_only: fragment.split('&').any(|member| member == "read"),
+        }
+    }
+
+    /// The name that the key is bound to. Further devices may add `-2` to `-9` to it.
+    #[must_use]
+    pub fn bound_name(&self) -> Option<&str> {
+        self.name.as_deref().filter(|_| self.key.is_some())
+    }
+
+    /// The link, with its key.
+    #[must_use]
+    pub fn reveal(&self) -> String {
+        let members = [
+            ("channel", self.channel.as_deref().map(str::as_bytes)),
+            ("key", self.key.as_ref().map(Key::as_bytes)),
+            ("name", self.name.as_deref().map(str::as_bytes)),
+        ];
+        let members = members.into_iter().filter_map(|(name, value)| {
+            Some(format!("{name}={}", percent_encode(value?, ENCODED)))
+        });
+        let members = members.chain(self.is_read_only.then(|| "read".to_owned()));
+        let mut fragment = members.collect::<Vec<_>>().join("&");
+        // Programs that find links in a text would take it for punctuation.
+        if let Some(last) = fragment.chars().last().filter(|it| "._~-".contains(*it)) {
+            fragment.pop();
+            fragment += &format!("%{:02X}", u32::from(last));
+        }
+        format!("{}#{fragment}", self.address)
+    }
+}
+
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'-');
+
 /// A name as people see it. Names that look the same become the same: the server compares bytes (H2.4).
-pub(super) fn visible(name: &str) -> String {
+#[must_use]
+pub fn visible(name: &str) -> String {
     name.trim_matches(is_blank).nfc().collect()
 }
 
@@ -51,11 +116,25 @@ mod tests {
             ("wss://h/#channel=", "wss://h/", None, None),
             ("wss://h", "wss://h", None, None),
         ] {
-            let (found, member) = split(link);
-            let found = (found, member("channel"), member("name"));
+            let found = Link::parse(link);
+            let found = (&*found.address, found.channel, found.name);
             let expected = (address, channel.map(str::to_owned), name.map(str::to_owned));
             assert_eq!(found, expected);
         }
+    }
+
+    #[test]
+    fn invitations() {
+        let text = "https://h/mles/#channel=a%26b&key=k%2B%20%FF&name=Zo%C3%AB%20M%2E";
+        let mut link = Link::parse(&format!(" <{text}>\n"));
+        assert_eq!(link.key, Key::new(b"k+ \xff"));
+        assert_eq!(link.bound_name(), Some("Zo\u{eb} M."));
+        assert_eq!(link.reveal(), text);
+        link.is_read_only = true;
+        assert!(link.reveal().ends_with("%20M.&read"));
+        assert_eq!(Link::parse(&link.reveal()), link);
+        assert!(!format!("{link:?}").contains("k+"));
+        assert_eq!(Link::parse("h#name=z&key=").bound_name(), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use mles_sansio::access::Denial;
 use mles_sansio::client::{
     Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, End, Goodbye, Refusal,
 };
@@ -15,6 +16,7 @@ use super::{Event, Progress};
 use crate::client::dial::DialFailure;
 use crate::io::clock::Clock;
 use crate::io::random;
+use crate::io::text::is_blank;
 use crate::io::thread::lock;
 use crate::tls::client_trust::TrustHints;
 
@@ -57,7 +59,7 @@ pub struct Machine {
     progress: Progress,
     /// A message that did not fit into the queue. No further one is accepted meanwhile.
     refused: Option<Frame>,
-    /// The error of the last dial.
+    /// The error of the last dial, or why the server has refused the key.
     failure: String,
     hints: TrustHints,
     heard: ActivityFlag,
@@ -198,6 +200,14 @@ impl Machine {
         self.machine.server_has_entries(has_entries);
     }
 
+    /// Reports the reason of the server's close frame. Call it before [`ClientEvent::Closed`].
+    pub fn close_reason(&mut self, code: u16, reason: &str) {
+        if code == 4001 {
+            let shown = reason.chars().filter(|c| !is_blank(*c) || *c == ' ');
+            self.failure = shown.collect();
+        }
+    }
+
     /// A connection is open. `marks_live`: the server marks the end of a replay (J2.8).
     pub fn opened(&mut self, conn: ConnId, marks_live: bool) {
         self.machine.server_marks(marks_live);
@@ -228,6 +238,7 @@ impl Machine {
         // Before the user can see an event that depends on it.
         let accepted = self.machine.accepted();
         self.progress.accepted.store(accepted, Ordering::Relaxed);
+        *lock(&self.progress.rights) = self.machine.rights();
         let left_out = self.machine.take_left_out();
         if !left_out.is_empty() {
             lock(&self.progress.left_out).extend(left_out);
@@ -296,6 +307,9 @@ impl Machine {
                 let why = match end {
                     End::Unreachable if !self.failure.is_empty() => {
                         std::mem::take(&mut self.failure)
+                    }
+                    End::Refused { code: 4001 } if Denial::is_reason(&self.failure) => {
+                        format!("{} (4001)", self.failure) // A7.1
                     }
                     End::Refused { code: 4001 } => format!(
                         "the key is missing or wrong (4001): give the key of this server with {}, or none if it has none",

@@ -20,7 +20,7 @@ pub enum Incoming {
     Pong,
     /// A close frame, the last item.
     Close {
-        /// The code, valid by section 7.4; `None` for an empty frame. The reason is checked and dropped.
+        /// The code, valid by section 7.4; `None` for an empty frame. [`Reader::close_reason`] has the rest.
         code: Option<u16>,
     },
 }
@@ -39,7 +39,7 @@ pub struct Reader {
     phase: Phase,
     /// The kind of the fragmented message in progress.
     open: Option<Kind>,
-    /// The unmasked message so far.
+    /// The unmasked message so far. After a close frame, its reason.
     message: Vec<u8>,
     /// The unmasked ping or close payload so far. Boxed, because an idle connection has none.
     control: Option<Box<ControlPayload>>,
@@ -240,11 +240,20 @@ impl Reader {
                 let code = parse_close(&control)?;
                 self.phase = Phase::Closed;
                 self.open = None;
-                self.message = Vec::new();
+                self.message = control.get(2..).unwrap_or_default().to_vec();
                 Step::Complete(Incoming::Close { code })
             }
         };
         Ok((taken, step))
+    }
+
+    /// The reason of the close frame that was read; empty before that.
+    #[must_use]
+    pub fn close_reason(&self) -> &str {
+        match self.phase {
+            Phase::Closed => str::from_utf8(&self.message).unwrap_or_default(),
+            Phase::Header { .. } | Phase::Payload(_) | Phase::Failed(_) => "",
+        }
     }
 
     /// Prepares for the next frame; returns the control payload.

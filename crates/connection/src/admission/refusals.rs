@@ -10,6 +10,7 @@ use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
+use mles_sansio::access::{Decision, Denial};
 use mles_sansio::{Closing, ConnId, Violation};
 
 use crate::admission::limits::{self, Refused};
@@ -75,16 +76,61 @@ pub fn log_close(conn: ConnId, client: Option<mles_sansio::Source>, why: Closing
     }
 }
 
+/// Logs which line of the file of keys has let a client in, or why none did. Only a missing key gets the code that
+/// fail2ban counts: the others are not guesses.
+pub fn log_decision(client: mles_sansio::Source, decision: &Decision) {
+    let address = Ipv6Addr::from_bits(client.0).to_canonical();
+    let key = match &decision.who {
+        Some(who) => format!("the key of {who}"),
+        None => "a client without a key".to_owned(),
+    };
+    let Some(denial) = decision.denial else {
+        let who = decision.who.as_deref().unwrap_or_default();
+        return log_member(address, format_args!("admitted {address}: {who}"));
+    };
+    let reason = match denial {
+        Denial::NoKey if !decision.was_member => return log(address, "no key", Some(4001), false),
+        Denial::NoKey => "the channel is not open any more".to_owned(),
+        Denial::NameTaken => format!("{key} can't use a name that belongs to another key"),
+        Denial::Expired => format!("{key} has expired"),
+        Denial::OtherName => format!("{key} is for another name"),
+        Denial::OtherChannel => format!("{key} is not for this channel"),
+        Denial::ReadOnly => format!("{key} may only read"),
+        Denial::WriteOnly => format!("{key} may only write"),
+        Denial::Withdrawn | Denial::UnknownKey | _ => format!("{key} was withdrawn"),
+    };
+    match decision.was_member {
+        true => log_member(address, format_args!("closed {address}: {reason}")),
+        false => log(address, reason, None, false),
+    }
+}
+
+/// These lines have a window of their own, so that they hide no refusals.
+fn log_member(address: IpAddr, line: impl Display) {
+    let now = Instant::now();
+    let mut window = lock(&MEMBER_WINDOW);
+    let omitted = window.end(now);
+    let is_logged = window.take(limits::Source::of(address), false, now);
+    drop(window);
+    log_omitted_count(omitted, MEMBER_LINES);
+    match is_logged {
+        true => tracing::info!("{line}"),
+        false => tracing::debug!("{line}"),
+    }
+}
+
 /// Logs how many lines were omitted if the window is over. Call it every few seconds.
 pub fn log_omitted() {
-    let omitted = lock(&WINDOW).end(Instant::now());
-    log_omitted_count(omitted);
+    for (window, what) in [(&WINDOW, REFUSALS), (&MEMBER_WINDOW, MEMBER_LINES)] {
+        let omitted = lock(window).end(Instant::now());
+        log_omitted_count(omitted, what);
+    }
 }
 
 /// Logs how many lines were omitted. Call it at exit.
 pub fn log_remaining() {
     let omitted = std::mem::take(&mut *lock(&WINDOW)).omitted;
-    log_omitted_count(omitted);
+    log_omitted_count(omitted, REFUSALS);
 }
 
 /// Adds address, reason and code as separate fields, for JSON.
@@ -94,6 +140,7 @@ pub fn add_json_fields() {
 
 static FIELDS: AtomicBool = AtomicBool::new(false);
 static WINDOW: LazyLock<Mutex<LogWindow>> = LazyLock::new(Mutex::default);
+static MEMBER_WINDOW: LazyLock<Mutex<LogWindow>> = LazyLock::new(Mutex::default);
 static ADVICE: Mutex<AdviceLog> = Mutex::new(AdviceLog(BTreeMap::new()));
 
 /// `is_guess` is for wrong keys.
@@ -103,7 +150,7 @@ fn log(address: IpAddr, reason: impl Display, code: Option<u16>, is_guess: bool)
     let omitted = window.end(now);
     let is_logged = window.take(limits::Source::of(address), is_guess, now);
     drop(window);
-    log_omitted_count(omitted);
+    log_omitted_count(omitted, REFUSALS);
     let line = || refusal_line(address, &reason, code);
     if !is_logged {
         tracing::debug!("{}", line());
@@ -114,10 +161,10 @@ fn log(address: IpAddr, reason: impl Display, code: Option<u16>, is_guess: bool)
     }
 }
 
-fn log_omitted_count(count: u64) {
+fn log_omitted_count(count: u64, what: &str) {
     if count > 0 {
         tracing::info!(
-            "omitted {count} more refusals: the log has at most {LINES_PER_SOURCE} a minute for one address, and {LINES_PER_WINDOW} in total"
+            "omitted {count} more {what}: the log has at most {LINES_PER_SOURCE} a minute for one address, and {LINES_PER_WINDOW} in total"
         );
     }
 }
@@ -212,6 +259,9 @@ impl LogWindow {
         has_room
     }
 }
+
+const REFUSALS: &str = "refusals";
+const MEMBER_LINES: &str = "lines about keys";
 
 const WINDOW_LENGTH: Duration = Duration::from_secs(60);
 /// For one IPv4 address or IPv6 /64; as many as `packaging/jail.conf` takes to ban one.

@@ -45,6 +45,13 @@ impl Health {
         self
     }
 
+    /// Corrects the description for a server with several keys, whose channels may be open.
+    #[must_use]
+    pub fn with_keys(mut self) -> Self {
+        self.fields = self.fields.replace("Key: none", "Key: required") + "Mles-Keys: 1\r\n";
+        self
+    }
+
     /// Updates the numbers.
     pub fn update(&self, stats: &Stats) {
         self.links.store(stats.links, Ordering::Relaxed);

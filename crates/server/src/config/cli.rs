@@ -9,7 +9,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory, Parser, value_pa
 
 use super::kind::Kind;
 use super::settings::{self, CONFIG, GENERAL, SECTIONS, Setting};
-use super::{Exit, client, history_file, units};
+use super::{Exit, client, history_file, invite, units};
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -30,7 +30,7 @@ fn server() -> Command {
         .allow_negative_numbers(true)
         // Without a command it is the server, whose options no command has.
         .args_conflicts_with_subcommands(true)
-        .subcommand_value_name("talk|pub|sub|history")
+        .subcommand_value_name("talk|pub|sub|invite|history")
         .after_help("Without a command it runs the server. --help lists all options.")
         .after_long_help(include_str!("after_help.txt").trim_end())
         .args(sections)
@@ -160,10 +160,12 @@ fn join_switches(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
 /// made from it.
 pub fn command() -> Command {
     let commands = client::commands().into_iter();
-    let commands = commands.chain([history_file::command()]).map(|command| {
-        let about = command.get_about().map(ToString::to_string);
-        command.about(first_sentence(&about.unwrap_or_default()).to_owned())
-    });
+    let commands = commands
+        .chain([invite::command(), history_file::command()])
+        .map(|command| {
+            let about = command.get_about().map(ToString::to_string);
+            command.about(first_sentence(&about.unwrap_or_default()).to_owned())
+        });
     server().subcommands(commands)
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use mles_common::client::chat;
+use mles_common::client::link::{self, Link};
 use mles_common::tls::client_trust::parse_fingerprint;
 use options::{Pub, Sub, Talk};
 
@@ -14,14 +15,13 @@ use super::key::SHARED_KEY;
 use super::settings::CLIENT_TIMEOUT;
 use super::{Exit, KeySource, NamedFile, cli};
 
-mod link;
 mod options;
 
 /// The configuration of a client program, and the options that all of them have.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub struct CommandConfig {
-    /// Address of the server: wss://HOST or wss://HOST:PORT. Or a link to a channel, as the
-    /// server's page copies it, in place of --channel.
+    /// Address of the server: wss://HOST or wss://HOST:PORT. Or a link to a channel, from the
+    /// server's page or from mles invite, in place of --channel. Put a link in quotes.
     #[arg(value_name = "URL", verbatim_doc_comment)]
     pub url: String,
 
@@ -59,7 +59,11 @@ pub struct CommandConfig {
     #[arg(skip)]
     pub uid: Option<String>,
 
-    /// The shared key (A1.1), from `key_file` or the environment.
+    /// `url` as it was given.
+    #[arg(skip)]
+    pub link: Link,
+
+    /// The key (A1.1), from the link, `key_file` or the environment.
     #[arg(skip = KeySource::None)]
     pub key: KeySource,
 
@@ -212,9 +216,13 @@ impl CommandConfig {
             }
             Some(_) | None => return Ok(None),
         };
-        let (url, member) = link::split(&config.url);
-        let (given, linked) = (link::visible(&config.channel), member("channel"));
-        if !given.is_empty() && linked.as_ref().is_some_and(|linked| *linked != given) {
+        let link = Link::parse(&config.url);
+        let (given, linked) = (link::visible(&config.channel), link.channel.clone());
+        // The key of an invitation may be for several channels.
+        if !given.is_empty()
+            && link.key.is_none()
+            && linked.as_ref().is_some_and(|linked| *linked != given)
+        {
             let mistake = "--channel and the link name two channels: leave --channel out";
             check.mistakes.push(mistake.to_owned());
         }
@@ -224,8 +232,9 @@ impl CommandConfig {
             check.mistakes.push(mistake.to_owned());
         }
         let name = name.as_deref().map(link::visible);
+        let name = name.or_else(|| link.bound_name().map(str::to_owned));
         let (uid, is_shown) = match &task {
-            Task::Talk { plain } => (name.or_else(|| member("name")), !plain),
+            Task::Talk { plain } => (name.or_else(|| link.name.clone()), !plain),
             Task::Pub(publication) => (name, publication.names),
             Task::Sub(_) => (name, false),
         };
@@ -235,7 +244,14 @@ impl CommandConfig {
             check.mistakes.push(format!("--name: {fault}"));
         }
         check.add("key-file", config.key_file.iter().cloned().collect(), env);
-        let key = check.secret(&SHARED_KEY, env);
+        if link.key.is_some() && config.key_file.is_some() {
+            let mistake = "the link has a key: leave --key-file out";
+            check.mistakes.push(mistake.to_owned());
+        }
+        let key = match link.key.clone() {
+            Some(key) => KeySource::Environment(key),
+            None => check.secret(&SHARED_KEY, env),
+        };
         if let Some(Err(wrong)) = config.fingerprint.as_deref().map(parse_fingerprint) {
             check.mistakes.push(format!("--fingerprint: {wrong}"));
         }
@@ -243,7 +259,8 @@ impl CommandConfig {
             return Err(Exit::mistakes(&check.mistakes));
         }
         Ok(Some(CommandConfig {
-            url: url.to_owned(),
+            url: link.address.clone(),
+            link,
             channel,
             uid,
             key,

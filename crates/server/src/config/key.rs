@@ -7,6 +7,7 @@ use unicode_normalization::is_nfc;
 use super::check::{Check, Env};
 use super::report::WRONG;
 use super::{Config, NamedFile};
+use crate::keys::Line;
 
 /// The longest key, in bytes: no passphrase is longer, but most other files are.
 pub const MAX_KEY: usize = 4096;
@@ -16,7 +17,7 @@ pub const MAX_KEY: usize = 4096;
 pub enum KeySource {
     /// Without a key everybody may join (A2.3).
     None,
-    /// `MLES_KEY` or `MLES_PEER_KEY`.
+    /// `MLES_KEY` or `MLES_PEER_KEY`; for a client, also a link.
     Environment(Key),
     /// The first line of this file.
     File(NamedFile),
@@ -128,12 +129,24 @@ fn read_file(file: &NamedFile) -> Result<(Option<Key>, Vec<String>), String> {
             "{name}: '{shown}' is a PEM file: give a file whose first line is the shared key (a private key goes to --tls-key)"
         ));
     }
+    if is_key_list(&bytes) {
+        return Err(format!(
+            "{name}: '{shown}' has keys with their rights: give it to the server as --keys; here the first line is the key"
+        ));
+    }
     let key = key_of(line).map_err(|error| {
         format!("{name}: the first line of '{shown}' {error}: write the shared key there, or leave the option out")
     })?;
     let warnings = warnings(line).into_iter();
     let warnings = warnings.map(|what| format!("{name}: the key in '{shown}' {what}"));
     Ok((Some(key), warnings.collect()))
+}
+
+/// Whether this is the beginning of a file for `--keys`. Its first line may be a comment that everybody knows.
+fn is_key_list(bytes: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(bare(bytes));
+    let is_rule = |line| Line::parse(line).is_ok_and(|line| line.is_some());
+    text.starts_with("# who ") || text.lines().any(is_rule)
 }
 
 /// The key in a text, without its byte-order mark and one line end. The error completes "it …".
@@ -157,7 +170,7 @@ fn bare(text: &[u8]) -> &[u8] {
 
 impl Config {
     /// The keys of the clients and of the peers, and a warning for each sign that one is mistyped.
-    pub(super) fn keys(&self) -> ([Result<Option<Key>, String>; 2], Vec<String>) {
+    pub(super) fn secrets(&self) -> ([Result<Option<Key>, String>; 2], Vec<String>) {
         let mut warnings = Vec::new();
         let keys = [&self.key, &self.peering.key].map(|source| {
             let (key, more) = source.read_with_warnings()?;
@@ -174,7 +187,7 @@ impl Config {
 }
 
 /// Signs that a key is mistyped. They show nothing of the key, and complete "the key …".
-pub(super) fn warnings(text: &[u8]) -> Vec<&'static str> {
+pub(crate) fn warnings(text: &[u8]) -> Vec<&'static str> {
     let key = bare(text);
     let ends = [key.first(), key.last()];
     let quoted = key.len() > 1 && (ends == [Some(&b'"'); 2] || ends == [Some(&b'\''); 2]);

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::check::Check;
 use super::key::SECRETS;
@@ -14,6 +14,7 @@ use super::{
     AcmeConfig, CertificateFiles, Config, Exit, KeySource, NamedFile, Obstacle, explain, units,
     unknown_variables, variable_warnings,
 };
+use crate::keys::KeyList;
 use crate::tls;
 use crate::tls::reload::ending;
 
@@ -50,7 +51,7 @@ pub(super) fn check(
             }
         }
     }
-    check.read_keys(config);
+    let keys = check.read_keys(config, now);
     check.read_authorities(config.peering.ca.as_ref());
     if let Some(acme) = &config.acme {
         check.read_acme_files(acme);
@@ -78,6 +79,7 @@ pub(super) fn check(
     Exit {
         code: if is_valid { 0 } else { 2 },
         stdout: table(&check)
+            + &paragraph(&keys)
             + &paragraph(orders.as_slice())
             + &paragraph(history.as_slice())
             + &paragraph(&peers)
@@ -87,17 +89,34 @@ pub(super) fn check(
 }
 
 impl Check {
-    /// Reads the keys of the clients and of the peers.
-    fn read_keys(&mut self, config: &Config) {
+    /// Reads the keys of the clients and of the peers. Returns what the file of keys allows.
+    fn read_keys(&mut self, config: &Config, now: SystemTime) -> Vec<String> {
         for source in [&config.key, &config.peering.key] {
             if let KeySource::File(file) = source {
                 self.warnings.extend(open_to_all(file));
             }
         }
-        let (keys, warnings) = config.keys();
+        let (keys, warnings) = config.secrets();
+        let shared = keys[0].clone().unwrap_or_default();
         self.warnings.extend(warnings);
         self.mistakes
             .extend(keys.into_iter().filter_map(Result::err));
+        let Some(file) = &config.keys else {
+            return Vec::new();
+        };
+        self.warnings.extend(open_to_all(file));
+        match KeyList::read(file, shared.as_ref()) {
+            Ok(list) => {
+                self.warnings.extend(list.warnings(file));
+                let unix = now.duration_since(UNIX_EPOCH).unwrap_or_default();
+                let lines = list.explain(unix.as_micros() as u64);
+                lines.map(|line| format!("keys: {line}")).collect()
+            }
+            Err(mistakes) => {
+                self.mistakes.extend(mistakes);
+                Vec::new()
+            }
+        }
     }
 
     fn read_authorities(&mut self, file: Option<&NamedFile>) {

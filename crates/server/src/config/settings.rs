@@ -90,9 +90,14 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
             summary: "Make a certificate for others in this network";
 
         /// File whose first line is the shared key that clients must prove they know. Spaces and quotes are part of the
-        /// key. MLES_KEY sets the key itself; give only one of them. Without a key everybody may join.
+        /// key. MLES_KEY sets the key itself; give only one of them. Without a key, and without `keys`, everybody may join.
         "key-file": File(1), example: &["shared.key"],
             summary: "Shared key of the clients, or set MLES_KEY";
+
+        /// File with a key for each person or device, and what it may do on which channels. mles invite adds a line to
+        /// it. The server reloads a changed file within seconds, and closes the sessions that it does not allow any
+        /// more. The shared key stays valid beside it.
+        "keys": File(1), example: &["keys"], summary: "File with a key for each person";
     }
     "Certificate authority" {
         /// Contact for the authority.

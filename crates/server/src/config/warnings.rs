@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 
 use super::check::joined;
-use super::{Config, KeySource, key, service_links, settings};
+use super::{Config, key, service_links, settings};
 
 impl Config {
     /// Settings that put the server or its users at risk, or that have no effect.
@@ -23,7 +23,7 @@ impl Config {
                 "{reachable}: other machines can connect, but do not trust the certificate, which is for this machine; \
                  give --tls-cert and --tls-key, or --tls-self-signed NAME"
             )),
-            (is_reachable && self.key == KeySource::None).then(|| format!(
+            (is_reachable && !self.has_keys()).then(|| format!(
                 "{reachable}: other machines can connect, and join every channel without a shared key; set MLES_KEY or \
                  give --key-file"
             )),

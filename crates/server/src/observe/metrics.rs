@@ -33,6 +33,8 @@ pub struct Snapshot {
     pub(crate) history_limit: u64,
     /// `None` without `--history-file`.
     pub(crate) history_file: Option<HistoryFileState>,
+    /// `None` without `--keys`.
+    pub(crate) keys: Option<crate::keys::Usage>,
     /// Start time, since 1970.
     pub(crate) started: Duration,
     pub(crate) uptime: Duration,

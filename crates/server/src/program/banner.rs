@@ -3,6 +3,8 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
+use crate::config::Config;
+
 /// The content of the banner.
 #[derive(Clone, Copy, Debug)]
 pub struct Banner<'a> {
@@ -24,7 +26,7 @@ impl Banner<'_> {
     /// The text. Its last line reports that the server accepts connections. `started_as` is the first argument of the
     /// program.
     pub fn text(&self, started_as: Option<OsString>) -> String {
-        let hosts = self.hosts();
+        let hosts = hosts(self.addresses, self.names);
         let host = &hosts[0];
         let page = self.page;
         let mut text = format!("Page         https://{host}{page}\n");
@@ -55,28 +57,48 @@ impl Banner<'_> {
     fn is_for_this_machine(&self) -> bool {
         self.addresses.iter().all(is_here)
     }
+}
 
-    /// The hosts for URLs, at least one. The default port is omitted.
-    fn hosts(&self) -> Vec<String> {
-        let port = self.addresses.first().map_or(0, SocketAddr::port);
-        let with_port = |host: &str| match port {
-            443 => host.to_owned(),
-            port => format!("{host}:{port}"),
-        };
-        if !self.names.is_empty() && !self.is_for_this_machine() {
-            let name = |name: &String| match name.contains(':') {
-                true => with_port(&format!("[{name}]")),
-                false => with_port(name),
-            };
-            return self.names.iter().map(name).collect();
-        }
-        // An unspecified address cannot be opened.
-        let is_one = |address: &&SocketAddr| !is_here(address) && !address.ip().is_unspecified();
-        vec![match self.addresses.first().filter(is_one) {
-            Some(address) => address.to_string(),
-            None => with_port("localhost"),
-        }]
+/// The names and addresses under which other machines reach the server. `of_certificate` is for the operator's own one.
+pub(crate) fn host_names(
+    config: &Config,
+    of_certificate: impl FnOnce() -> Vec<String>,
+) -> Vec<String> {
+    match &config.acme {
+        Some(acme) => acme
+            .domains
+            .iter()
+            .map(|name| name.as_ref().to_owned())
+            .collect(),
+        None if config.local_mode() => config
+            .self_signed
+            .iter()
+            .map(|name| name.to_str().into_owned())
+            .collect(),
+        None => of_certificate(),
     }
+}
+
+/// The hosts for URLs, at least one. The default port is omitted.
+pub(crate) fn hosts(addresses: &[SocketAddr], names: &[String]) -> Vec<String> {
+    let port = addresses.first().map_or(0, SocketAddr::port);
+    let with_port = |host: &str| match port {
+        443 => host.to_owned(),
+        port => format!("{host}:{port}"),
+    };
+    if !names.is_empty() && !addresses.iter().all(is_here) {
+        let name = |name: &String| match name.contains(':') {
+            true => with_port(&format!("[{name}]")),
+            false => with_port(name),
+        };
+        return names.iter().map(name).collect();
+    }
+    // An unspecified address cannot be opened.
+    let is_one = |address: &&SocketAddr| !is_here(address) && !address.ip().is_unspecified();
+    vec![match addresses.first().filter(is_one) {
+        Some(address) => address.to_string(),
+        None => with_port("localhost"),
+    }]
 }
 
 fn is_here(address: &SocketAddr) -> bool {
@@ -154,15 +176,7 @@ mod tests {
         for (addresses, names, expected) in table {
             let addresses: Vec<_> = addresses.iter().map(|it| it.parse().unwrap()).collect();
             let names: Vec<_> = names.iter().map(|&name| name.to_owned()).collect();
-            let banner = Banner {
-                page: "/",
-                addresses: &addresses,
-                names: &names,
-                fingerprint: None,
-                known_here: false,
-                key: false,
-            };
-            assert_eq!(banner.hosts(), expected);
+            assert_eq!(hosts(&addresses, &names), expected);
         }
     }
 }

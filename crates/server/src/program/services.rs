@@ -19,6 +19,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 pub use signal_hook::iterator::Signals;
 
 use crate::config::{Config, KeySource, NamedUrl};
+use crate::keys::{KeysWatch, WatchedKeys};
 use crate::observe::metrics::Meter;
 use crate::observe::scrape;
 use crate::peers::fetch;
@@ -94,6 +95,16 @@ impl Services {
                 Duration::MAX
             };
             reloads.push(service("settings", Duration::MAX, compare)?);
+        }
+        if let Some(mut watch) = self.meter.keys().and_then(WatchedKeys::take_watch) {
+            let (meter, report) = (self.meter.clone(), report.clone());
+            let check = move |asked| {
+                if meter.keys().is_some_and(|keys| watch.check(keys, asked)) {
+                    report(Event::Timeout); // The host looks for new rules then.
+                }
+                KeysWatch::INTERVAL
+            };
+            reloads.push(service("keys", KeysWatch::INTERVAL, check)?);
         }
         if let Some(file) = peering.file.clone() {
             let (peers, report) = (peers.clone(), report.clone());

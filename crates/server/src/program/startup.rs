@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 
+use mles_common::io::clock::Clock;
 use mles_common::io::random;
 use mles_connection::accept::Listener;
 use mles_connection::admission::Admission;
@@ -17,10 +18,11 @@ use mles_connection::http::Health;
 use mles_sansio::Seed;
 
 use crate::Node;
-use crate::config::{self, CommandConfig, Config, Exit, KeySource};
+use crate::config::{self, CommandConfig, Config, Exit};
+use crate::keys::WatchedKeys;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
-use crate::program::banner::Banner;
+use crate::program::banner::{self, Banner};
 use crate::program::listen::{self, Bound};
 use crate::program::logging;
 use crate::program::service_manager;
@@ -100,7 +102,9 @@ impl Startup {
     pub fn new(config: Config) -> Result<Self, String> {
         // Steps that can fail come first, so that a failed start prints a single line.
         let metrics = config.metrics.map(listen::bind_metrics).transpose()?;
-        let settings = config.node()?;
+        let settings = config.node_without_rules()?;
+        let read = |file| WatchedKeys::new(file, settings.key.clone());
+        let (keys, key_warnings) = config.keys.as_ref().map(read).transpose()?.unzip();
         let others = Arc::new(PeerRegistry::new(&config.peering)?);
         let bound = listen::bind(&config.listen)?;
         let plain = listen::bind_plain(&config.behind_proxy.plain)?;
@@ -109,7 +113,7 @@ impl Startup {
         for name in config::unknown_variables(std::env::vars_os().map(|(name, _)| name)) {
             tracing::warn!("unknown environment variable {name}: see mles --help");
         }
-        for warning in config.warnings() {
+        for warning in key_warnings.into_iter().flatten().chain(config.warnings()) {
             tracing::warn!("{warning}");
         }
         for remark in &bound.log_lines {
@@ -125,7 +129,18 @@ impl Startup {
         let mut seed = [0; 32];
         random::fill(&mut seed).map_err(|error| error.to_string())?;
         let health = Health::new(config.peering.is_on()).describing(&settings);
-        let node = Node::new(settings, &Seed(seed));
+        let health = if keys.is_some() {
+            health.with_keys()
+        } else {
+            health
+        };
+        let mut node = Node::new(settings, &Seed(seed));
+        if let Some(rules) = keys.as_ref().and_then(WatchedKeys::take_changed) {
+            // The runtime's clock starts later. Without sessions there are no actions.
+            let mut now = Clock::new().now();
+            now.mono = mles_sansio::Instant::default();
+            drop(node.set_rules(now, rules));
+        }
         match config.peering.is_on() {
             // Other servers log this id.
             true => tracing::info!("this is node {}", node.uid()),
@@ -140,10 +155,9 @@ impl Startup {
         let proxies = Proxies::new(config.behind_proxy.trusted.clone());
         let admission = Admission::new(limits, config.io_threads(), health).with_proxies(proxies);
         let admission = Arc::new(admission);
+        let meter = Meter::new(&admission, &config).with_certificates(certificates.shown().clone());
         Ok(Self {
-            meter: Arc::new(
-                Meter::new(&admission, &config).with_certificates(certificates.shown().clone()),
-            ),
+            meter: Arc::new(meter.with_keys(keys)),
             config: Arc::new(config),
             door: admission,
             others,
@@ -179,22 +193,14 @@ impl Startup {
         // The certificate that is shown until the first one comes is not for people to compare.
         let fingerprint = fingerprint.filter(|_| self.config.acme.is_none());
         let started_as = std::env::args_os().next();
-        let names = if let Some(acme) = &self.config.acme {
-            let names = acme.domains.iter();
-            names.map(|name| name.as_ref().to_owned()).collect()
-        } else if self.config.local_mode() {
-            let names = self.config.self_signed.iter();
-            names.map(|name| name.to_str().into_owned()).collect()
-        } else {
-            self.certificates.host_names()
-        };
+        let names = banner::host_names(&self.config, || self.certificates.host_names());
         let banner = Banner {
             addresses: &self.bound.addresses,
             names: &names,
             fingerprint: fingerprint.as_deref(),
             // The log of a service is read by other users.
             known_here: io::stdout().is_terminal() && self.certificates.is_known_here(),
-            key: self.config.key != KeySource::None,
+            key: self.config.has_keys(),
             // A site may have its own page at the root.
             page: match self.config.web.root {
                 Some(_) => "/mles/",

@@ -9,6 +9,7 @@ use mles_sansio::{Closing, Node};
 
 use super::{HistoryFile, NodeCounters, Process, Snapshot, TreePosition};
 use crate::config::Config;
+use crate::keys::WatchedKeys;
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -21,6 +22,7 @@ pub struct Meter {
     peering: bool,
     started: Duration,
     certificates: Option<Arc<CertificateResolver>>,
+    keys: Option<WatchedKeys>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
 }
@@ -37,6 +39,7 @@ impl Meter {
             peering: config.peering.is_on(),
             started: now.unwrap_or_default(),
             certificates: None,
+            keys: None,
             node: Mutex::default(),
         }
     }
@@ -48,6 +51,15 @@ impl Meter {
             certificates: Some(certificates),
             ..self
         }
+    }
+
+    pub(crate) fn with_keys(self, keys: Option<WatchedKeys>) -> Self {
+        Self { keys, ..self }
+    }
+
+    /// The state of the file of `--keys`, for the node's thread and the one that reads it.
+    pub fn keys(&self) -> Option<&WatchedKeys> {
+        self.keys.as_ref()
     }
 
     /// Copies the counters of the node.
@@ -87,6 +99,7 @@ impl Meter {
             limits: self.admission.limits,
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
+            keys: self.keys.as_ref().map(WatchedKeys::usage),
             started: self.started,
             uptime: self.admission.uptime(),
             process: Process::read(),

@@ -1,0 +1,315 @@
+//! The command line of `mles invite`, which adds a line to the file of `--keys`.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::time::SystemTime;
+
+use clap::Parser;
+use jiff::Timestamp;
+use mles_common::client::chat;
+use mles_common::client::link::{Link, visible};
+use mles_common::io::address::Address;
+use mles_sansio::Key;
+use mles_sansio::access::{Channels, Rights, Rule};
+
+use super::check::Env;
+use super::{Config, Exit, NamedFile, cli};
+use crate::keys::{self, Line};
+use crate::program::banner;
+use crate::tls::reload::Certificates;
+
+/// What `mles invite` adds and prints. Line and link have no key yet.
+#[derive(Clone, Debug)]
+pub struct Invitation {
+    /// The file of keys.
+    pub file: NamedFile,
+    /// The key of the whole server, if this user can read it.
+    pub shared_key: Option<Key>,
+    /// For the file.
+    pub line: Line,
+    /// For whoever is invited.
+    pub link: Link,
+}
+
+/// Invite a person or a device. It adds a line with a new key to the server's file of keys, and
+/// prints a link with that key.
+///
+/// The link opens the server's page, and works in a terminal with mles talk, pub and sub. For a
+/// phone: mles invite guest --channel garden | qrencode -t ansiutf8
+///
+/// To put somebody out, delete their line. The server needs no restart for either.
+#[derive(Parser)]
+#[command(name = "mles invite", verbatim_doc_comment)]
+struct Invite {
+    /// One word for the server's log, such as guest.
+    #[arg(value_name = "WHO")]
+    who: String,
+
+    /// Channel that the key is for. Repeat it, or use commas, for several; the link opens the first.
+    /// 'house.*' is all that begin with house., and '*' is all.
+    #[arg(
+        short,
+        long,
+        value_name = "NAME",
+        required = true,
+        value_delimiter = ',',
+        verbatim_doc_comment
+    )]
+    channel: Vec<String>,
+
+    /// The last day, to its end in UTC: 2027-01-31, or days or weeks from today: 7d, 2w.
+    #[arg(long, value_name = "DAY")]
+    until: Option<String>,
+
+    /// Allow only reading, as for a display.
+    #[arg(long)]
+    read: bool,
+
+    /// Allow only writing, as for a sensor. The key is bound to WHO, unless --name is given.
+    #[arg(long)]
+    write: bool,
+
+    /// Bind the key to this name. No other key can use the name then.
+    #[arg(short = 'u', long, value_name = "NAME")]
+    name: Option<String>,
+
+    /// The server's settings, which have the file of keys and the address. Or set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml, unless --keys is given]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<OsString>,
+
+    /// The file of keys, if the settings do not name it. Or set MLES_KEYS.
+    #[arg(long, value_name = "FILE")]
+    keys: Option<OsString>,
+
+    /// Address of the server's page, if the settings do not tell it, as behind a proxy.
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+}
+
+const NAME: &str = "invite";
+
+/// The settings of the packaged service.
+const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
+
+/// Its command line, as a subcommand.
+pub(super) fn command() -> clap::Command {
+    cli::of::<Invite>().name(NAME)
+}
+
+impl Invitation {
+    /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, or what is wrong.
+    pub fn load(
+        mut args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        if args.nth(1).is_none_or(|command| command != NAME) {
+            return Ok(None);
+        }
+        let given: Invite = cli::parse(args)?;
+        let mistake = |line: String| Exit::mistakes(&[line]);
+        let rule = given.rule(Timestamp::now()).map_err(mistake)?;
+        let (config, config_file) = given.server(env)?;
+        let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
+            Some(path) => format!(
+                "the server has no file of keys: add the line keys = \"keys\" to '{}', run this command again, and \
+                 restart the server; from then on everybody needs a key",
+                path.display()
+            ),
+            None => "the file of keys is missing: add --keys FILE, as the server has it, or --config FILE".to_owned(),
+        }))?;
+        let mut link = Link::default();
+        link.address = match &given.url {
+            Some(url) => page_at(url),
+            None => page_of(&config),
+        }
+        .map_err(mistake)?;
+        link.channel = rule.channels.iter().find_map(|channels| match channels {
+            Channels::One(name) => Some(name.to_string()),
+            Channels::Prefix(_) => None,
+        });
+        link.name = rule.name.as_deref().map(str::to_owned);
+        link.is_read_only = rule.rights == Rights::Read;
+        Ok(Some(Self {
+            file,
+            shared_key: config.key.read().unwrap_or_default(),
+            line: Line(rule),
+            link,
+        }))
+    }
+}
+
+impl Invite {
+    fn rule(&self, now: Timestamp) -> Result<Rule, String> {
+        let who = keys::parse_who(&visible(&self.who))?;
+        let rights = match (self.read, self.write) {
+            (true, false) => Rights::Read,
+            (false, true) => Rights::Write,
+            (true, true) | (false, false) => Rights::ReadWrite,
+        };
+        let channels = self.channel.iter().map(|text| match &*visible(text) {
+            "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
+            name => Ok(match name.strip_suffix('*') {
+                Some(prefix) => Channels::Prefix(prefix.into()),
+                None => Channels::One(name.into()),
+            }),
+        });
+        let channels = channels.collect::<Result<_, _>>()?;
+        // Otherwise it could take the place of a member that sleeps (A5.4).
+        let own_name = (rights == Rights::Write).then(|| who.to_string());
+        let name = self.name.as_deref().map(visible).or(own_name);
+        if let Some(fault) = name.as_deref().and_then(chat::fault) {
+            return Err(format!("--name: {fault}"));
+        }
+        let mut rule = Rule::new(who, None, rights, channels);
+        rule.name = name.map(Into::into);
+        let now = now.as_microsecond().cast_unsigned();
+        let end = self.until.as_deref().map(|text| end(text.trim(), now));
+        rule.end = end.transpose().map_err(|why| format!("--until: {why}"))?;
+        Ok(rule)
+    }
+
+    /// The settings as the server would load them, and their file.
+    fn server(&self, env: Env<'_>) -> Result<(Config, Option<OsString>), Exit> {
+        let variable = |name| env(name).filter(|value| !value.is_empty());
+        let names_keys = self.keys.is_some() || variable("MLES_KEYS").is_some();
+        let of_service =
+            (!names_keys && Path::new(SERVICE_CONFIG).exists()).then(|| SERVICE_CONFIG.into());
+        let file = self
+            .config
+            .clone()
+            .or_else(|| variable("MLES_CONFIG"))
+            .or(of_service);
+        let options = [("--config", file.clone()), ("--keys", self.keys.clone())];
+        let options = options
+            .into_iter()
+            .filter_map(|(option, value)| Some([option.into(), value?]));
+        let args = ["mles".into()].into_iter().chain(options.flatten());
+        Ok((Config::load(args, env, &|_| Vec::new())?, file))
+    }
+}
+
+/// The end of the day that `--until` names.
+fn end(text: &str, now: u64) -> Result<u64, &'static str> {
+    let count = |unit| text.strip_suffix(unit)?.parse::<u16>().ok().map(u64::from);
+    let end = match count('d').or_else(|| Some(count('w')? * 7)) {
+        Some(days) => (now / keys::DAY_MICROS + days + 1) * keys::DAY_MICROS,
+        None if text.starts_with(|c: char| c.is_ascii_digit()) && text.contains('-') => {
+            keys::parse_last_day(text)?
+        }
+        None => return Err("give a day such as 2027-01-31, or days or weeks such as 7d or 2w"),
+    };
+    (end > now)
+        .then_some(end)
+        .ok_or("that day is over: give today or a later one")
+}
+
+/// The address of `--url`, for a browser.
+fn page_at(url: &str) -> Result<String, String> {
+    let address = Address::parse_typed(&Link::parse(url).address);
+    let address = address.map_err(|why| format!("--url: {why}"))?;
+    let path = match address.uri.path() {
+        "/" => PAGE,
+        path => path,
+    };
+    let authority = address.uri.authority().map_or("", |it| it.as_str());
+    Ok(format!("https://{authority}{path}"))
+}
+
+/// The address of the page, as others reach it.
+fn page_of(config: &Config) -> Result<String, String> {
+    let unknown = |why| {
+        format!("{why}: add --url with the address of its page, such as --url https://example.org")
+    };
+    let own_names = || match Certificates::own(&config.certificates, SystemTime::now()) {
+        Ok((certificates, _)) => certificates.host_names(),
+        Err(_) => Vec::new(),
+    };
+    let (names, addresses) = (
+        banner::host_names(config, own_names),
+        config.listen.addresses(),
+    );
+    if !config.behind_proxy.plain.is_empty() || !config.behind_proxy.trusted.is_empty() {
+        return Err(unknown("the server is behind a proxy"));
+    }
+    if names.is_empty() && !config.local_mode() || addresses.iter().any(|it| it.port() == 0) {
+        return Err(unknown("the settings do not tell the server's address"));
+    }
+    Ok(format!(
+        "https://{}{PAGE}",
+        banner::hosts(&addresses, &names)[0]
+    ))
+}
+
+/// The page is there also if the server gets a web site later.
+const PAGE: &str = "/mles/";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn last_days() {
+        let now: Timestamp = "2027-02-26T23:59:59Z".parse().unwrap();
+        let last_day = |text| {
+            let end = end(text, now.as_microsecond().cast_unsigned());
+            end.map(|end| keys::last_day(end).to_string())
+        };
+        for (text, day) in [
+            ("0d", "2027-02-26"),
+            ("7d", "2027-03-05"),
+            ("2w", "2027-03-12"),
+            ("2027-02-26", "2027-02-26"),
+        ] {
+            assert_eq!(last_day(text).as_deref(), Ok(day), "{text}");
+        }
+        for text in [
+            "2027-02-25",
+            "2027-02-30",
+            "7",
+            "-1d",
+            "1/2/27",
+            "2027-3-1",
+            "friday",
+        ] {
+            assert!(last_day(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_address_comes_from_the_settings() {
+        let page = |options: &str| {
+            let args = ["mles"].into_iter().chain(options.split_whitespace());
+            let config = Config::load(args.map(Into::into), &|_| None, &|_| Vec::new());
+            page_of(&config.unwrap())
+        };
+        for (options, expected) in [
+            ("", "https://localhost:8077/mles/"),
+            (
+                "--domains example.org --cache c",
+                "https://example.org/mles/",
+            ),
+            (
+                "--tls-self-signed 192.168.1.20 --port 9",
+                "https://192.168.1.20:9/mles/",
+            ),
+        ] {
+            assert_eq!(page(options).as_deref(), Ok(expected));
+        }
+        for options in [
+            "--listen-plain 127.0.0.1:8080",
+            "--port 0",
+            "--tls-cert a --tls-key b",
+        ] {
+            assert!(
+                page(options).unwrap_err().contains("add --url"),
+                "{options}"
+            );
+        }
+        assert_eq!(page_at("example.org").unwrap(), "https://example.org/mles/");
+        assert_eq!(page_at("wss://h:1/chat/#x").unwrap(), "https://h:1/chat/");
+    }
+}

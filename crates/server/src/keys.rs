@@ -1,0 +1,199 @@
+//! The file of `--keys`: a line for each key, with its rights (`docs/keys.md`).
+//!
+//! Nothing here shows a key, or a column that may be a key in the wrong place.
+
+use mles_common::io::file::NamedFile;
+use mles_sansio::Key;
+use mles_sansio::access::{Channels, Rights, Rule, Rules};
+
+mod line;
+mod reload;
+
+pub use line::Line;
+#[cfg(test)]
+pub(crate) use line::last_day;
+pub(crate) use line::{DAY_MICROS, parse_last_day, parse_who};
+pub(crate) use reload::Usage;
+pub use reload::{KeysWatch, WatchedKeys};
+
+/// The lines of a file without mistakes.
+#[derive(Clone, Debug)]
+pub struct KeyList {
+    /// With their numbers, from 1.
+    pub lines: Vec<(usize, Line)>,
+    /// The rule for `MLES_KEY` or `--key-file`.
+    shared: Option<Rule>,
+}
+
+impl KeyList {
+    /// Reads a file. `shared` is the key of the whole server.
+    ///
+    /// # Errors
+    /// One line for each mistake, which says what to do.
+    pub fn read(file: &NamedFile, shared: Option<&Key>) -> Result<Self, Vec<String>> {
+        let text = read_text(file).map_err(|mistake| vec![mistake])?;
+        Self::parse(&text, shared).map_err(|mistakes| about(file, mistakes))
+    }
+
+    /// Parses text in UTF-8.
+    ///
+    /// # Errors
+    /// One line for each of the first mistakes.
+    pub fn parse(text: &[u8], shared: Option<&Key>) -> Result<Self, Vec<String>> {
+        if text.trim_ascii().is_empty() {
+            // An editor may have truncated it, and not written it yet.
+            return Err(vec![
+                "is empty: write a line into it, or # alone if nobody is invited yet".to_owned(),
+            ]);
+        }
+        let (mut lines, mut mistakes) = (Vec::new(), Vec::new());
+        for (number, text) in (1..).zip(String::from_utf8_lossy(text).lines()) {
+            match Line::parse(text) {
+                Ok(line) => lines.extend(line.map(|line| (number, line))),
+                Err(mistake) => mistakes.push(format!("line {number}: {mistake}")),
+            }
+            if mistakes.len() == MISTAKES_MAX {
+                mistakes.push("has more lines, which were not checked".to_owned());
+                break;
+            }
+            if lines.len() > LINES_MAX {
+                return Err(vec![format!(
+                    "has more than {LINES_MAX} keys: delete some, or use several servers"
+                )]);
+            }
+        }
+        let all = vec![Channels::Prefix("".into())];
+        let shared =
+            shared.map(|key| Rule::new(SHARED.into(), Some(key.clone()), Rights::ReadWrite, all));
+        let list = Self { lines, shared };
+        mistakes.extend(list.key_that_ends_with_another());
+        match mistakes.is_empty() {
+            true => Ok(list),
+            false => Err(mistakes),
+        }
+    }
+
+    /// For the node.
+    #[must_use]
+    pub fn rules(&self) -> Rules {
+        Rules::new(self.numbered_rules().map(|(_, it)| it.clone()).collect())
+    }
+
+    /// What is allowed, but probably not meant.
+    #[must_use]
+    pub fn warnings(&self, file: &NamedFile) -> Vec<String> {
+        let shared_key = self.shared.as_ref().map(|rule| &rule.key);
+        let mut warnings = Vec::new();
+        for (number, Line(rule)) in &self.lines {
+            let mut found = match &rule.key {
+                Some(key) => crate::config::key_warnings(key.as_bytes()),
+                None => Vec::new(),
+            };
+            if rule
+                .key
+                .as_ref()
+                .is_some_and(|key| key.as_bytes().len() < SHORT_KEY)
+            {
+                found.push("is short enough to be guessed: mles invite makes good ones");
+            }
+            if shared_key == Some(&rule.key) {
+                found.push("is also the shared key, which may do everything: choose another one");
+            }
+            if rule.key.is_none() && rule.channels.contains(&Channels::Prefix("".into())) {
+                found.push("is -, so all channels are open to everybody: name the open ones");
+            }
+            warnings.extend(
+                found
+                    .iter()
+                    .map(|what| format!("line {number}: the key {what}")),
+            );
+        }
+        if warnings.len() > MISTAKES_MAX {
+            let more = warnings.split_off(MISTAKES_MAX).len();
+            warnings.push(format!("has {more} more warnings"));
+        }
+        if self.numbered_rules().next().is_none() {
+            warnings.push("has no keys, so nobody can join: add one with mles invite".to_owned());
+        }
+        about(file, warnings)
+    }
+
+    /// A sentence for each line: whom it lets do what. `unix` is the time in microseconds since 1970.
+    pub fn explain(&self, unix: u64) -> impl Iterator<Item = String> {
+        let shared = "the shared key: may read and write on all channels".to_owned();
+        let lines = self.lines.iter();
+        let lines =
+            lines.map(move |(number, line)| format!("line {number}, {}", line.explain(unix)));
+        lines.chain(self.shared.as_ref().map(|_| shared))
+    }
+
+    /// The shared key has no number.
+    fn numbered_rules(&self) -> impl Iterator<Item = (Option<usize>, &Rule)> {
+        let lines = self.lines.iter();
+        let lines = lines.map(|(number, Line(rule))| (Some(*number), rule));
+        lines.chain(self.shared.iter().map(|rule| (None, rule)))
+    }
+
+    /// The hash has no separator between channel and key (A1.1), so the server could not tell such keys apart.
+    fn key_that_ends_with_another(&self) -> Option<String> {
+        let reversed = |key: &Key| key.as_bytes().iter().rev().copied().collect::<Vec<_>>();
+        let keys = self.numbered_rules();
+        let keys = keys.filter_map(|(number, rule)| Some((reversed(rule.key.as_ref()?), number)));
+        let mut keys: Vec<_> = keys.collect();
+        keys.sort_unstable();
+        let mut pairs = keys.iter().zip(keys.iter().skip(1));
+        let ((_, short), (_, long)) = pairs.find(|((a, _), (b, _))| a != b && b.starts_with(a))?;
+        let [long, short] = [long, short].map(|number| match number {
+            Some(number) => format!("the key of line {number}"),
+            None => "the shared key".to_owned(),
+        });
+        Some(format!("{long} ends with {short}: change one of them"))
+    }
+}
+
+/// The text of a file in UTF-8, whatever its encoding is.
+///
+/// # Errors
+/// One line that says what to do.
+pub fn read_text(file: &NamedFile) -> Result<Vec<u8>, String> {
+    file.read_text(BYTES_MAX, "a file with a line for each key")
+}
+
+/// Puts the name of the file before remarks about it.
+pub fn about(file: &NamedFile, remarks: Vec<String>) -> Vec<String> {
+    let (name, path) = (&file.name, file.path.display());
+    let line = |remark: String| match remark.starts_with("is ") || remark.starts_with("has ") {
+        true => format!("{name}: '{path}' {remark}"),
+        false => format!("{name}: '{path}', {remark}"),
+    };
+    remarks.into_iter().map(line).collect()
+}
+
+/// The first of the mistakes, for where there is room for one line.
+pub fn first_mistake(mistakes: &[String]) -> String {
+    let first = mistakes.first().map_or("", String::as_str);
+    match mistakes.len() {
+        0 | 1 => first.to_owned(),
+        _ => format!("{first}; --check-config shows further mistakes"),
+    }
+}
+
+/// The first line of a new file.
+pub const HEADING: &str = "# who  key  rights  channels  until  name=\n";
+
+/// What the log and the metrics call `MLES_KEY` and the key of `--key-file`.
+const SHARED: &str = "MLES_KEY";
+
+/// Limit on lines with rules. Each one makes a join slower.
+pub const LINES_MAX: usize = 50_000;
+
+/// Limit on the file.
+pub const BYTES_MAX: u64 = 8 << 20;
+
+const MISTAKES_MAX: usize = 20;
+
+/// Keys with fewer bytes get a warning.
+const SHORT_KEY: usize = 12;
+
+#[cfg(test)]
+mod tests;

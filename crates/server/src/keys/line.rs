@@ -1,0 +1,283 @@
+//! The syntax of one line: `who key rights channels [until] [name=NAME]`.
+
+use std::fmt::{self, Write};
+
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::Offset;
+use mles_common::io::text::is_blank;
+use mles_sansio::access::{Channels, Rights, Rule};
+use mles_sansio::{Key, Name};
+use percent_encoding::percent_decode_str;
+use unicode_normalization::UnicodeNormalization;
+
+/// A rule as the file has it. `Display` writes the line, with its key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line(pub Rule);
+
+/// Says what to do. It shows nothing of the line.
+type Mistake = &'static str;
+
+impl Line {
+    /// `None` for a comment or an empty line.
+    ///
+    /// # Errors
+    /// What is wrong, and what to do.
+    pub fn parse(line: &str) -> Result<Option<Self>, Mistake> {
+        let (line, _comment) = split_at_word(line, "#");
+        if line.contains('\0') {
+            return Err("it has NUL bytes, as after a crash: restore the file");
+        }
+        if line.contains(char::REPLACEMENT_CHARACTER) {
+            return Err("it is not in UTF-8: save the file in that encoding");
+        }
+        let (columns, name) = split_at_word(line, "name=");
+        let words = columns
+            .split_whitespace()
+            .map(|it| it.trim_matches(is_blank));
+        let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+        let (who, key, rights, rest) = match words[..] {
+            [] if name.is_none() => return Ok(None),
+            [who, key, rights, _, ..] => (who, key, rights, &words[3..]),
+            _ => return Err(COLUMNS),
+        };
+        if words.iter().any(|word| word.starts_with(QUOTES)) {
+            return Err("a column is in quotes: leave them out, and write a space as %20");
+        }
+        // A comma joins words: `garden, news`.
+        let is_joined = |pair: &&[&str]| pair[0].ends_with(',') || pair[1].starts_with(',');
+        let (channels, rest) = rest.split_at(1 + rest.windows(2).take_while(is_joined).count());
+        let rights = parse_rights(rights)?;
+        let channels = parse_channels(&channels.concat())?;
+        let mut rule = Rule::new(parse_who(who)?, parse_key(key)?, rights, channels);
+        rule.end = match rest {
+            [] => None,
+            [day] if day.contains(|c: char| c.is_ascii_digit()) => Some(parse_last_day(day)?),
+            [day, ..] if parse_last_day(day).is_ok() => {
+                return Err("only name= may follow the date; a comment begins with #");
+            }
+            _ => return Err(AFTER_CHANNELS),
+        };
+        rule.name = name.map(parse_name).transpose()?;
+        if rule.name.is_some() && rule.key.is_none() {
+            return Err("a line that is open to everybody can't have name=: give it a key");
+        }
+        Ok(Some(Self(rule)))
+    }
+
+    /// Whom it lets do what, without the key. `unix` is the time in microseconds since 1970.
+    #[must_use]
+    pub fn explain(&self, unix: u64) -> String {
+        let rule = &self.0;
+        let holder = if rule.key.is_none() {
+            "everybody, without a key, "
+        } else {
+            ""
+        };
+        let rights = match rule.rights {
+            Rights::Read => "only read",
+            Rights::Write => "only write",
+            Rights::ReadWrite => "read and write",
+        };
+        let channels = rule.channels.iter().map(|channels| match channels {
+            Channels::One(name) => format!("'{name}'"),
+            Channels::Prefix(prefix) if prefix.is_empty() => "all channels".to_owned(),
+            Channels::Prefix(prefix) => format!("channels that begin with '{prefix}'"),
+        });
+        let channels = channels.collect::<Vec<_>>().join(", ");
+        let mut text = format!("{}: {holder}may {rights} on {channels}", rule.who);
+        if let Some(name) = &rule.name {
+            _ = write!(text, ", as '{name}'");
+        }
+        if let Some(end) = rule.end {
+            let is_over = if rule.is_expired(unix) {
+                ": expired"
+            } else {
+                ""
+            };
+            _ = write!(text, ", until the end of {} (UTC){is_over}", last_day(end));
+        }
+        text
+    }
+}
+
+impl fmt::Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rule = &self.0;
+        let key = String::from_utf8_lossy(rule.key.as_ref().map_or(b"-", Key::as_bytes));
+        let channels = rule.channels.iter().map(|channels| match channels {
+            Channels::One(name) => encode(name, false),
+            Channels::Prefix(prefix) => encode(prefix, false) + "*",
+        });
+        let channels = channels.collect::<Vec<_>>().join(",");
+        let rights = rule.rights.to_string();
+        write!(f, "{:14} {key}  {rights:10}  {channels}", rule.who)?;
+        if let Some(end) = rule.end {
+            write!(f, "  {}", last_day(end))?;
+        }
+        match &rule.name {
+            Some(name) => write!(f, "  name={}", encode(name, true)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Splits before the first word that begins with `start`, in any case. The second part is what follows `start`.
+fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<&'a str>) {
+    let mut is_word_start = true;
+    for (at, c) in text.char_indices() {
+        let end = at + start.len();
+        if is_word_start
+            && text
+                .get(at..end)
+                .is_some_and(|it| it.eq_ignore_ascii_case(start))
+        {
+            return (&text[..at], Some(&text[end..]));
+        }
+        is_word_start = c.is_whitespace() || is_word_start && is_blank(c) && c != '\0';
+    }
+    (text, None)
+}
+
+pub(crate) fn parse_who(who: &str) -> Result<Name, Mistake> {
+    // It is a label of metrics, too.
+    let is_odd = |c| is_blank(c) || matches!(c, '"' | '\\' | '#' | '=');
+    match !(1..=WHO_MAX).contains(&who.len()) || who.contains(is_odd) || who.starts_with(QUOTES) {
+        true => Err(
+            "who must be one word of at most 64 bytes, such as aunt-mary, without quotes, \\, # and =",
+        ),
+        false => Ok(who.nfc().collect::<String>().into()),
+    }
+}
+
+fn parse_key(key: &str) -> Result<Option<Key>, Mistake> {
+    match key {
+        "-" => Ok(None),
+        "–" | "—" | "−" => Err("the key is a dash: for no key, write the hyphen -"),
+        _ if key.contains('…') || key.ends_with("...") => {
+            Err("the key is an example from a manual: make one with mles invite")
+        }
+        _ if key.len() > KEY_MAX => Err("the key is longer than 256 bytes: choose a shorter one"),
+        _ => Ok(Key::new(key.as_bytes())),
+    }
+}
+
+fn parse_rights(rights: &str) -> Result<Rights, Mistake> {
+    match &*rights.to_ascii_lowercase() {
+        "read" => Ok(Rights::Read),
+        "write" => Ok(Rights::Write),
+        "read+write" | "write+read" => Ok(Rights::ReadWrite),
+        _ => {
+            Err("the third column must be read, write or read+write; who and key are one word each")
+        }
+    }
+}
+
+fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
+    let items = list.split(',').filter(|item| !item.is_empty());
+    let channels = items.map(|item| {
+        let (name, is_prefix) = item
+            .strip_suffix('*')
+            .map_or((item, false), |it| (it, true));
+        if name.contains('*') {
+            return Err("* may only end a channel's name: write a star in a name as %2A");
+        }
+        if is_date(item) {
+            return Err("a date is among the channels: it follows them, without a comma");
+        }
+        Ok(match is_prefix {
+            true => Channels::Prefix(decode(name)?),
+            false => Channels::One(decode(name)?),
+        })
+    });
+    let channels: Vec<_> = channels.collect::<Result<_, _>>()?;
+    (!channels.is_empty()).then_some(channels).ok_or(COLUMNS)
+}
+
+fn parse_name(text: &str) -> Result<Name, Mistake> {
+    let text = text.trim_matches(is_blank);
+    let quoted = text
+        .strip_prefix(QUOTES)
+        .and_then(|it| it.strip_suffix(QUOTES));
+    if text.split_whitespace().any(is_date) {
+        return Err("the name has a date in it: put the date before name=");
+    }
+    match quoted.unwrap_or(text) {
+        "" => Err("name= is empty: give the name, or leave it out"),
+        name => decode(name),
+    }
+}
+
+/// The end of a last day such as `2027-01-31` in UTC, in microseconds since 1970.
+///
+/// # Errors
+/// It has another form, or is no day of the calendar.
+pub(crate) fn parse_last_day(text: &str) -> Result<u64, Mistake> {
+    if !is_date(text) {
+        return Err("the last day must have the form 2027-01-31");
+    }
+    let date = text
+        .parse::<Date>()
+        .map_err(|_| "the last day is not in the calendar")?;
+    let days = date.duration_since(Date::constant(1970, 1, 1)).as_hours() / 24;
+    Ok(u64::try_from(days + 1).unwrap_or(0) * DAY_MICROS)
+}
+
+/// The last day before an end.
+pub(crate) fn last_day(end: u64) -> Date {
+    let last = Timestamp::from_microsecond(end.cast_signed() - 1);
+    last.map_or(Date::MAX, |last| Offset::UTC.to_datetime(last).date())
+}
+
+fn is_date(text: &str) -> bool {
+    let form = text
+        .bytes()
+        .map(|it| if it.is_ascii_digit() { b'0' } else { it });
+    form.eq(*b"0000-00-00")
+}
+
+/// Clients send names in the composed form (`spec/chat.md`). Percent-encoded bytes stay as they are.
+fn decode(text: &str) -> Result<Name, Mistake> {
+    let text: String = text.nfc().collect();
+    let name = percent_decode_str(&text).decode_utf8();
+    Ok(name
+        .map_err(|_| "a name has % before bytes that are not UTF-8: write % as %25")?
+        .into())
+}
+
+/// Percent-encodes what would have a meaning in a line.
+fn encode(name: &str, keeps_spaces: bool) -> String {
+    let has_date = name.split_whitespace().any(is_date);
+    let is_composed = unicode_normalization::is_nfc(name);
+    let mut text = String::new();
+    for (at, c) in name.char_indices() {
+        let is_special = match c {
+            ' ' => !keeps_spaces || at == 0 || at + 1 == name.len(),
+            '-' => has_date,
+            ',' | '*' | '=' => !keeps_spaces,
+            '%' | '#' | char::REPLACEMENT_CHARACTER => true,
+            _ => is_blank(c) || at == 0 && QUOTES.contains(&c) || !is_composed && !c.is_ascii(),
+        };
+        if !is_special {
+            text.push(c);
+            continue;
+        }
+        for byte in c.encode_utf8(&mut [0; 4]).bytes() {
+            _ = write!(text, "%{byte:02X}");
+        }
+    }
+    text
+}
+
+const COLUMNS: Mistake = "a line needs four columns: who, key, rights and channels, such as: guest KEY read+write garden";
+
+const AFTER_CHANNELS: Mistake = "only a last day and name= may follow the channels: separate channels with commas, \
+     and write a space in a channel's name as %20";
+
+const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
+
+pub(crate) const DAY_MICROS: u64 = 24 * 60 * 60 * 1_000_000;
+
+/// Limits in bytes.
+const WHO_MAX: usize = 64;
+const KEY_MAX: usize = 256;

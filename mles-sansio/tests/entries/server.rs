@@ -36,7 +36,9 @@ fn words(net: &mut Net, client: usize) -> String {
 }
 
 fn say(net: &mut Net, client: usize, words: &str) {
-    words.split(' ').for_each(|word| net.say(client, word));
+    words
+        .split_whitespace()
+        .for_each(|word| net.say(client, word));
     net.deliver_all();
 }
 
@@ -86,7 +88,9 @@ fn gap_is_left_out_only_if_the_history_reaches_back() {
         ("a b c d", "bob", Some(0), "K0-gap +bob b c d"),
         ("a b", "alice", Some(1), "K0 a b"),
         ("a b", "alice", Some(0), "K0-gap +bob a b"),
-        ("a b", "bob", Some(0), "K0 +bob a b"),
+        ("a b", "bob", Some(0), "K0-gap +bob a b"),
+        ("", "bob", Some(0), "K0 +bob"),
+        ("", "alice", Some(0), "K0-gap +bob"),
     ] {
         let mut net = single(3);
         let bob = net.join(0, "bob", "c");

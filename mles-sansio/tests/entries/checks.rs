@@ -226,8 +226,7 @@ impl Run {
                 let may_be_lost = !is_safe || it.1 <= state.closed_after;
                 self.require(may_be_lost || stored.contains(&it), "P10: lost", it);
             }
-            // If the channel is forgotten, a join whose K was lost hides the gap from the next one.
-            if is_single && self.oracle.store_starts[0] == 0 {
+            if is_single {
                 self.check_gaps(user, &has);
             }
         }
@@ -269,6 +268,6 @@ impl Run {
                 has_missed = true;
             }
         }
-        self.note("messages missed by eviction", has_missed);
+        self.note("messages missed", has_missed);
     }
 }

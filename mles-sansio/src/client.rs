@@ -55,10 +55,10 @@
 //!
 //! # Other servers
 //!
-//! These do not acknowledge messages, so the module `matching` has to compare payloads. Three facts replace them: the reply 1000 to a close frame
-//! shows that the server accepted everything before it, because it processes frames in order; a
-//! message in the history was accepted, and so were all earlier ones of the same client; and a
-//! connection delivers a prefix of the stream (L2.7).
+//! These do not acknowledge messages, so the module `matching` has to compare payloads. Three facts
+//! replace them: the reply 1000 to a close frame shows that the server accepted everything before
+//! it, because it processes frames in order; a message in the history was accepted, and so were all
+//! earlier ones of the same client; and a connection delivers a prefix of the stream (L2.7).
 //!
 //! **Matching a replay.** After a reconnect the server sends its history, own messages included.
 //! The client remembers digests of the newest [`ClientConfig::remember`] frames and matches them as
@@ -121,12 +121,10 @@ mod api;
 mod close_codes;
 mod entries;
 mod liveness;
+mod matching;
 mod queue;
 mod receipts;
-mod recent_frames;
 mod reconnect;
-mod replay;
-mod replay_match;
 mod sending;
 mod session;
 
@@ -137,8 +135,8 @@ pub use api::{
 pub(crate) use queue::cost;
 
 use entries::Entries;
+use matching::recent_frames::Seen;
 use queue::Queue;
-use recent_frames::Seen;
 use reconnect::RETRY_AFTER_MOST;
 use session::Session;
 

@@ -1,7 +1,7 @@
 //! Queued messages on their way to the server, in batches.
 
+use super::matching::recent_frames::RecentFrame;
 use super::queue::cost;
-use super::recent_frames::RecentFrame;
 use super::session::Stage;
 use super::{Client, ClientAction, Refusal, State, digest};
 use crate::api::Instant;

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::liveness::Liveness;
-use super::recent_frames::{RecentFrame, RecentFrames, Seen};
-use super::replay::{Replay, ReplayedFrame};
+use super::matching::recent_frames::{RecentFrame, RecentFrames, Seen};
+use super::matching::replay::{Replay, ReplayedFrame};
 use super::{Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, State, digest};
 use crate::api::{ConnId, Frame, Instant, Kind, Name};
 use crate::wire::envelope::Envelope;

@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
 
-use super::queue::cost;
 use super::recent_frames::{RecentFrames, ReplayCursor, Seen};
 use super::replay_match;
 use crate::api::{Frame, Instant, Name};
+use crate::client::queue::cost;
 use crate::wire::envelope::Envelope;
 
 /// A replay that may still continue.

@@ -1,8 +1,9 @@
 //! `invite`: makes a key, appends its line to the file of keys, and prints the link.
 
-use std::fs::OpenOptions;
+use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, chown};
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -37,9 +38,11 @@ pub(crate) fn run(mut invitation: Invitation) -> Result<ExitCode, String> {
     })?;
     say(&format!("Added to '{path}': {}", line.explain(0)));
     if is_new {
-        say(
-            "The file is new, and only you can read it. If the server runs as another user, give it to that user: chown mles FILE",
-        );
+        if give_to_service(&file.path).is_none() {
+            say(
+                "The file is new, and only you can read it. If the server runs as another user, let that user read it.",
+            );
+        }
     } else {
         // So that the link works as soon as it is printed.
         std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
@@ -130,4 +133,13 @@ fn append(invitation: &Invitation, addition: &str) -> io::Result<()> {
         drop(file.set_len(length));
     }
     written
+}
+
+/// Lets the packaged service read a new file among its settings.
+fn give_to_service(path: &Path) -> Option<()> {
+    path.canonicalize().ok()?.strip_prefix("/etc/mles").ok()?;
+    let groups = fs::read_to_string("/etc/group").ok()?;
+    let entry = groups.lines().find_map(|line| line.strip_prefix("mles:"))?;
+    chown(path, None, Some(entry.split(':').nth(1)?.parse().ok()?)).ok()?;
+    fs::set_permissions(path, Permissions::from_mode(0o640)).ok()
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use mles_connection::groups::conn_id;
 use mles_connection::socket::TcpSocket;
 use mles_host::{Recorder, SideEffect};
-use mles_sansio::{Role, Seed, Source};
+use mles_sansio::{Action, Role, Seed, Source};
 use mles_server::Node;
 use mles_server::config::Config;
 use mles_server::program::startup::Startup;
@@ -36,7 +36,7 @@ fn constant_events_do_not_stop_the_clock() {
     let (role, source) = (Role::Accepted, Source::default());
     let mut events = vec![Event::Opened { conn, role, source }];
     let mut input = ThreadInput::default();
-    let is_closed = |it: &Command| matches!(it, Command::Action(mles_sansio::Action::Close { .. }));
+    let is_closed = |it: &Command| matches!(it, Command::Action(Action::Close { .. }));
     let other = poll_fn(|cx| {
         handovers[0].put_events(&mut events);
         events.clear();

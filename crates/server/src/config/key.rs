@@ -396,7 +396,7 @@ mod tests {
                 _ => None,
             };
             let config = Config::load(["mles".into()].into_iter(), &env, &|_| Vec::new());
-            assert_eq!(config.unwrap().keys().1.len(), count);
+            assert_eq!(config.unwrap().secrets().1.len(), count);
         }
     }
 

@@ -98,6 +98,7 @@ fn defaults() {
         },
         behind_proxy: BehindProxy::default(),
         key: KeySource::None,
+        keys: None,
         limit: 200,
         history_channel_bytes: 8 << 20,
         history_bytes: 64 << 20,
@@ -203,6 +204,7 @@ fn every_setting(name: &dyn Fn(&str) -> String) -> Config {
             trusted: vec!["10.0.0.0/8".parse().unwrap()],
         },
         key: KeySource::File(file("key-file", "/f")),
+        keys: Some(file("keys", "/keys")),
         limit: 3,
         history_channel_bytes: 4,
         history_bytes: 5,
@@ -242,7 +244,7 @@ fn every_setting(name: &dyn Fn(&str) -> String) -> Config {
 #[test]
 fn every_setting_from_each_place() {
     let values = format!(
-        "10.0.0.1,[::]:2 1 /c,/d /k,/l one.example,two.example /f a@b.example /cache false https://ca.example/d /ca \
+        "10.0.0.1,[::]:2 1 /c,/d /k,/l one.example,two.example /f /keys a@b.example /cache false https://ca.example/d /ca \
          tiny id /eab /www 0 true A:b /p=http://h true 81 /sock 10.0.0.0/8 3 4 5 /h 6KiB 7MiB 80ms 9s 10 11s 12s 13 14 15 16 17 \
          rediss://:p@db/1 wss://a,wss://[::1]:2 /o https://u/l?m 2m /p false /q {},{} wss://b:9 json 18",
         "ab".repeat(32),

@@ -10,6 +10,7 @@ use mles_sansio::access::{Channels, Rights, Rule};
 use mles_sansio::{Key, Name};
 use percent_encoding::percent_decode_str;
 use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
 
 /// A rule as the file has it. `Display` writes the line, with its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -249,9 +250,11 @@ fn decode(text: &str) -> Result<Name, Mistake> {
 fn encode(name: &str, keeps_spaces: bool) -> String {
     let has_date = name.split_whitespace().any(is_date);
     let is_composed = unicode_normalization::is_nfc(name);
-    let mut text = String::new();
+    let (mut text, mut is_special) = (String::new(), false);
     for (at, c) in name.char_indices() {
-        let is_special = match c {
+        is_special = match c {
+            // It would combine with a hexadecimal digit.
+            _ if is_special && is_combining_mark(c) => true,
             ' ' => !keeps_spaces || at == 0 || at + 1 == name.len(),
             '-' => has_date,
             ',' | '*' | '=' => !keeps_spaces,

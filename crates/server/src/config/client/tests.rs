@@ -40,6 +40,7 @@ fn everything_at_once() {
         uid: Some("u".to_owned()),
         channel: "c".to_owned(),
         key: KeySource::None,
+        link: Link::parse("wss://h:1"),
         key_file: None,
         ca: Some(NamedFile::new("--ca", "f")),
         fingerprint: None,

@@ -59,6 +59,7 @@ fn snapshot() -> Snapshot {
     counters.answered(503);
     counters.failed();
     Snapshot {
+        keys: None,
         certificates: vec![(
             "mles.example".to_owned(),
             Duration::from_secs(1_800_000_000),

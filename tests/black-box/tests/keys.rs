@@ -1,0 +1,280 @@
+//! The file of keys and `mles invite`, as a host and those who are invited use them.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use black_box::{Binary, Ended, Launch, Server, Signal, TempDir, Terminal, Tool, header, suite};
+use mles_client::{Error, Event, Options, Rights, Trust, blocking};
+
+suite! {
+    five_people,
+    wrong_uses_say_what_to_do,
+    a_mistake_in_the_file_opens_nothing,
+    the_library_takes_a_link,
+    invite_keeps_the_file_whole,
+}
+
+/// A server with a file of keys.
+struct Host {
+    binary: Binary,
+    server: Server,
+    dir: TempDir,
+    keys: String,
+}
+
+impl Host {
+    fn start(binary: &Binary, lines: &str, more: &str) -> Self {
+        let dir = TempDir::new();
+        let keys = dir.file("keys", lines);
+        let line = format!("RUST_LOG=info --keys {keys} --metrics 127.0.0.1:0 {more}");
+        Self {
+            binary: *binary,
+            server: Server::start(binary, &line),
+            dir,
+            keys,
+        }
+    }
+
+    /// Returns the link.
+    fn invite(&self, options: &str) -> String {
+        let (keys, url) = (&self.keys, self.server.url());
+        let ended = run(
+            &self.binary,
+            &format!("invite {options} --keys {keys} --url {url}"),
+        );
+        ended.assert_code(0);
+        let who = options.split(' ').next().unwrap();
+        self.server
+            .log()
+            .wait_for(&format!("keys reloaded: added {who}"));
+        let [link] = ended.stdout.try_into().unwrap();
+        link
+    }
+
+    fn edit(&self, change: impl FnOnce(&str) -> String) {
+        let text = fs::read_to_string(&self.keys).unwrap();
+        self.dir.replace("keys", change(&text));
+    }
+
+    fn client(&self, line: &str) -> Ended {
+        run(&self.binary, &format!("{line} --insecure"))
+    }
+
+    fn talk(&self, link: &str) -> Terminal {
+        let args = ["talk", link, "--insecure"];
+        Terminal::start(env!("CARGO_BIN_EXE_foreground"), &self.binary, &args)
+    }
+
+    fn metrics(&self) -> String {
+        self.server.ask_metrics("GET /metrics").text().to_owned()
+    }
+}
+
+fn run(binary: &Binary, line: &str) -> Ended {
+    Tool::start(binary, &line.split(' ').collect::<Vec<_>>(), &[]).wait()
+}
+
+fn key_of(link: &str) -> &str {
+    link.split("key=")
+        .nth(1)
+        .unwrap()
+        .split('&')
+        .next()
+        .unwrap()
+}
+
+/// A6.1, A7.1: an owner with two devices, a guest who is put out while writing, a display and a thermometer.
+fn five_people(binary: &Binary) {
+    let host = Host::start(binary, "#\n", "");
+    let links = [
+        "owner --channel garden,* --name Zoë",
+        "guest --channel garden --until 7d",
+        "hall --channel garden --read",
+        "thermometer --channel garden --write",
+    ];
+    let links = links.map(|options| host.invite(options));
+    let [mut owner, mut guest, hall] = [0, 1, 2].map(|index| host.talk(&links[index]));
+    owner.screen().wait_for("You are Zoë on garden");
+    host.talk(&links[0])
+        .screen()
+        .wait_for("You are Zoë-2 on garden");
+    hall.screen().wait_for("This key may only read");
+    guest.screen().wait_for_all(&["You are carla", "on garden"]);
+    guest.type_in("hello\r");
+    host.client(&format!("pub {} 21.5", links[3]))
+        .assert_code(0);
+    for terminal in [&owner, &hall] {
+        terminal.screen().wait_for(": hello");
+        terminal.screen().wait_for("21.5");
+    }
+
+    guest.type_in("half a sen");
+    host.edit(|text| text.replace("\nguest", "\n# guest"));
+    guest
+        .screen()
+        .wait_for("this key was withdrawn: ask for a new invitation");
+    guest.expect_exit(1);
+    owner.type_in("alone again\r");
+    hall.screen().wait_for("Zoë: alone again");
+
+    let log = host.server.log();
+    log.wait_for("admitted 127.0.0.1: thermometer");
+    log.wait_for("keys reloaded: removed guest");
+    log.wait_for("closed 127.0.0.1: the key of guest was withdrawn");
+    let metrics = host.metrics();
+    for sample in [
+        "mles_keys 3",
+        r#"mles_key_joins_total{who="owner"} 2"#,
+        r#"mles_key_refusals_total{who="guest"} 1"#,
+    ] {
+        assert!(metrics.lines().any(|line| line == sample), "{sample}");
+    }
+    let all = log.lines().concat() + &metrics;
+    assert!(
+        !links.iter().any(|link| all.contains(key_of(link))),
+        "{all}"
+    );
+}
+
+/// A4.4, A5.1. Only guesses have the code at the end of their line, which fail2ban counts.
+fn wrong_uses_say_what_to_do(binary: &Binary) {
+    let lines = "guest guest-0123456789 read+write garden\nold old-0123456789a read garden 2020-01-31\n\
+         hall hall-0123456789a read garden\nt t-0123456789abc write garden name=t\nall - read news";
+    let host = Host::start(binary, lines, "MLES_KEY=shared");
+    let link = |key: &str| format!("{}#channel=garden&key={key}", host.server.url());
+    let [guest, old, hall, t] = [
+        "guest-0123456789",
+        "old-0123456789a",
+        "hall-0123456789a",
+        "t-0123456789abc",
+    ]
+    .map(link);
+    let (shared, unknown, cut) = (link("shared"), link("x"), link("").replace("&key=", ""));
+    for (command, told, logged) in [
+        (
+            format!("pub {guest} -c bank x"),
+            "not for this channel",
+            "the key of guest is not for this channel",
+        ),
+        (
+            format!("sub {old}"),
+            "has expired: ask for a new invitation",
+            "the key of old has expired",
+        ),
+        (
+            format!("pub {hall} x"),
+            "may only read",
+            "the key of hall may only read",
+        ),
+        (
+            format!("sub {t} -u t"),
+            "may only write",
+            "admitted 127.0.0.1: t",
+        ),
+        (
+            format!("pub {t} -u bob x"),
+            "for another name",
+            "the key of t is for another name",
+        ),
+        (
+            format!("pub {shared} -u t-2 x"),
+            "choose another name",
+            "belongs to another key",
+        ),
+        (
+            format!("sub {unknown}"),
+            "copy all of the link",
+            "wrong key (4001)",
+        ),
+        (format!("sub {cut}"), "put it in quotes", "no key (4001)"),
+    ] {
+        let ended = host.client(&command);
+        ended.assert_code(1);
+        assert!(ended.stderr.concat().contains(told), "{command}: {ended:?}");
+        assert!(host.server.log().wait_for(logged).ends_with(logged));
+    }
+    assert_eq!(host.server.log().count("(4001)"), 2);
+    host.client(&format!("pub {shared} -c news today"))
+        .assert_code(0);
+    let news = host.client(&format!("sub {} -c news --history", host.server.url()));
+    assert_eq!(news.stdout, ["today"]);
+    let health = host.server.get("/healthz");
+    let fields = ["Mles-Key", "Mles-Keys"].map(|name| health.field(name));
+    assert_eq!(fields, [Some("required"), Some("1")]);
+}
+
+fn a_mistake_in_the_file_opens_nothing(binary: &Binary) {
+    let host = Host::start(binary, "all - read+write news\n", "");
+    let (mut alice, mut bob) = host.server.join_two("news");
+    host.edit(|_| "all SECRET news\n".to_owned());
+    let warning = host
+        .server
+        .wait_for_warning(&["line 1", "the former keys stay in use"]);
+    assert!(!warning.contains("SECRET"), "{warning}");
+    assert!(host.metrics().contains("\nmles_keys_outdated 1\n"));
+    host.server.assert_refuses(header("eve", "garden"), 4001);
+    alice.send("still here");
+    bob.expect(["still here"]);
+
+    let start = |line: &str| Launch::new(binary).line(line).args(&[&host.keys]).run();
+    start("--keys").assert_error("line 1: a line needs four columns");
+    start("--check-config --keys").assert_code(2);
+    host.edit(|_| "all - read+write other\n".to_owned());
+    start("--key-file").assert_error("give it to the server as --keys");
+    let explained = "keys: line 1, all: everybody, without a key, may read and write on 'other'";
+    assert!(
+        start("--check-config --keys")
+            .stdout
+            .contains(&explained.to_owned())
+    );
+    host.server.signal(Signal::HUP);
+    alice.expect_close(4001);
+}
+
+fn the_library_takes_a_link(binary: &Binary) {
+    let host = Host::start(binary, "#\n", "");
+    let link = host.invite("hall --channel garden --read --name Hall");
+    let options = Options::from_link(&link, "unused").unwrap();
+    let client = blocking::Client::connect(&link, options.trust(Trust::Anyone)).unwrap();
+    while !matches!(client.next(), Some(Event::CaughtUp { .. })) {}
+    assert_eq!((&*client.name(), client.rights()), ("Hall", Rights::Read));
+    client.send("x").unwrap();
+    let Err(Error::Refused { code: 4001, text }) = client.close() else {
+        panic!("not refused");
+    };
+    assert!(text.starts_with("this key may only read"), "{text}");
+    let plain = link.replace("https:", "http:");
+    let error = blocking::Client::start(&plain, Options::new("u", "c")).unwrap_err();
+    assert!(!error.to_string().contains(key_of(&link)), "{error}");
+}
+
+fn invite_keeps_the_file_whole(binary: &Binary) {
+    let dir = TempDir::new();
+    let config = dir.file("mles.toml", "domains = 'example.org'\n");
+    let invite = || run(binary, &format!("invite bob -c a --config {config}"));
+    assert!(invite().stderr[0].contains("add the line keys = \"keys\" to"));
+    dir.file("mles.toml", "domains = 'example.org'\nkeys = 'keys'");
+    let (link, path) = (invite().stdout.concat(), dir.path().join("keys"));
+    assert!(
+        link.starts_with("https://example.org/mles/#channel=a&key="),
+        "{link}"
+    );
+    assert_eq!(key_of(&link).len(), 26);
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o77, 0);
+
+    dir.file("keys", "a - read b\r\n# no line end");
+    let link = invite().stdout.concat();
+    let text = fs::read_to_string(&path).unwrap();
+    let added = text
+        .strip_prefix("a - read b\r\n# no line end\r\n")
+        .unwrap();
+    let columns: Vec<_> = added.split_whitespace().collect();
+    assert_eq!(columns, ["bob", key_of(&link), "read+write", "a"]);
+
+    let utf16 = "# x\n".bytes().flat_map(|byte| [byte, 0]).collect();
+    for (text, error) in [(b"a b\n".to_vec(), "line 1"), (utf16, "save it in UTF-8")] {
+        dir.file("keys", &text);
+        invite().assert_error(error);
+        assert_eq!(fs::read(&path).unwrap(), text);
+    }
+}

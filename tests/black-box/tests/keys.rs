@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use black_box::{Binary, Ended, Launch, Server, Signal, TempDir, Terminal, Tool, header, suite};
 use mles_client::{Error, Event, Options, Rights, Trust, blocking};
 
+mod many;
+
 suite! {
     five_people,
     wrong_uses_say_what_to_do,

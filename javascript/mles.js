@@ -220,15 +220,11 @@ class Outgoing {
   unconfirmed = []; // messages that were sent and have no receipt, in the order of their numbers
   #confirmed = 0; // the number of the message before these
 
-  /**
-   * Takes the K of a new connection (E3.2), on which the last `early` messages were sent already. Returns the messages to send
-   * again (E4.2), or null if K is impossible.
-   */
-  resume(k, early) {
-    const before = this.#confirmed + this.unconfirmed.length - early;
-    if (!isWhole(k) || k < this.accepted || k > before) return null;
+  /** Takes the K of a new connection (E3.2). Returns the messages to send again (E4.2), or null if K is impossible. */
+  resume(k) {
+    if (!isWhole(k) || k < this.accepted || k > this.#confirmed + this.unconfirmed.length) return null;
     this.accepted = k;
-    return this.unconfirmed.splice(k - this.#confirmed, before - k);
+    return this.unconfirmed.splice(k - this.#confirmed);
   }
 
   /** Returns the messages up to a number. The receipt of another server may be ahead: it confirms only what was sent (E4.3). */
@@ -462,7 +458,7 @@ export class Client extends EventTarget {
       mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
       mayHaveEntries: true,
       token: null, // of its header, until the first frame
-      awaitsCount: false, // sends nothing before K (E4.2)
+      awaitsCount: true, // sends nothing before K, unless the server has no entries (E4.2)
       sent: [], // { message, at } of what may not have arrived
     };
     link.timers.connect = this.#clock.after(CONNECT_MS, () => this.#closed(link, 1006, '', false));
@@ -482,7 +478,6 @@ export class Client extends EventTarget {
     this.#returning = this.#hasBegun;
     this.#link = link;
     this.live = false;
-    link.awaitsCount = this.#outgoing.unconfirmed.length > 0;
     this.#guesser.begin(this.#returning && this.#marked);
     this.#setStatus('connecting', {});
   }
@@ -661,7 +656,10 @@ export class Client extends EventTarget {
     link.token = null;
     if (frame === token) return this.#withEntries(link, token);
     if (link.mode === 'token') return this.#resume(link, frame);
-    if (link.mode === 'unknown') this.#withoutEntries(link);
+    if (link.mode === 'unknown') {
+      this.#withoutEntries(link);
+      this.#flush();
+    }
     this.#hasBegun = true;
     if (frame === link.mark) {
       link.mark = null;
@@ -759,7 +757,7 @@ export class Client extends EventTarget {
   /** The second frame says how many messages the server has (E3.2), and whether the client may have missed some (E2.2). */
   #resume(link, frame) {
     const [{ accepted, at, gap }] = splitFrame(frame);
-    const lost = at === undefined ? this.#outgoing.resume(accepted, link.sent.length) : null;
+    const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
     this.#requeue(lost);

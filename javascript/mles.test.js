@@ -247,17 +247,22 @@ test('J1.5: where a mark is certain to come, nothing else means that the client 
 test('a server that is silent for a second lets the client in, but its history may still come', () => {
   const w = world();
   w.client.connect();
+  w.sockets[0].upgraded({ headers: {} }); // no entries, so there is no K to wait for
   w.open();
   const message = w.client.send('alice: hi');
   w.pass(999);
   assert.deepEqual([w.client.status, w.said()], ['connecting', []]);
   w.pass(1);
   assert.deepEqual([w.client.status, w.said()], ['joined', ['alice: hi']]);
-  w.pass(4000); // the server looked for an older session of this name (J1.5)
-  w.get('bob: hello');
-  assert.deepEqual([w.log, w.lives], [['<bob: hello'], []]);
-  w.mark();
-  assert.deepEqual(w.lives, [1]);
+  w.close(4002); // an older session of this name is alive
+  const slow = world();
+  slow.client.connect();
+  slow.open();
+  slow.pass(5000); // the server looked for an older session of this name (J1.5)
+  slow.get('bob: hello');
+  assert.deepEqual([slow.log, slow.lives], [['<bob: hello'], []]);
+  slow.mark();
+  assert.deepEqual(slow.lives, [1]);
   const refused = world();
   refused.client.connect();
   refused.pass(3000); // a slow line
@@ -267,7 +272,7 @@ test('a server that is silent for a second lets the client in, but its history m
   const second = refused.client.send('alice: hi');
   refused.pass(1);
   refused.close(4002); // that session is alive
-  assert.deepEqual([refused.client.status, message.state, second.state], ['refused', 'sent', 'pending']);
+  assert.deepEqual([refused.client.status, message.state, second.state], ['refused', 'pending', 'pending']);
 });
 
 test("J2.8: the package 'ws' shows whether the server marks the end of the history", () => {
@@ -1085,27 +1090,33 @@ test('E4.2, E4.5: the worked session of the specification', () => {
   assert.deepEqual([w.log, w.client.unsure, states(messages)], [['?Hello!'], [], ['sent', 'sent', 'sent', 'sent']]);
 });
 
-test('E4.2: on a silent server, only a client that lacks no receipt sends before K', () => {
+test('E4.2: no message is sent before K, however long the server is silent', () => {
   const w = world();
   w.client.send('one');
   w.client.connect();
   w.open();
-  w.pass(1000);
-  assert.deepEqual(w.said(), ['one']);
+  w.pass(7999);
+  assert.deepEqual([w.client.status, w.said()], ['joined', []]);
   lose(w);
   w.client.send('two');
+  w.get(w.header().entries);
   w.pass(7999);
   assert.deepEqual(w.said(), []);
-  answer(w, 0);
+  w.get('{"accepted":0}\n');
   assert.deepEqual(w.said(), ['one', 'two']);
+});
 
-  const early = world();
-  early.client.send('one');
-  early.client.connect();
-  early.open();
-  early.pass(1000);
-  answer(early, 0, receipt(`${A}.1`, 1)); // K does not count what this connection has sent
-  assert.deepEqual([early.said(), early.accepted], [['one'], [`one ${A}.1`]]);
+test('E4.2: on a server without entries, messages wait for its first frame, or for 8 s', () => {
+  for (const go of [(w) => w.get('bob: hello'), (w) => w.mark(), (w) => w.pass(6000)]) {
+    const w = world();
+    w.client.send('one');
+    w.client.connect();
+    w.open();
+    w.pass(2000);
+    assert.deepEqual(w.said(), []);
+    go(w);
+    assert.deepEqual(w.said(), ['one']);
+  }
 });
 
 test('only a receipt shows that a message has arrived, whatever else is received', () => {

@@ -1143,6 +1143,16 @@ test('E2.2, E3.5: the history has evicted an own message, and perhaps others', (
   assert.deepEqual([w.log, w.accepted, w.said()], [['gap', '?new'], ['one undefined'], []]);
 });
 
+test('E2.2: the user learns of a gap before the replay, which may be interrupted after a receipt', () => {
+  const w = withEntries(entry(`${A}.1`, 'old'));
+  w.client.send('one');
+  lose(w);
+  w.get(w.header().entries, '{"accepted":1,"gap":true}\n', receipt(`${A}.500`, 1));
+  lose(w);
+  answer(w, 1, entry(`${A}.501`, 'new'));
+  assert.deepEqual([w.header().since, w.log], [`${A}.500`, ['gap', '?new']]);
+});
+
 test('E4.3: a receipt from another server that is ahead skips no message', () => {
   const w = withEntries();
   w.client.send('one');

@@ -122,7 +122,7 @@ const CLOSES = {
   4008: [true, 'This client could not keep up with the channel.'],
   4011: [false, 'The server took this client for another server.'],
 };
-/** After these, the session never joined: what it sent has reached nobody. */
+/** If one of these comes before any frame, the session never joined: what it sent has reached nobody. */
 const REFUSALS = new Set([4000, 4001, 4002, 4003, 4011]);
 
 /** What a close code means: { retry, text }. `opened`: whether the WebSocket was ever open. */
@@ -454,7 +454,7 @@ export class Client extends EventTarget {
     socket.binaryType = 'arraybuffer';
     const link = {
       socket, mark: newSecret(), dialed: this.#clock.now(), opened: null, heard: null, tested: -Infinity, proven: -Infinity,
-      test: null, frames: 0, joined: false, closing: false, cause: '', timers: {},
+      test: null, frames: 0, isAnswered: false, joined: false, closing: false, cause: '', timers: {},
       mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
       mayHaveEntries: true,
       token: null, // of its header, until the first frame
@@ -649,7 +649,7 @@ export class Client extends EventTarget {
     if (link === this.#probe) this.#replace();
     if (this.#link !== link) return; // a listener has closed it
     link.heard = this.#clock.now();
-    this.#member = true;
+    this.#member = link.isAnswered = true;
     this.#endTest(link);
     if (this.#link !== link) return;
     const { token } = link;
@@ -866,7 +866,7 @@ export class Client extends EventTarget {
     this.#give(this.#guesser.abort());
     this.#endTest(link);
     const all = link.sent.map(({ message }) => message);
-    if (REFUSALS.has(code)) {
+    if (REFUSALS.has(code) && !link.isAnswered) { // 4001 also ends sessions that have joined (A6.1)
       this.#outgoing.withdraw(all);
       return this.#requeue(all);
     }

@@ -1343,3 +1343,13 @@ test('P9, P10, E4.1, E4.2, E4.5: through random losses of the connection, each m
     assert.deepEqual([w.client.unsent, w.client.unsure], [[], []], `seed ${seed}`);
   }
 });
+
+// --- Keys and invitations ---
+
+test('A6.1: what a session has sent before it is put out may have arrived', () => {
+  const w = withEntries();
+  const message = w.client.send('one');
+  w.close(4001, 'this key was withdrawn: ask for a new invitation');
+  w.pass(100_000);
+  assert.deepEqual([w.client.status, message.state, w.client.unsent, w.sockets.length], ['refused', 'doubt', [], 1]);
+});

@@ -14,7 +14,7 @@ export type When = 'history' | 'missed' | 'live';
  * - `joined`: on the channel. A server that says nothing for a second may still refuse the name
  * - `waiting`: disconnected; tries again in `retryIn` ms
  * - `closed`: disconnected; does not try again
- * - `refused`: the server does not accept the name (4000, 4002), the channel (4000) or the key (4001)
+ * - `refused`: the server does not accept the name (4000, 4002), the channel (4000) or the key (4001), also after the join
  */
 export type Status = 'idle' | 'connecting' | 'joined' | 'waiting' | 'closed' | 'refused';
 
@@ -106,9 +106,11 @@ export interface Events {
 }
 
 export interface Options {
-  name: string;
-  channel: string;
-  /** The key of the server, if it has one. It never leaves this client. */
+  /** Default: that of the link. A name that comes with the link's key wins, unless this is that name with `-2` to `-9`. */
+  name?: string;
+  /** Default: that of the link. */
+  channel?: string;
+  /** The key, if the server wants one. It never leaves this client. Default: that of the link. */
   key?: string;
   /**
    * Whether the server marks the end of the history (`Mles-Live: 1`). Without a mark, a short pause ends it. Default: the client
@@ -132,16 +134,20 @@ export interface Options {
 /** A name on a channel. Reconnects by itself, and gives each message once. */
 export class Client extends EventTarget {
   /**
-   * The URL may lack its scheme: `mles.example:8077`.
+   * The URL may lack its scheme: `mles.example:8077`. It may be a link to a channel, or an invitation: `https://…/#channel=…&key=…`.
    * @throws TypeError if the name, the channel or the key cannot be used, or there is no WebSocket.
    */
-  constructor(url: string, options: Options);
+  constructor(url: string, options?: Options);
+  /** Without the fragment of a link. */
   readonly url: string;
+  /** A name that came with a key takes `-2` to `-9` while other devices have it. */
   readonly name: string;
   readonly channel: string;
   /** May be changed before connect(). */
   key: string;
   readonly status: Status;
+  /** What the session may do: by the link at first, and by the answer of a server with entries from `live` on at the latest. */
+  readonly rights: 'read' | 'write' | 'read+write';
   /** Whether the history is over. */
   readonly live: boolean;
   /** Whether the last server that has answered has entries: senders, times, ids and receipts. */
@@ -181,6 +187,9 @@ export class Client extends EventTarget {
 
 export type ListenerOptions = boolean | { once?: boolean; signal?: AbortSignal };
 
+/** The parts of a link to a channel. `address` is what stands before `#`. What the link lacks is ''. */
+export function parseLink(link: string): { address: string; channel: string; key: string; name: string; isReadOnly: boolean };
+
 // For clients that speak the protocol themselves.
 
 /** The first frame of a session. `live` is the text that the server sends after the history. */
@@ -193,7 +202,7 @@ export function siphash24(bytes: Uint8Array): bigint;
 export function faultOf(header: { name: string; channel: string; key?: string }): string;
 /** The name that a text frame announces, or null. */
 export function parseAnnouncement(text: string, channel: string): string | null;
-export function explainClose(code: number, opened?: boolean): { retry: boolean; text: string };
+export function explainClose(code: number, opened?: boolean, reason?: string): { retry: boolean; text: string };
 /** Milliseconds before a try; `random` is from 0 to 1. */
 export function retryDelay(tries: number, random: number): number;
 /** A number by which a frame is recognised. */

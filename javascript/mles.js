@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 //
 // A client for Mles servers, for browsers and Node.js. README.md beside this file has an example, mles.d.ts the types.
-// Ids such as J2.7 are clauses of spec/client.md, and those with E of spec/entries.md.
+// Ids such as J2.7 are clauses of spec/client.md, those with E of spec/entries.md, and A4 to A7 of spec/access.md.
 //
 // The file has four parts: the protocol, entries, the client, and guessing. Only servers without entries need the last one.
 
@@ -85,6 +85,17 @@ export function faultOf({ name, channel, key = '' }) {
   return utf8(headerOf({ name, channel, key, live: '0'.repeat(32) })).length > HEADER_MAX ? 'The name or the channel is too long.' : '';
 }
 
+/** The parts of a link to a channel (spec/chat.md). What the link lacks is ''. */
+export function parseLink(link) {
+  const [address, ...fragment] = link.trim().split('#');
+  const members = new URLSearchParams(fragment.join('#').replaceAll('+', '%2B'));
+  const [channel, key, name] = ['channel', 'key', 'name'].map((member) => members.getAll(member).find(Boolean) ?? '');
+  return { address, channel, key, name, isReadOnly: members.has('read') };
+}
+
+/** The names that a key for `name` may use, one for each device (spec/access.md, section 1). */
+const namesOf = (name) => [name, ...[2, 3, 4, 5, 6, 7, 8, 9].map((number) => `${name}-${number}`)];
+
 /** The name that a text frame announces as a member of the channel, or null (J3.1, J3.2). */
 export function parseAnnouncement(text, channel) {
   if (!text.startsWith('{"uid":"') || text.length > HEADER_MAX) return null;
@@ -126,7 +137,8 @@ const CLOSES = {
 const REFUSALS = new Set([4000, 4001, 4002, 4003, 4011]);
 
 /** What a close code means: { retry, text }. `opened`: whether the WebSocket was ever open. */
-export function explainClose(code, opened = true) {
+export function explainClose(code, opened = true, reason = '') {
+  if (code === 4001 && /^this (key|name)/.test(reason)) return { retry: false, text: `T${reason.slice(1)}.` }; // A7.1
   if (code === 1006 && !opened) return { retry: true, text: 'The server cannot be reached.' };
   const [retry, text] = CLOSES[code] ?? [true, 'The server ended the connection.'];
   return { retry, text };
@@ -145,7 +157,7 @@ function whyUnreachable(url, cause) {
 
 /** An address as people write it, such as `mles.example:8077`, with its scheme. Throws a TypeError if it is none. */
 function addressOf(text) {
-  const given = text.trim().replace(/^https:/i, 'wss:');
+  const given = text.replace(/^https:/i, 'wss:');
   const url = /^[^./?#][^/?#]*[.:]/.test(given) && !given.includes('://') ? `wss://${given}` : given;
   new URL(url, globalThis.location?.href);
   return url;
@@ -287,6 +299,7 @@ export class Client extends EventTarget {
   status = 'idle';
   live = false; // the history is over
   hasEntries = false; // the last server that has answered
+  rights; // 'read', 'write' or 'read+write': by the link, until a server with entries tells (A5.3)
   names = new Set(); // announced on the channel or named by an envelope, and the own one
   maxBytes = MESSAGE_MAX; // of a message, as far as is known
 
@@ -308,6 +321,8 @@ export class Client extends EventTarget {
   #finishing = null; // { promise, resolve, reject } of finish()
   #closes = 0; // close frames without an answer
   #taken = 0; // tries after 4002
+  #ownNames; // those that the key is bound to, if the link has told
+  #renames = 0; // since the server last let this client in
   #link = null; // the present connection
   #probe = null; // a second connection, which tests the present one
   #silence = SILENCE_MS;
@@ -315,17 +330,23 @@ export class Client extends EventTarget {
   #listening = null; // ends it
   #cancelRetry = () => {};
 
-  constructor(url, { name, channel, key = '', marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK } = {}) {
+  constructor(url, { marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK, ...given } = {}) {
     super();
+    const found = parseLink(String(url));
+    const { channel = found.channel, key = found.key } = given;
+    const isInvited = key !== '' && key === found.key;
+    this.#ownNames = isInvited && found.name !== '' ? namesOf(found.name) : [];
+    const name = this.#ownNames.length === 0 || this.#ownNames.includes(given.name) ? given.name ?? found.name : found.name;
     const fault = faultOf({ name, channel, key });
     if (fault !== '') throw new TypeError(fault);
     if (typeof WebSocket !== 'function') {
       throw new TypeError("There is no WebSocket here: give a class as the option `WebSocket`, such as that of the package 'ws'.");
     }
-    this.url = addressOf(String(url));
+    this.url = addressOf(found.address);
     this.name = name;
     this.channel = channel;
     this.key = key;
+    this.rights = isInvited && found.isReadOnly ? 'read' : 'read+write';
     this.#marked = marked ?? true;
     this.#proven = marked ?? false;
     this.#retryFirst = retryFirst;
@@ -605,7 +626,7 @@ export class Client extends EventTarget {
     this.#settle(link, code, clean);
     if (this.status === 'idle') return; // a listener has closed it
     if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
-    let { retry, text } = explainClose(code);
+    let { retry, text } = explainClose(code, true, reason);
     text = cause ?? text;
     if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
     if (link.closing && (this.#closes += 1) === CLOSES_MAX) {
@@ -615,6 +636,12 @@ export class Client extends EventTarget {
       this.#taken += 1;
       retry = true;
       text = 'The server still has the connection that was lost.';
+    } else if (code === 4002 && this.#ownNames.length > 0) {
+      this.name = this.#ownNames[(this.#ownNames.indexOf(this.name) + 1) % this.#ownNames.length];
+      this.names.add(this.name);
+      this.#renames = (this.#renames + 1) % this.#ownNames.length;
+      if (this.#renames > 0) return this.connect();
+      text = `This key is in use on ${this.#ownNames.length} other devices on this channel: close one of them.`;
     }
     if (!retry || !(this.#member || this.#retryFirst)) {
       if (this.#outgoing.unconfirmed.length > 0) this.#loseCount([]); // the user decides what is sent again
@@ -650,6 +677,7 @@ export class Client extends EventTarget {
     if (this.#link !== link) return; // a listener has closed it
     link.heard = this.#clock.now();
     this.#member = link.isAnswered = true;
+    this.#renames = 0;
     this.#endTest(link);
     if (this.#link !== link) return;
     const { token } = link;
@@ -754,12 +782,13 @@ export class Client extends EventTarget {
     this.#awaitLive(link);
   }
 
-  /** The second frame says how many messages the server has (E3.2), and whether the client may have missed some (E2.2). */
+  /** The second frame says how many messages the server has (E3.2), whether some may be missing (E2.2), and the rights (A5.3). */
   #resume(link, frame) {
-    const [{ accepted, at, gap }] = splitFrame(frame);
+    const [{ accepted, at, gap, rights }] = splitFrame(frame);
     const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
+    this.rights = rights === 'read' || rights === 'write' ? rights : 'read+write';
     this.#requeue(lost);
     link.awaitsCount = false;
     if (this.#link === link) this.#joined(link);

@@ -6,6 +6,7 @@
 import { Attachments } from './attachments.js';
 import { nameFault, readImage, writeImage, writeText } from './chat.js';
 import { load, notify, ring, showBell, store } from './device.js';
+import { Invitations, RIGHTS, explainKey, fragmentOf } from './invitations.js';
 import { Log, element } from './log.js';
 import { Client, explainClose, faultOf } from './mles.js';
 import { askServer, explainRefusal, missingText } from './server.js';
@@ -40,8 +41,10 @@ let toasting = 0;
 let saving = 0;
 let said = ''; // the last text that was sent
 let isComposing = false; // an input method has not finished a word
-let refusal = null; // the close code of the last one
-let needsKey = false; // as far as is known
+let invitation = null; // that of the client
+let refusal = {}; // the last one: its `code`, and the `field` of the form that can mend it
+let needsKey = false; // for this channel, as far as is known
+let hasKeys = false; // the server has a key for each person, and perhaps open channels
 let limits = null; // of the history, if the server has told them
 let asked = null; // pending while the server is asked for both
 
@@ -53,6 +56,7 @@ const log = new Log($('log'), {
   open: openImage,
   scrolled: showJump,
 });
+const invitations = new Invitations(PATH);
 const attachments = new Attachments($('attached'), $('preparing'), { removed: goOnWriting, refuse: hint });
 
 // --- Coming back after a reload ---
@@ -65,7 +69,8 @@ function save() {
   if (client === null || document.body.dataset.view !== 'chat') return true;
   const texts = (messages) => messages.map(({ data }) => data).filter((data) => typeof data === 'string');
   const { name, channel, key, unsent, unsure } = client;
-  const session = { name, channel, key, needsKey, read: returning ? log.save() : before, draft: '', unsent: [], unsure: [] };
+  const read = returning ? log.save() : before;
+  const session = { name, channel, key, invitation, needsKey, hasKeys, read, draft: '', unsent: [], unsure: [] };
   const written = { draft: say.value, unsent: texts(unsent), unsure: texts(unsure) };
   const isStored = store('sessionStorage', SESSION, { ...session, ...written });
   if (!isStored) store('sessionStorage', SESSION, session); // the texts are too long
@@ -73,10 +78,11 @@ function save() {
 }
 
 /** Goes on where the page was before it was loaded anew. Returns whether there is such a place. */
-function resume() {
+function resume({ channel, key }) {
+  if (key !== '' && key !== load('sessionStorage', SESSION)?.key) store('sessionStorage', SESSION, null); // a new invitation
   const session = load('sessionStorage', SESSION);
-  const { channel } = parseHash(location.hash);
   if (session === null || (channel !== '' && channel !== session.channel)) return false;
+  hasKeys = session.hasKeys === true;
   showKey(session.needsKey);
   $('channel-field').hidden = true;
   try {
@@ -84,7 +90,7 @@ function resume() {
   } catch {
     return false; // stored by another version
   }
-  fields.key.value = session.key;
+  if (invitation === null) fields.key.value = session.key;
   say.value = session.draft;
   grow();
   return true;
@@ -92,26 +98,34 @@ function resume() {
 
 // --- Joining and leaving ---
 
+const chosenChannel = () => tidy(fields.channel.value) || LOBBY;
+
 async function join() {
-  const [name, channel, key] = [tidy(fields.name.value), tidy(fields.channel.value) || LOBBY, fields.key.value];
-  const fault = nameFault(name) || faultOf({ name, channel, key });
+  const channel = chosenChannel();
+  const invited = invitations.find(channel);
+  const bound = invited?.name ?? '';
+  const [name, key] = [bound || tidy(fields.name.value), invited?.key ?? fields.key.value];
+  const fault = (bound === '' && nameFault(name)) || faultOf({ name, channel, key });
   if (fault !== '') return showForm(fault, fields.name);
   if (key === '') await (needsKey ? ask() : asked);
-  store('localStorage', NAME, name);
-  if (client?.name === name && client.channel === channel) { // goes on
+  if (bound === '') store('localStorage', NAME, name);
+  if (client?.channel === channel && (invitation?.name ?? '') === bound && (bound !== '' || client.name === name)) { // goes on
     client.key = key;
+    invitation = invited;
     return connect();
   }
   client?.close();
   if (client?.channel === channel) takeBack();
-  enter({ name, channel, key });
+  enter({ name, channel, key, invitation: invited });
 }
 
 /** Learns from the server whether it wants a key, and how much history it keeps. */
 function ask() {
   asked = askServer().then((server) => {
     limits = server ?? limits;
-    if (typeof server?.needsKey === 'boolean') showKey(server.needsKey);
+    if (typeof server?.needsKey !== 'boolean') return;
+    hasKeys = server.hasKeys;
+    showKey(server.needsKey && !hasKeys);
   });
   return asked;
 }
@@ -122,14 +136,25 @@ function connect() {
   else client.connect();
 }
 
-function showKey(isNeeded) {
+/** The form asks for a key unless there is an invitation, and for a name unless the invitation has one. */
+function showKey(isNeeded = needsKey) {
   needsKey = isNeeded;
-  $('key-field').hidden = !isNeeded;
-  if (isNeeded && document.activeElement === $('enter')) fields.key.focus();
+  const invited = invitations.find(chosenChannel());
+  $('key-field').hidden = invited !== null || !(needsKey || hasKeys);
+  $('key-label').textContent = hasKeys ? 'Key, if you have one' : 'Key of this server';
+  $('forget').hidden = invited === null;
+  if (invited?.name || fields.name.readOnly) fields.name.value = invited?.name || load('localStorage', NAME) || '';
+  fields.name.readOnly = Boolean(invited?.name);
+  const lead = invited === null ? 'Chat with everybody who has the same channel name.' : 'You are invited. Choose a channel.';
+  const naming = fields.name.readOnly ? 'Your invitation is for this name.' : 'Choose the name that others see.';
+  $('join-lead').textContent = $('channel-field').hidden ? naming : lead;
+  if (needsKey && invited === null && document.activeElement === $('enter')) fields.key.focus();
 }
 
-function enter({ name, channel, key, read = null, unsent = [], unsure = [] }, resumed = false) {
-  const made = new Client(HERE.href.replace(/^http/, 'ws'), { name, channel, key, marked: true, retryFirst: resumed });
+function enter({ name, channel, key, invitation: invited = null, read = null, unsent = [], unsure = [] }, resumed = false) {
+  const link = HERE.href.replace(/^http/, 'ws') + (invited === null ? '' : fragmentOf(invited));
+  const made = new Client(link, { name, channel, key, marked: true, retryFirst: resumed });
+  invitation = invited;
   client = made;
   fields.name.value = name;
   fields.channel.value = channel;
@@ -164,6 +189,7 @@ function enter({ name, channel, key, read = null, unsent = [], unsure = [] }, re
     log.live(returning);
     if (!returning) asked.then(() => client === made && limits !== null && log.above(missingText(kept, limits)));
     returning = true;
+    if (invitation !== null) invitations.keep(invitation, made);
     save();
   });
   on('sending', ({ message, moved }) => log.sent(message, moved));
@@ -183,7 +209,9 @@ function takeBack() {
   for (const frame of images) attachments.add(readImage(frame).file);
 }
 
-function leave() {
+/** `forgets`: the user wants to leave, and does not only follow a link to another channel. */
+function leave(forgets) {
+  if (forgets && invitation !== null) invitations.leave(invitation, client.channel);
   client.close(); // it stays, with what it could not send, for who comes back
   store('sessionStorage', SESSION, null);
   showStatus({ status: 'idle' });
@@ -200,8 +228,8 @@ function showForm(fault, field, whole = !$('channel-field').hidden) {
   $('channel-field').hidden = !whole;
   $('elsewhere').hidden = whole;
   $('other-name').hidden = true;
-  $('join-lead').textContent = whole ? 'Chat with everybody who has the same channel name.' : 'Choose the name that others see.';
   $('join-title').replaceChildren(...(whole ? ['Join a channel'] : ['Join ', element('bdi', '', shortName(fields.channel.value))]));
+  showKey();
   field.focus();
 }
 
@@ -216,11 +244,26 @@ function showChat() {
 
 // --- The state of the connection ---
 
-const ADVICE = {
-  4000: () => 'The server does not accept this name or channel. Correct it and join again.',
-  4001: () => (client.key === '' ? 'This server asks for a key. Whoever runs it can tell you.' : 'This key is wrong. Whoever runs the server can tell you the right one.'),
-  4002: () => `Somebody on this channel is called ${shortName(client.name)}. Choose another name, or close the other window.`,
-};
+/** What a close means for the user: { text, field, isUnknown }, as in invitations.js. `said` is the sentence of mles.js. */
+function advise(code, reason, said) {
+  if (code === 4000) return { text: 'The server does not accept this name or channel. Correct it and join again.', field: 'name' };
+  if (code === 4001) return explainKey({ reason, said, key: client.key, isInvited: invitation !== null, hasKeys });
+  if (code !== 4002 || invitation?.name) return { text: said };
+  return { text: `Somebody on this channel is called ${shortName(client.name)}. Choose another name, or close the other window.`, field: 'name' };
+}
+
+/** After 4001: the next try does not repeat the mistake. */
+function dropKey({ field, isUnknown }) {
+  if (invitation !== null) {
+    if (isUnknown) invitations.forget(invitation);
+    else if (field !== 'name') invitations.refuse(invitation, client.channel);
+    else if (invitation.name !== '') invitations.offer({ ...invitation, name: '' }); // the user may type the name
+  }
+  if (!isUnknown) return;
+  invitation = null;
+  client.key = ''; // a reload does not try it again
+  showKey(true);
+}
 
 function showStatus({ status, code, reason = '', text = '', retryIn }) {
   document.body.dataset.status = status;
@@ -228,6 +271,7 @@ function showStatus({ status, code, reason = '', text = '', retryIn }) {
   const ended = status === 'refused' || status === 'closed';
   const detail = code === undefined ? '' : `Close code ${code}${reason === '' ? '' : `: ${reason}`}`;
   const isChat = document.body.dataset.view === 'chat';
+  const advice = advise(code, reason, text);
   const words = { connecting: 'Connecting…', waiting: 'Disconnected', closed: 'Disconnected', refused: 'Disconnected' };
   $('status').replaceChildren(...(status === 'joined' ? [element('span', 'unseen', 'Connected as '), element('bdi', '', shortName(client.name))] : [words[status] ?? '']));
   $('enter').disabled = status === 'connecting';
@@ -237,7 +281,7 @@ function showStatus({ status, code, reason = '', text = '', retryIn }) {
     log.connecting();
     $('countdown').textContent = 'Connecting…';
   } else {
-    $('why').textContent = ADVICE[code]?.() ?? text;
+    $('why').textContent = advice.text;
     banner.title = detail;
     $('countdown').textContent = '';
     if (text === explainClose(1006, false).text) {
@@ -248,8 +292,12 @@ function showStatus({ status, code, reason = '', text = '', retryIn }) {
     }
   }
   banner.hidden = status === 'idle' || status === 'joined' || (status === 'connecting' && banner.hidden);
-  $('retry').hidden = code === 4001; // the same key would be refused again
-  $('retry').textContent = ended ? 'Try again' : 'Try now';
+  $('retry').hidden = code === 4001 && Boolean(advice.isUnknown || advice.field); // the same would be refused again
+  $('retry').textContent = code === 4001 ? 'Join again' : ended ? 'Try again' : 'Try now';
+  $('change').hidden = invitation !== null && advice.field === undefined;
+  $('change').textContent = invitation === null ? 'Change name or key' : `Change ${advice.field}`;
+  document.body.dataset.rights = client.rights;
+  $('rights').textContent = ended ? '' : RIGHTS[client.rights] ?? '';
   $('retry').classList.toggle('quiet', status === 'refused');
   $('change').classList.toggle('quiet', status !== 'refused');
   if (status === 'waiting') {
@@ -268,11 +316,8 @@ function showStatus({ status, code, reason = '', text = '', retryIn }) {
   if (status === 'joined') {
     showChat();
   } else if (ended) {
-    if (code === 4001) {
-      client.key = ''; // a reload does not try it again
-      showKey(true);
-    }
-    refusal = code;
+    if (code === 4001) dropKey(advice);
+    refusal = { code, field: advice.field };
     if (!isChat || !returning) showRefusal();
   }
   if (document.activeElement === document.body && document.body.dataset.view === 'chat') goOnWriting();
@@ -280,10 +325,10 @@ function showStatus({ status, code, reason = '', text = '', retryIn }) {
 
 /** Back to the form, with what the server said. */
 function showRefusal() {
-  const wrong = { 4000: fields.name, 4001: fields.key, 4002: fields.name }[refusal] ?? $('enter');
-  showForm($('why').textContent, wrong);
+  const wrong = fields[refusal.field] ?? $('enter');
+  showForm($('why').textContent, wrong, wrong === fields.channel || !$('channel-field').hidden);
   $('join-hint').title = banner.title;
-  $('other-name').hidden = refusal !== 4002;
+  $('other-name').hidden = refusal.code !== 4002 || wrong !== fields.name;
   $('other-name').replaceChildren('Join as ', element('bdi', '', nextName(client.name)));
   wrong.select?.();
 }
@@ -341,7 +386,9 @@ function showPeople() {
 async function copyLink() {
   try {
     await navigator.clipboard.writeText(HERE.href + hashOf(client.channel));
-    toast('Link copied. Whoever opens it can join.');
+    const isClosed = (hasKeys || invitation !== null) && (client.key !== '' || needsKey);
+    toast(isClosed ? 'Link copied, without your key. Others need an invitation of their own from whoever runs the server.'
+      : 'Link copied. Whoever opens it can join.');
   } catch {
     toast('The browser does not let this page copy. Copy the address from the address bar.');
   }
@@ -413,6 +460,7 @@ async function readClipboard() {
 }
 
 async function take(files) {
+  if (client.rights === 'read') return;
   hint('');
   if (files.length > 0 && await attachments.take([...files], client.maxBytes - IMAGE_FRAME)) goOnWriting();
 }
@@ -489,7 +537,14 @@ $('other-name').addEventListener('click', () => {
   fields.name.value = nextName(client.name);
   join();
 });
-$('leave').addEventListener('click', leave);
+$('forget').addEventListener('click', () => {
+  const invited = invitations.find(chosenChannel());
+  if (invited !== null) invitations.forget(invited); // another tab may have done it
+  store('sessionStorage', SESSION, null);
+  showForm('', fields.name);
+});
+fields.channel.addEventListener('input', () => showKey());
+$('leave').addEventListener('click', () => leave(true));
 $('change').addEventListener('click', () => {
   client.close();
   showRefusal();
@@ -538,19 +593,40 @@ document.addEventListener('visibilitychange', () => {
 });
 addEventListener('focus', seen);
 addEventListener('hashchange', () => {
-  const { channel, name } = parseHash(location.hash);
+  const link = readLink();
   if (document.body.dataset.view === 'chat') {
-    if (channel === '' || channel === client.channel) return;
-    leave();
+    const isHere = link.channel === '' || link.channel === client.channel;
+    if (isHere && (link.key === '' || link.key === client.key)) return history.replaceState(null, '', hashOf(client.channel));
+    leave(false);
   }
-  showLink(channel, name);
+  showLink(link);
 });
 
-function showLink(channel, name) {
+/** The link in the address. Its key leaves the address, which people copy and browsers remember. */
+function readLink() {
+  const link = parseHash(location.hash);
+  if (link.key !== '') {
+    invitations.offer(link);
+    history.replaceState(null, '', hashOf(link.channel));
+  }
+  return link;
+}
+
+function showLink({ channel: named, key, name }) {
+  const channel = named || invitations.channel;
   fields.channel.value = channel;
-  fields.name.value = name || fields.name.value || load('localStorage', NAME) || '';
+  showKey();
+  if (!fields.name.readOnly) fields.name.value = (key === '' && name) || fields.name.value || load('localStorage', NAME) || '';
   const next = channel === '' ? fields.channel : $('enter');
   showForm('', fields.name.value === '' ? fields.name : next, channel === '');
+}
+
+function begin() {
+  const link = readLink();
+  if (resume(link)) return;
+  showLink(link);
+  const display = invitations.findDisplay(chosenChannel());
+  if (display !== null) enter({ name: display.joinedAs, channel: display.channel, key: display.key, invitation: display }, true);
 }
 
 // --- Beginning ---
@@ -561,7 +637,4 @@ if (matchMedia(TOUCH).matches) say.enterKeyHint = 'enter';
 if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', interactive-widget=resizes-content'; // WebKit would warn
 showBell($('bell'));
 ask();
-if (!resume()) {
-  const { channel, name } = parseHash(location.hash);
-  showLink(channel, name);
-}
+begin();

@@ -100,10 +100,12 @@ test('names of programs', () => {
 });
 
 test('channel and name of a link', () => {
-  assert.deepEqual(parseHash('#channel=c%2B%2B%20%26%20co'), { channel: 'c++ & co', name: '' });
-  assert.deepEqual(parseHash('#name=bob&channel=a+b'), { channel: 'a+b', name: 'bob' });
-  assert.deepEqual(parseHash('#channel=%'), { channel: '%', name: '' });
-  assert.deepEqual(parseHash(''), { channel: '', name: '' });
+  const none = { channel: '', key: '', name: '', isReadOnly: false };
+  assert.deepEqual(parseHash('#channel=c%2B%2B%20%26%20co'), { ...none, channel: 'c++ & co' });
+  assert.deepEqual(parseHash('#name=bob&channel=a+b'), { ...none, channel: 'a+b', name: 'bob' });
+  assert.deepEqual(parseHash('#channel=%'), { ...none, channel: '%' });
+  assert.deepEqual(parseHash(''), none);
+  assert.deepEqual(parseHash('#key=k&name=e%CC%81&read'), { channel: '', key: 'k', name: 'e\u0301', isReadOnly: true });
   // Also if the link stands in a sentence.
   const marks = Array.from({ length: 95 }, (_, at) => `a${String.fromCharCode(32 + at)}b${String.fromCharCode(32 + at)}`.trim());
   for (const channel of ['c++ & #1', 'Kegelclub e.V.', 'a...', 'café?', '…', ...marks]) {

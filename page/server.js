@@ -19,6 +19,7 @@ export async function askServer() {
       status: answer.status,
       isMles: answer.ok && (await answer.text()).startsWith('ok\n'),
       needsKey: { required: true, none: false }[answer.headers.get('Mles-Key')],
+      hasKeys: answer.headers.get('Mles-Keys') === '1', // a key for each person, and perhaps open channels
       messages: limit('Mles-History-Messages'),
       bytes: limit('Mles-History-Bytes'),
     };

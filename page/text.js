@@ -2,6 +2,8 @@
 //
 // What is shown as text: messages, names, people, times, sizes and addresses. Needs no document.
 
+import { parseLink } from './mles.js';
+
 const NAME_MAX = 64; // characters of a name that are shown
 const PARTS_MAX = 200; // of one message
 const PEOPLE_MAX = 1000;
@@ -80,10 +82,10 @@ export function shortName(name) {
 /** Whether a name is that of a program: `user@host` (spec/chat.md), or one that `mles pub` has drawn. */
 export const isProgram = (name) => /^[^\s@]+@[^\s@]+$|^mles-[0-9a-f]{8}$/.test(name);
 
-/** The channel and the name of a link: `#channel=…&name=…`. */
+/** The parts of a link. A name that comes with a key stays as it is: the server compares bytes. */
 export function parseHash(hash) {
-  const found = new URLSearchParams(hash.slice(1).replaceAll('+', '%2B'));
-  return { channel: tidy(found.get('channel') ?? ''), name: tidy(found.get('name') ?? '') };
+  const { channel, key, name, isReadOnly } = parseLink(hash);
+  return { channel: tidy(channel), key, name: key === '' ? tidy(name) : name, isReadOnly };
 }
 
 /** Programs that find links in a text leave punctuation at their end out, and some take it for a style. */

@@ -32,6 +32,7 @@ pub(super) fn file(path: &str) -> Option<Response> {
         "/server.js" => (SCRIPT, read!("server.js")),
         "/log.js" => (SCRIPT, read!("log.js")),
         "/images.js" => (SCRIPT, read!("images.js")),
+        "/invitations.js" => (SCRIPT, read!("invitations.js")),
         "/text.js" => (SCRIPT, read!("text.js")),
         // Links to the files of the JavaScript package.
         "/mles.js" => (SCRIPT, read!("mles.js")),

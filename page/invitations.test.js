@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import test from 'node:test';
+
+import { Invitations, explainKey, fragmentOf } from './invitations.js';
+import { parseLink } from './mles.js';
+
+function storage() {
+  const items = new Map();
+  return { getItem: (key) => items.get(key) ?? null, setItem: (key, value) => items.set(key, value), removeItem: (key) => items.delete(key) };
+}
+
+const reload = () => new Invitations('');
+
+function newTab() {
+  window.sessionStorage = storage();
+  return reload();
+}
+
+function newBrowser() {
+  globalThis.window = { localStorage: storage() };
+  return newTab();
+}
+
+const invitation = (channel, key) => ({ channel, key, name: '', isReadOnly: false });
+
+function join(invitations, channel, key, rights = 'read+write') {
+  if (key !== undefined) invitations.offer(invitation(channel, key));
+  invitations.keep(invitations.find(channel), { channel, name: 'alice', rights });
+}
+
+test('an invitation outlasts a reload, and after a join the tab, until the user leaves', () => {
+  newBrowser().offer(invitation('garden', 'g'));
+  assert.equal(reload().find('garden').key, 'g');
+  join(reload(), 'garden');
+  const tomorrow = newTab();
+  assert.deepEqual([tomorrow.channel, tomorrow.find('garden').key], ['garden', 'g']);
+  tomorrow.leave(tomorrow.find('garden'), 'garden');
+  assert.equal(tomorrow.find('shed').key, 'g');
+  assert.equal(reload().find('garden'), null);
+});
+
+test('each channel has its own key, which a link replaces only when the server accepts it', () => {
+  const invitations = newBrowser();
+  join(invitations, 'garden', 'g');
+  join(invitations, 'books', 'b');
+  invitations.offer(invitation('garden', 'bad'));
+  assert.deepEqual(['garden', 'books'].map((channel) => invitations.find(channel).key), ['bad', 'b']);
+  invitations.forget(invitations.find('garden'));
+  assert.equal(reload().find('garden').key, 'g');
+  join(invitations, 'garden', 'new');
+  assert.equal(newTab().find('garden').key, 'new');
+});
+
+test('a key for many channels stays until it is forgotten', () => {
+  const invitations = newBrowser();
+  invitations.offer(invitation('', 'owner'));
+  join(invitations, 'garden');
+  invitations.leave(invitations.find('garden'), 'garden');
+  join(newTab(), 'books', 'b');
+  assert.deepEqual(['garden', 'books'].map((channel) => newTab().find(channel).key), ['owner', 'b']);
+  newTab().forget({ key: 'owner' });
+  assert.equal(newTab().find('garden').key, 'b');
+});
+
+test('a key that was refused on a channel is the last choice there', () => {
+  const invitations = newBrowser();
+  join(invitations, 'garden', 'g');
+  join(invitations, 'books', 'b');
+  invitations.refuse(invitations.find('shed'), 'shed');
+  assert.deepEqual(['shed', 'books'].map((channel) => invitations.find(channel).key), ['g', 'b']);
+});
+
+test('only a key that has joined and only reads joins without a person', () => {
+  const invitations = newBrowser();
+  join(invitations, 'garden', 'g');
+  invitations.offer({ ...invitation('news', 'n'), isReadOnly: true });
+  assert.deepEqual([invitations.findDisplay('garden'), invitations.findDisplay('news')], [null, null]);
+  join(invitations, 'news', undefined, 'read');
+  assert.equal(newTab().findDisplay('news').joinedAs, 'alice');
+  invitations.offer({ ...invitation('news', 'other'), isReadOnly: true });
+  assert.equal(invitations.findDisplay('news'), null);
+});
+
+test('invitations work without storage, and with rubbish in it', () => {
+  newBrowser();
+  window.localStorage.setItem('mles.invitations', '[null, 7, {"key": 1}]');
+  assert.equal(reload().find('garden'), null);
+  globalThis.window = {};
+  const invitations = reload();
+  join(invitations, 'garden', 'g');
+  assert.equal(invitations.find('garden').key, 'g');
+});
+
+test('a client gets key, name and rights unchanged', () => {
+  const given = { key: 'a+b&c#d', name: 'Zoë M', isReadOnly: true };
+  assert.deepEqual(parseLink(fragmentOf(given)), { address: '', channel: '', ...given });
+});
+
+test('A4.4, A6.1, A7.1: a refusal says what to do, and where', () => {
+  for (const [reason, text, field, isUnknown] of [
+    ['this name belongs to another key: …', /Choose another name/, 'name'],
+    ['this key is for another name: …', /Type the name/, 'name'],
+    ['this key is not for this channel: …', /Check the channel/, 'channel'],
+    ['this key has expired: …', /expired.*new invitation/],
+    ['this key may only read: …', /go on reading/],
+    ['this key may only write: …', /go on writing/],
+    ['this key is tired', /^said$/],
+    ['this key was withdrawn: …', /withdrawn.*new invitation/, undefined, true],
+    ['wrong key', /incomplete.*new invitation/, undefined, true],
+  ]) {
+    const found = explainKey({ reason, said: 'said', key: 'k', isInvited: true, hasKeys: true });
+    assert.match(found.text, text);
+    assert.deepEqual([found.field, found.isUnknown], [field, isUnknown], reason);
+  }
+});

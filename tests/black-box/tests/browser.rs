@@ -3,13 +3,14 @@
 
 mod conversation;
 mod images;
+mod invitations;
 mod joining;
 mod outages;
 mod proxy;
 mod reading;
 mod user;
 
-use self::{conversation::*, images::*, joining::*, outages::*, reading::*};
+use self::{conversation::*, images::*, invitations::*, joining::*, outages::*, reading::*};
 
 black_box::suite! {
     #![ignore = "needs chromium-driver: run by .ci/run"]
@@ -22,6 +23,12 @@ black_box::suite! {
     a_screenshot,
     a_key_that_is_asked_for,
     one_name_on_two_devices,
+    an_invited_friend,
+    an_invited_display,
+    an_invited_guest_is_put_out,
+    an_invited_name_on_two_devices,
+    an_invited_owner,
+    invitations_that_are_refused,
     below_a_path,
     who_comes_back,
     a_server_that_is_killed,

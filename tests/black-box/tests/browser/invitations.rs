@@ -1,0 +1,232 @@
+//! The page on a server with a file of keys: invitations, rights and refusals.
+
+use black_box::{Binary, Browser, Server, Tab, TempDir};
+
+use super::user::{JOINED, assert_clean, has, say};
+
+const GUEST: &str = "guest guestguestguestguestguest1 read+write example,shed\n";
+const OTHERS: &str = "owner ownerownerownerownerowner1 read+write * name=Alice M\n\
+    display displaydisplaydisplaydisp1 read example\n\
+    sensor sensorsensorsensorsensors1 write example name=sensor\n\
+    former formerformerformerformerf1 read+write example 2020-01-31\n\
+    public - read+write open\n";
+
+const AS_GUEST: &str = "#channel=example&key=guestguestguestguestguest1";
+const AS_OWNER: &str = "#key=ownerownerownerownerowner1&name=Alice%20M";
+const AS_DISPLAY: &str = "#channel=example&key=displaydisplaydisplaydisp1";
+
+/// A server with these keys, and the address of its page.
+struct House {
+    server: Server,
+    folder: TempDir,
+    page: String,
+}
+
+impl House {
+    fn start(binary: &Binary) -> Self {
+        let folder = TempDir::new();
+        let keys = folder.file("keys", format!("{GUEST}{OTHERS}"));
+        let server = Server::start(binary, &format!("RUST_LOG=info --keys {keys}"));
+        let page = format!("https://localhost:{}/", server.address().port());
+        Self {
+            server,
+            folder,
+            page,
+        }
+    }
+
+    /// Follows a link in the open page, or loads the page if none is open.
+    fn follow(&self, tab: &Tab, fragment: &str) {
+        tab.go(&format!("{}{fragment}", self.page));
+        tab.wait_for("!location.hash.includes('key=') && document.body.dataset.view === 'join'");
+    }
+
+    fn join(&self, tab: &Tab, fragment: &str, name: &str) {
+        self.follow(tab, fragment);
+        join_as(tab, name);
+        tab.wait_for(JOINED);
+    }
+
+    /// Loads the page as a browser does that was closed meanwhile.
+    fn restart(&self, tab: &Tab, fragment: &str) {
+        tab.go(&format!("{}healthz", self.page));
+        tab.run("sessionStorage.clear()");
+        tab.go(&format!("{}{fragment}", self.page));
+    }
+}
+
+/// Presses Join. An empty name leaves the field as it is.
+fn join_as(tab: &Tab, name: &str) {
+    if !name.is_empty() {
+        fill(tab, "name", name);
+    }
+    tab.click("#enter");
+}
+
+fn fill(tab: &Tab, id: &str, text: &str) {
+    tab.run(&format!("document.getElementById('{id}').value = ''"));
+    tab.type_into(&format!("#{id}"), text);
+}
+
+fn is_shown(id: &str) -> String {
+    format!("document.getElementById('{id}').checkVisibility()")
+}
+
+fn says(id: &str, text: &str) -> String {
+    let has_text = format!("document.getElementById('{id}').textContent.includes({text:?})");
+    format!("{has_text} && {}", is_shown(id))
+}
+
+/// Presses Copy link, which copies `link` and says `text`.
+fn copy_link(tab: &Tab, link: &str, text: &str) {
+    tab.run(
+        "Object.defineProperty(navigator, 'clipboard', { value: { writeText: async (text) => { window.copied = text; } } })",
+    );
+    tab.click("#link");
+    tab.wait_for(&says("toast", text));
+    tab.expect("window.copied", link);
+}
+
+/// A friend types a name and is in, comes back without the link, and passes no key on.
+pub(super) fn an_invited_friend(binary: &Binary) {
+    let (house, tab) = (House::start(binary), Browser::start().open());
+    house.follow(&tab, AS_GUEST);
+    tab.expect("location.hash", "#channel=example");
+    tab.reload();
+    tab.wait_for(&says("join-title", "Join example"));
+    tab.expect(&is_shown("key"), false);
+    tab.expect("document.body.dataset.status", "idle");
+    join_as(&tab, "bob");
+    tab.wait_for(JOINED);
+    say(&tab, "one");
+    let link = format!("{}#channel=example", house.page);
+    copy_link(&tab, &link, "need an invitation of their own");
+    tab.reload();
+    tab.wait_for(&format!("{JOINED} && {}", has("bob", "one")));
+    house.restart(&tab, "");
+    tab.wait_for(&says("join-title", "Join example"));
+    join_as(&tab, "");
+    tab.wait_for(&format!("{JOINED} && {}", has("bob", "one")));
+    // The key has a second channel.
+    tab.click("#leave");
+    fill(&tab, "channel", "shed\u{e007}");
+    tab.wait_for(JOINED);
+    tab.click("#leave");
+    tab.expect(
+        "JSON.stringify([localStorage, sessionStorage]).includes('guestguest')",
+        false,
+    );
+    // An open channel needs no key.
+    tab.reload();
+    tab.click("#elsewhere");
+    fill(&tab, "channel", "open\u{e007}");
+    tab.wait_for(JOINED);
+    let link = format!("{}#channel=open", house.page);
+    copy_link(&tab, &link, "Whoever opens it can join");
+    assert_clean(&tab, &[]);
+}
+
+/// The server's answer decides about the field for a message. A display comes back without a person.
+pub(super) fn an_invited_display(binary: &Binary) {
+    let (house, browser) = (House::start(binary), Browser::start());
+    let (display, sensor) = (browser.open(), browser.open());
+    house.join(&display, AS_DISPLAY, "hall");
+    display.wait_for(&says("rights", "but not write"));
+    display.expect(&is_shown("say"), false);
+    display.expect(&is_shown("attach"), false);
+    let link = "#channel=example&key=sensorsensorsensorsensors1&name=sensor&read";
+    house.join(&sensor, link, "");
+    sensor.wait_for(&says("rights", "do not see the messages"));
+    say(&sensor, "21 degrees");
+    display.wait_for(&has("sensor", "21 degrees"));
+    for fragment in ["#channel=example", AS_DISPLAY] {
+        house.restart(&display, fragment);
+        display.wait_for(&format!("{JOINED} && {}", has("sensor", "21 degrees")));
+        display.expect(&is_shown("say"), false);
+    }
+    assert_clean(&display, &[]);
+}
+
+/// The conversation and the draft stay, and the page does not try the key again.
+pub(super) fn an_invited_guest_is_put_out(binary: &Binary) {
+    let (house, tab) = (House::start(binary), Browser::start().open());
+    house.join(&tab, AS_GUEST, "bob");
+    say(&tab, "one");
+    tab.wait_for("document.querySelector('.message.own time')");
+    tab.type_into("#say", "half a tho");
+    house.folder.replace("keys", OTHERS);
+    tab.wait_for(&says("why", "This invitation was withdrawn. Ask"));
+    tab.expect(&has("bob", "one"), true);
+    tab.expect("document.getElementById('say').value", "half a tho");
+    tab.expect(&is_shown("retry"), false);
+    tab.reload();
+    tab.wait_for(&says("join-hint", "needs an invitation"));
+    house.join(&tab, &format!("{AS_OWNER}&channel=example"), "");
+    tab.expect("document.getElementById('say').value", "half a tho");
+    assert_clean(&tab, &[]);
+    let log = house.server.stop().stderr;
+    assert!(!log.iter().any(|it| it.ends_with("(4001)")), "{log:#?}");
+}
+
+pub(super) fn an_invited_name_on_two_devices(binary: &Binary) {
+    let (house, browser) = (House::start(binary), Browser::start());
+    let (laptop, phone) = (browser.open(), browser.open());
+    let link = format!("{AS_OWNER}&channel=example");
+    house.join(&laptop, &link, "");
+    house.follow(&phone, &link);
+    phone.expect("document.getElementById('name').value", "Alice M");
+    phone.expect("document.getElementById('name').readOnly", true);
+    join_as(&phone, "");
+    phone.wait_for(JOINED);
+    say(&phone, "on the phone");
+    laptop.wait_for(&has("Alice M-2", "on the phone"));
+    phone.reload();
+    phone.wait_for(&format!("{JOINED} && {}", says("status", "Alice M-2")));
+    assert_clean(&phone, &[]);
+}
+
+/// A link for all channels asks for one. Its key outlasts Leave and another invitation.
+pub(super) fn an_invited_owner(binary: &Binary) {
+    let (house, tab) = (House::start(binary), Browser::start().open());
+    house.follow(&tab, AS_OWNER);
+    tab.expect("document.activeElement.id", "channel");
+    fill(&tab, "channel", "attic\u{e007}");
+    tab.wait_for(JOINED);
+    tab.click("#leave");
+    house.join(&tab, AS_GUEST, "bob");
+    house.restart(&tab, "#channel=cellar");
+    join_as(&tab, "");
+    tab.wait_for(&format!("{JOINED} && {}", says("status", "Alice M")));
+    house.follow(&tab, "#channel=example");
+    join_as(&tab, "");
+    tab.wait_for(&format!("{JOINED} && {}", says("status", "bob")));
+    house.follow(&tab, "#channel=cellar");
+    tab.click("#forget");
+    tab.expect("JSON.stringify(localStorage).includes('ownerowner')", false);
+    assert_clean(&tab, &[]);
+}
+
+/// Each refusal says what to do, and leads to the field that can mend it.
+pub(super) fn invitations_that_are_refused(binary: &Binary) {
+    let (house, tab) = (House::start(binary), Browser::start().open());
+    let (elsewhere, renamed) = (
+        AS_GUEST.replace("example", "attic"),
+        format!("{}&channel=example", AS_OWNER.replace("Alice", "Eve")),
+    );
+    let expired = "#channel=example&key=formerformerformerformerf1";
+    for (link, name, text, focus) in [
+        ("#channel=example&key=cut", "bob", "is incomplete", "enter"),
+        (expired, "bob", "has expired", "enter"),
+        (&elsewhere, "bob", "not for this channel", "channel"),
+        (AS_GUEST, "Alice M", "belongs to somebody else", "name"),
+        (&renamed, "", "is for another name", "name"),
+    ] {
+        house.follow(&tab, link);
+        join_as(&tab, name);
+        tab.wait_for(&says("join-hint", text));
+        tab.expect("document.activeElement.id", focus);
+    }
+    join_as(&tab, "Alice M");
+    tab.wait_for(JOINED);
+    assert_clean(&tab, &[]);
+}

@@ -248,7 +248,12 @@ impl Availability {
 /// Responds to a request. `availability` affects upgrades, and `/healthz` during shutdown; a full server is healthy.
 #[must_use]
 pub fn respond(head: &Head<'_>, availability: Availability, health: &Health) -> Answer {
-    built_in(head, head.path(), availability, health).answer(head.method != "HEAD")
+    // The page is at `/mles/` with and without a web site, so that invitations stay valid.
+    let below = head.path().strip_prefix("/mles");
+    let path = below
+        .filter(|path| path.starts_with('/'))
+        .unwrap_or(head.path());
+    built_in(head, path, availability, health).answer(head.method != "HEAD")
 }
 
 /// What a server without any site responds, as if the request was for this path: 101, the page of channels, `/healthz`, or

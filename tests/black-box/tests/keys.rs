@@ -95,6 +95,19 @@ fn five_people(binary: &Binary) {
         "thermometer --channel garden --write",
     ];
     let links = links.map(|options| host.invite(options));
+    let path = links[1]
+        .split('#')
+        .next()
+        .unwrap()
+        .splitn(4, '/')
+        .last()
+        .unwrap();
+    assert!(
+        host.server
+            .get(&format!("/{path}"))
+            .text()
+            .contains("app.js")
+    );
     let [mut owner, mut guest, hall] = [0, 1, 2].map(|index| host.talk(&links[index]));
     owner.screen().wait_for("You are Zoë on garden");
     host.talk(&links[0])

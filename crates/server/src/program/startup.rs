@@ -18,7 +18,7 @@ use mles_connection::http::Health;
 use mles_sansio::Seed;
 
 use crate::Node;
-use crate::config::{self, CommandConfig, Config, Exit};
+use crate::config::{self, CommandConfig, Config, Exit, KeySource};
 use crate::keys::WatchedKeys;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
@@ -200,14 +200,17 @@ impl Startup {
             fingerprint: fingerprint.as_deref(),
             // The log of a service is read by other users.
             known_here: io::stdout().is_terminal() && self.certificates.is_known_here(),
-            key: self.config.has_keys(),
+            key: self.config.key != KeySource::None,
             // A site may have its own page at the root.
             page: match self.config.web.root {
                 Some(_) => "/mles/",
                 None => "/",
             },
         };
-        let text = banner.text(started_as);
+        let mut text = banner.text(started_as);
+        if self.config.keys.is_some() {
+            text.insert_str(0, "Invitations  mles invite WHO --channel NAME, with --keys or --config as here, prints a link with a key.\n");
+        }
         #[cfg(feature = "echo")]
         let text = format!("{}\n{text}", crate::echo::WARNING);
         text

@@ -27,7 +27,7 @@ impl House {
         let folder = TempDir::new();
         let keys = folder.file("keys", format!("{GUEST}{OTHERS}"));
         let server = Server::start(binary, &format!("RUST_LOG=info --keys {keys}"));
-        let page = format!("https://localhost:{}/", server.address().port());
+        let page = format!("https://localhost:{}/mles/", server.address().port());
         Self {
             server,
             folder,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Derives every expected value of the vectors from the clauses of ../client.md, ../peering.md and ../entries.md.
+"""Derives every expected value of the vectors from the clauses of the specification.
 
     python3 derive.py           rewrites what is expected in every file
     python3 derive.py --check   changes nothing; fails if a value, an id, a clause or the form of a file is not right
@@ -14,6 +14,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+from models.access import expect_access  # noqa: E402
 from models.cases import expect_handshake, expect_merging, expect_paths  # noqa: E402
 from models.chat import expect_chat  # noqa: E402
 from models.entries import expect_entries, worked_session_faults  # noqa: E402
@@ -26,7 +27,7 @@ from models.traces import expect_trace  # noqa: E402
 HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
-             chat=expect_chat, entries=expect_entries)
+             chat=expect_chat, entries=expect_entries, access=expect_access)
 
 
 def lines(values):
@@ -41,7 +42,8 @@ def written(trace):
 
 class Check:
     def __init__(self):
-        text = "".join((HERE.parent / name).read_text() for name in ("client.md", "peering.md", "entries.md"))
+        pages = ("client.md", "peering.md", "entries.md", "access.md")
+        text = "".join((HERE.parent / name).read_text() for name in pages)
         self.clauses = set(re.findall(r"^\*\*([A-Z]\d+\.\d+)\*\*", text, re.M))
         self.schema = json.loads((HERE / "schema.json").read_text())
         self.wrong, self.seen = [], set()

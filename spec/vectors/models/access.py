@@ -1,0 +1,60 @@
+"""Which rules apply to a header, and why none does: ../../access.md."""
+import re
+from typing import Any
+
+from .headers import siphash24
+
+Json = dict[str, Any]
+REFUSED: Json = {"code": 4001, "reason": None}
+
+
+def owner_of(uid: str, rules: list[Json]) -> str | None:
+    """Section 1"""
+    names: list[str] = [rule["name"] for rule in rules if "name" in rule]
+    if uid in names:
+        return uid
+    return next((name for name in names for digit in "23456789" if uid == f"{name}-{digit}"), None)
+
+
+def failures(rule: Json, key: str | None, given: Json) -> set[str]:
+    """The conditions of A4.2 that a rule does not meet."""
+    channel, rules = given["channel"], given["rules"]
+    owner = owner_of(given["uid"], rules)
+    own_names = [other["name"] for other in rules if "name" in other and other["key"] == key]
+    met = {
+        "key": rule["key"] in (None, key),
+        "channel": channel in rule.get("channels", []) or any(map(channel.startswith, rule.get("prefixes", []))),
+        "end": "end" not in rule or given["time"] < rule["end"],
+        "uid": owner == rule["name"] if "name" in rule else owner is None or owner in own_names,  # A4.3
+    }
+    return {condition for condition, holds in met.items() if not holds}
+
+
+def reason(key: str | None, given: Json) -> str | None:
+    """A4.4"""
+    if any("name" not in rule and failures(rule, key, given) == {"uid"} for rule in given["rules"]):
+        return "this name belongs to another key"
+    if key is None:
+        return None
+    own = [failures(rule, key, given) for rule in given["rules"] if rule["key"] == key]
+    if {"end"} in own or all("end" in failed for failed in own):
+        return "this key has expired"
+    if any(not failed & {"channel", "end"} for failed in own):
+        return "this key is for another name"
+    return "this key is not for this channel"
+
+
+def expect_access(case: Json) -> Json:
+    given = case["input"]
+    key, auth = None, given["auth"]
+    if auth is not None:  # A4.1
+        if not re.fullmatch("[0-9a-fA-F]{1,16}", auth):
+            return REFUSED
+        keys = {rule["key"] or "" for rule in given["rules"]} | {""}
+        fitting = [it for it in keys if siphash24((given["uid"] + given["channel"] + it).encode()) == int(auth, 16)]
+        if not fitting:
+            return REFUSED
+        key = fitting[0] or None
+    applying = [rule for rule in given["rules"] if not failures(rule, key, given)]
+    rights = sorted({right for rule in applying for right in rule["rights"]})  # A4.2
+    return {"rights": rights} if rights else REFUSED | {"reason": reason(key, given)}

@@ -63,9 +63,10 @@ impl Node {
     /// It never fails. A client's errors are not the caller's. A caller that breaks the contract
     /// gets a [`Breach`](crate::Notice::Breach), and a panic if debug assertions are on.
     ///
-    /// The work per event is bounded: one pass over the history of a channel, [`BATCH`] timers, and
-    /// [`BATCH`] evictions. Remaining work is due at once, as a timeout. Only `Shutdown`, a change
-    /// of the node id (S1.4) and the end of a session's rule (A6.1) visit every connection.
+    /// The work per event is bounded: one pass over the history of a channel, and [`BATCH`] each of
+    /// timers, evictions and headers that wait (A4.5). Remaining work is due at once, as a timeout.
+    /// Only `Shutdown`, a change of the node id (S1.4) and the end of a session's rule (A6.1) visit
+    /// every connection.
     pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
         self.begin_event(now);
         let cx = &mut self.cx;

@@ -127,6 +127,10 @@ impl Rules {
         Err(Refusal { denial, who })
     }
 
+    pub(crate) fn has_key(&self, key: &Key) -> bool {
+        !self.with_key(Some(key)).is_empty()
+    }
+
     fn with_key(&self, key: Option<&Key>) -> Range<usize> {
         let key = bytes(key);
         let start = self

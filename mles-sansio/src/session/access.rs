@@ -8,6 +8,7 @@ use core::time::Duration;
 
 use super::{Conn, Effect, Joiner, Session, Sessions};
 use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
+use crate::api::limits::BATCH;
 use crate::api::{Closing, ConnId, Instant, Key, Name, Timer, Violation};
 use crate::context::Context;
 use crate::wire::auth::Auth;
@@ -22,6 +23,8 @@ pub(super) struct Access {
     pub(super) queue: VecDeque<ConnId>,
     /// When the time is over that the checks so far were given (A4.5).
     pub(super) busy_until: Instant,
+    /// How many headers the current event has taken from the queue.
+    pub(super) checks: usize,
 }
 
 /// What a session has been admitted with.
@@ -58,7 +61,8 @@ impl Sessions {
         self.conns.insert(conn, state);
     }
 
-    /// Checks headers from the queue, until one may join or their share of the time is used up.
+    /// Checks headers from the queue, until one may join, their share of the time is used up, or
+    /// the event has reached its limit on work.
     pub(crate) fn check_next(&mut self, cx: &mut Context) -> Option<Effect> {
         while let Some(&conn) = self.access.queue.front() {
             let rules = self.access.rules.clone()?;
@@ -68,6 +72,11 @@ impl Sessions {
                 cx.out.timers.arm(at, Timer::Relief); // A4.5
                 return None;
             }
+            if self.access.checks >= BATCH || self.has_replayed_enough() {
+                cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                return None;
+            }
+            self.access.checks += 1;
             self.access.queue.pop_front();
             // A connection in the queue has this state until it ends.
             if let Some(Conn::AwaitCheck(waiting)) = self.conns.remove(&conn) {
@@ -131,7 +140,8 @@ impl Sessions {
             Conn::AwaitIncumbent(waiting) => &mut waiting.permit,
             Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => return None,
         };
-        // Without a permit, it came before the first rules, and may have sent messages.
+        let is_member = conn == member;
+        // Without a permit, it came before the first rules. A member may have sent messages since.
         let (key, had, who, has_sent) = match permit.as_deref() {
             Some(it) => (
                 it.key.clone(),
@@ -139,12 +149,10 @@ impl Sessions {
                 Some(it.grant.who.clone()),
                 it.has_sent,
             ),
-            None => (cx.config.key.clone(), Rights::ReadWrite, None, true),
+            None => (cx.config.key.clone(), Rights::ReadWrite, None, is_member),
         };
-        let is_member = conn == member;
         let denial = match rules.decide(key.as_ref(), &uid, channel, cx.now.unix) {
-            Err(refusal) if refusal.denial == Denial::UnknownKey => Denial::Withdrawn, // A6.1
-            Err(refusal) => refusal.denial,                                            // A6.1
+            Err(refusal) => refusal.denial, // A6.1
             Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
             Ok(grant) if is_member && has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
             Ok(grant) if is_member && !had.may_read() && grant.rights.may_read() => {
@@ -156,6 +164,10 @@ impl Sessions {
                 return None;
             }
         };
+        // A6.1
+        if key.is_some_and(|key| !rules.has_key(&key)) {
+            return self.deny(cx, conn, Denial::Withdrawn, who);
+        }
         self.deny(cx, conn, denial, who)
     }
 

@@ -137,6 +137,7 @@ impl Sessions {
     /// Renews the limit on work.
     pub(crate) fn begin_event(&mut self) {
         self.frames_replayed = 0;
+        self.access.checks = 0;
         self.replays_begun.clear();
     }
 

@@ -5,6 +5,7 @@
 //! them.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod access;
 mod backbone;
 mod bodies;
 mod bounded;

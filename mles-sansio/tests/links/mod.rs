@@ -7,7 +7,7 @@ mod channels;
 mod clocks;
 mod floods;
 mod frames;
-mod harness;
+pub(crate) mod harness;
 mod joiners;
 mod middle;
 mod tree;

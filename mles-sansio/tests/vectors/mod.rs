@@ -2,6 +2,7 @@
 //! failures reported together. The expected values come from `spec/vectors/derive.py`, which shares
 //! no code with this crate.
 
+mod access;
 mod cases;
 mod clients;
 mod entries;

@@ -1,5 +1,6 @@
 //! The cases. Most are data ([`files`]); those that need code have a module for each part of the specification.
 
+mod access;
 mod auth;
 pub mod basics;
 mod clients;
@@ -40,6 +41,7 @@ pub fn all() -> Vec<Case> {
         closing::cases(),
         peering::cases(),
         clients::cases(),
+        access::cases(),
     ]
     .concat();
     cases.sort_by_cached_key(|case| crate::clause::rank(case.clause_id()));

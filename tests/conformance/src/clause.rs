@@ -48,7 +48,8 @@ static CLAUSES: LazyLock<Vec<Clause>> = LazyLock::new(|| {
     let client = read("client.md", include_str!("../../../spec/client.md"));
     let peering = read("peering.md", include_str!("../../../spec/peering.md"));
     let entries = read("entries.md", include_str!("../../../spec/entries.md"));
-    client.chain(peering).chain(entries).collect()
+    let access = read("access.md", include_str!("../../../spec/access.md"));
+    client.chain(peering).chain(entries).chain(access).collect()
 });
 
 /// All clauses, in the order of the text.
@@ -116,6 +117,7 @@ mod tests {
             ("client.md", include_str!("../../../spec/client.md")),
             ("peering.md", include_str!("../../../spec/peering.md")),
             ("entries.md", include_str!("../../../spec/entries.md")),
+            ("access.md", include_str!("../../../spec/access.md")),
         ] {
             let ids = text
                 .lines()

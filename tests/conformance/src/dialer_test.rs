@@ -37,6 +37,8 @@ pub struct DialerTest {
     pub channel: String,
     /// The key of the server's clients, if it is to have one.
     pub key: Option<String>,
+    /// Whether the server is told the file of keys.
+    pub(crate) has_rules: bool,
 }
 
 impl DialerTest {
@@ -48,6 +50,7 @@ impl DialerTest {
             uids: Vec::new(),
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             key: None,
+            has_rules: false,
         }
     }
 
@@ -77,6 +80,9 @@ impl DialerTest {
             ("MLES_PEER_KEY", PEER_KEY),
             ("MLES_PEER_CA", &self.process.ca.display().to_string()),
         ];
+        let file = self.process.keys_file().display().to_string();
+        let keys = self.has_rules.then_some(("MLES_KEYS", &*file));
+        let variables = [&variables[..], keys.as_slice()].concat();
         self.process
             .start("server", &variables, self.key.as_deref(), Stdio::null())?;
         self.wait_for(address)?;

@@ -71,6 +71,11 @@ impl Process {
         }
     }
 
+    /// The file for the rules of a server.
+    pub(crate) fn keys_file(&self) -> PathBuf {
+        self.ca.with_extension("keys")
+    }
+
     /// Listens on this port, or on any for 0, and gives the URL for the process.
     pub(crate) fn listen(&mut self, who: String, port: u16) -> Judged<String> {
         let tcp =
@@ -98,7 +103,8 @@ impl Process {
             .stdin(stdin)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            .env_remove("MLES_KEY");
+            .env_remove("MLES_KEY")
+            .env_remove("MLES_KEYS");
         let mut told = format!("starts the {what} with");
         for (name, value) in variables
             .iter()
@@ -183,6 +189,7 @@ impl Drop for Process {
             let _ = child.wait();
         }
         let _ = std::fs::remove_file(&self.ca);
+        let _ = std::fs::remove_file(self.keys_file());
     }
 }
 

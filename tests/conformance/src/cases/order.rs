@@ -193,6 +193,12 @@ pub const STEPS: &[Step] = &[
         title: "Tell who asks the sender, time and id of each entry",
         cases: "E1.1 E1.2 E1.5 E1.3 E1.4 E3.1 E1 E3 E2",
     },
+    Step {
+        name: "access",
+        goal: Interoperable,
+        title: "Give each key its own rights",
+        cases: "A4 A5 A6",
+    },
 ];
 
 /// Where a case stands: the number of its step, and of its name in there. None if the table has no place for it.

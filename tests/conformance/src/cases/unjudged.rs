@@ -16,6 +16,14 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "A2.7",
         "a server that refuses to start cannot be connected to; it is for its operator to see",
     ),
+    (
+        "A4.5",
+        "a header that waits for its check looks like one that is slow on the network",
+    ),
+    (
+        "A7.1",
+        "how a client shows a reason to its user is each client's own affair",
+    ),
     ("E4.1", CLIENT_WITH_ENTRIES),
     ("E4.2", CLIENT_WITH_ENTRIES),
     ("E4.3", CLIENT_WITH_ENTRIES),

@@ -1,5 +1,6 @@
 //! Servers and clients that are wrong in one thing: mostly a proxy in front of one that is right.
 
+mod access;
 mod announcement;
 mod auth;
 mod bridges;

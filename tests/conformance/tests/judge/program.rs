@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
 use black_box::{Binary, SMOL, STD, TempDir};
+use mles_conformance::report::Status;
 use mles_conformance::{Case, Limits, Program, Subject, run_one};
 
 use crate::choice::{chosen, slice};
@@ -70,6 +71,14 @@ fn verdicts_on_dialers_are_right() {
     DIALERS.judge();
 }
 
+#[test]
+fn rules_are_judged_only_if_the_server_reads_them() {
+    let plain = run_wrong("has one key", "unset MLES_KEYS; RIGHT");
+    let case = &cases_that(|case| case.name == "A5.1/read-only")[0];
+    let verdict = run_one(&DIALERS.subject(STD, plain, CALM), case);
+    assert_eq!(verdict.status(), Status::Skip, "{:?}", verdict.result);
+}
+
 /// Whom a case is tried on.
 #[derive(Clone, Copy)]
 enum Whom {
@@ -92,7 +101,10 @@ impl Kind {
             trials.extend([SMOL, STD].map(|binary| (case.clone(), Whom::Right(binary))));
         }
         for case in slice(cases_that(self.is_about), |case| (case, lasts(case))) {
-            trials.extend(self.silent.map(|it| (case.clone(), Whom::Silent(it))));
+            // The silent dialers are right towards clients.
+            if case.clause().document != "access.md" {
+                trials.extend(self.silent.map(|it| (case.clone(), Whom::Silent(it))));
+            }
         }
         for (case, mutant) in slice(self.pairs(), |(case, _)| (case, lasts(case))) {
             trials.push((case, Whom::Mutant(mutant)));

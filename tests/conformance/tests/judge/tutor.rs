@@ -105,7 +105,7 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     let said = first("--first --except M1.2");
     said.exits(0).has("0 cases, 1 known failure").has(http);
     tester.refuses("--insecure --first=Z9", "--first=Z9: there is no such case");
-    tester.refuses("--insecure --first=99", "--first=99: there are 21 steps");
+    tester.refuses("--insecure --first=99", "--first=99: there are 22 steps");
 }
 
 /// A server that answers close frames with another code, as libraries do.

@@ -4,7 +4,8 @@
 use super::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
-    [choosing(), opening(), merging(), bridges::mutants()].concat()
+    let others = [bridges::mutants(), access::mutants()].concat();
+    [choosing(), opening(), merging(), others].concat()
 }
 
 /// Each trouble with a peer ends the server, and it is started again.

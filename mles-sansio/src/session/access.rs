@@ -89,6 +89,7 @@ impl Sessions {
         None
     }
 
+    /// Refuses a header before it can disturb an incumbent (A4.2).
     fn check_header(&mut self, cx: &mut Context, rules: &Rules, it: AwaitCheck) -> Option<Effect> {
         let AwaitCheck { mut joiner, auth } = it;
         let (conn, uid, channel) = (joiner.conn, &joiner.uid, &joiner.channel);
@@ -101,7 +102,7 @@ impl Sessions {
                 joiner.permit = Some(self.access.permit(key.cloned(), grant));
                 self.claim_uid(cx, joiner)
             }
-            Err(Refusal { denial, who }) => self.deny(cx, conn, denial, who), // A4.2
+            Err(Refusal { denial, who }) => self.deny(cx, conn, denial, who),
         }
     }
 
@@ -154,9 +155,10 @@ impl Sessions {
         let denial = match rules.decide(key.as_ref(), &uid, channel, cx.now.unix) {
             Err(refusal) => refusal.denial, // A6.1
             Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
-            Ok(grant) if is_member && has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
+            Ok(grant) if has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
+            // A6.2
             Ok(grant) if is_member && !had.may_read() && grant.rights.may_read() => {
-                return self.close(cx, conn, Closing::Restarting); // A6.2
+                return self.close(cx, conn, Closing::Restarting);
             }
             Ok(grant) => {
                 let renewed = permit.insert(self.access.permit(key, grant)); // A6.2

@@ -79,7 +79,7 @@ def expect_header(case):
 
 # ---- Auth: A1, A2 -------------------------------------------------------------------------------------
 
-def siphash24(data, k0=0, k1=0):
+def siphash24(data: bytes, k0: int = 0, k1: int = 0) -> int:
     """The value of SipHash-2-4: the number that the eight output bytes of its paper mean."""
     v0, v1 = k0 ^ 0x736F6D6570736575, k1 ^ 0x646F72616E646F6D
     v2, v3 = k0 ^ 0x6C7967656E657261, k1 ^ 0x7465646279746573

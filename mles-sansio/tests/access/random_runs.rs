@@ -340,7 +340,7 @@ fn run(seed: u64, reached: &mut BTreeSet<String>) {
     };
     let mut run = Run {
         world: world(None),
-        twin: (seed % 8 == 0).then(|| world(key("x7qd"))),
+        twin: seed.is_multiple_of(8).then(|| world(key("x7qd"))),
         rules: vec![rule("x7qd", Rights::ReadWrite)],
         is_slow: seed % 8 == 1,
         clients: BTreeMap::new(),

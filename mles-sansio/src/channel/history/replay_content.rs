@@ -33,6 +33,8 @@ impl History {
     ) -> ReplayContent {
         let mut evicted = evicted.peekable();
         let mut content = ReplayContent::default();
+        let entries = self.lists.iter().map(|list| list.len());
+        content.frames.reserve(entries.sum());
         let mut put = |record: &Record, is_evicted: bool| {
             if !is_omitted(record) {
                 content.frames.push(record.frame.clone()); // J2.2

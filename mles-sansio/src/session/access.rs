@@ -157,7 +157,7 @@ impl Sessions {
             Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
             Ok(grant) if has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
             // A6.2
-            Ok(grant) if is_member && !had.may_read() && grant.rights.may_read() => {
+            Ok(grant) if is_member && had != grant.rights && had != Rights::ReadWrite => {
                 return self.close(cx, conn, Closing::Restarting);
             }
             Ok(grant) => {

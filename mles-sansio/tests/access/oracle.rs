@@ -49,7 +49,7 @@ impl Claim {
         }
     }
 
-    /// A6.1, A6.2. Only a member comes back for the history: a newcomer has not had its replay.
+    /// A6.1, A6.2. Only a member comes back for a new right: a newcomer has not had its replay.
     pub(super) fn stay(
         &self,
         (rules, unix): (&[Rule], u64),
@@ -60,7 +60,9 @@ impl Claim {
             Err(denial) => denial,
             Ok(may) if had.read && !may.read => Denial::WriteOnly,
             Ok(may) if had.write && !may.write && has_sent => Denial::ReadOnly,
-            Ok(may) if is_member && may.read && !had.read => return Err(End::Restart),
+            Ok(may) if is_member && (may.read && !had.read || may.write && !had.write) => {
+                return Err(End::Restart);
+            }
             Ok(may) => return Ok(may),
         };
         let is_gone = self.has_unknown_key(rules);

@@ -63,7 +63,7 @@ pub(super) fn cases() -> Vec<Case> {
         ),
         case(
             "A6.2/gains",
-            "a session that gains the right to read is closed with 1012, and others stay",
+            "a session that gains a right is closed with 1012, and others stay",
             gains,
         ),
     ]
@@ -287,13 +287,14 @@ fn losses(server: &Guarded) -> Judged {
 
 fn gains(server: &Guarded) -> Judged {
     let (mut reader, mut guest) = (server.member("reader")?, server.member("guest")?);
-    let mut writer = server.member("writer")?;
+    let (mut writer, mut member) = (server.member("writer")?, server.member("member")?);
     server.change(&[
         ("writer KEY write", "writer KEY read+write"),
         ("reader KEY read", "reader KEY read+write"),
         ("guest KEY read+write", "guest KEY read"),
     ])?;
     writer.closed(1012)?;
-    reader.say("hi")?;
+    reader.closed(1012)?;
+    member.say("hi")?;
     guest.hears("hi")
 }

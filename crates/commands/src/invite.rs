@@ -30,9 +30,9 @@ pub(crate) fn run(mut invitation: Invitation) -> Result<ExitCode, String> {
     };
     let addition = addition(&invitation, &before)?;
     append(&invitation, &addition).map_err(|error| {
-        let advice = match error.kind() {
-            io::ErrorKind::PermissionDenied => "run this command with sudo",
-            _ => "nobody was invited",
+        let advice = match error.kind() == io::ErrorKind::PermissionDenied {
+            true => "run this command with sudo",
+            false => "nobody was invited",
         };
         format!("can't write to '{path}': {error}; {advice}")
     })?;

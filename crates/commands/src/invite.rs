@@ -22,49 +22,64 @@ pub(crate) fn run(mut invitation: Invitation) -> Result<ExitCode, String> {
     let Invitation {
         file, line, link, ..
     } = &invitation;
-    let (path, is_new) = (file.path.display(), !file.path.exists());
-    let before = if is_new {
-        Vec::new()
-    } else {
-        file.read(2 * keys::BYTES_MAX)?
+    let (path, existed) = (file.path.display(), file.path.exists());
+    let before = match existed {
+        true => file.read(2 * keys::BYTES_MAX)?,
+        false => Vec::new(),
     };
-    let addition = addition(&invitation, &before)?;
-    append(&invitation, &addition).map_err(|error| {
+    let (addition, list) = addition(&invitation, &before)?;
+    let written = append(&file.path, &addition).map_err(|error| {
         let advice = match error.kind() == io::ErrorKind::PermissionDenied {
             true => "run this command with sudo",
             false => "nobody was invited",
         };
         format!("can't write to '{path}': {error}; {advice}")
-    })?;
-    say(&format!("Added to '{path}': {}", line.explain(0)));
-    if is_new {
-        if give_to_service(&file.path).is_none() {
-            say(
-                "The file is new, and only you can read it. If the server runs as another user, let that user read it.",
-            );
-        }
-    } else {
+    });
+    let printed = written.and_then(|()| {
         // So that the link works as soon as it is printed.
         std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
-    }
-    let channel = if link.channel.is_none() {
-        " --channel NAME"
-    } else {
-        ""
-    };
-    say(&match line.0.rights {
-        Rights::Write => format!("To send: mles pub 'LINK'{channel} MESSAGE"),
-        Rights::Read | Rights::ReadWrite => {
-            format!(
-                "Whoever has the link can join, in a browser or with: mles talk 'LINK'{channel}"
-            )
-        }
+        let printed = writeln!(io::stdout(), "{}", link.reveal());
+        printed.map_err(|error| format!("can't write to stdout: {error}; nobody was invited"))
     });
-    let printed = writeln!(io::stdout(), "{}", link.reveal());
-    printed.map_err(|error| {
-        format!("can't write to stdout: {error}; delete the last line of '{path}'")
-    })?;
+    if let Err(error) = printed {
+        // The first error is reported.
+        drop(undo(&file.path, &addition, existed.then_some(&before)));
+        return Err(error);
+    }
+    say(&format!("Added to '{path}': {}", line.explain(0)));
+    let is_private = !existed && give_to_service(&file.path).is_none();
+    for note in notes(&invitation, &list, before.is_empty(), is_private) {
+        say(&note);
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// What the host has to know. `list` includes the new line.
+fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
+    let rule = &invitation.line.0;
+    let keys = list
+        .lines
+        .iter()
+        .filter(|(_, it)| it.0.who == rule.who)
+        .count();
+    let channel = match invitation.link.channel {
+        Some(_) => "",
+        None => " --channel NAME",
+    };
+    let notes = [
+        Some(match rule.rights {
+            Rights::Write => format!("To send: mles pub 'LINK'{channel} MESSAGE"),
+            Rights::Read | Rights::ReadWrite => format!(
+                "Whoever has the link can join, in a browser or with: mles talk 'LINK'{channel}"
+            ),
+        }),
+        (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
+        (keys > 1).then(|| format!("{} has {keys} lines now; the earlier ones stay valid.", rule.who)),
+        (invitation.is_default_address).then(|| "The link has the default address; --url or --config gives another one.".to_owned()),
+        is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
+        is_first.then(|| "Restart the server: until then it does not use this file.".to_owned()),
+    ];
+    notes.into_iter().flatten().collect()
 }
 
 /// 130 random bits.
@@ -75,8 +90,8 @@ fn new_key() -> Result<Option<Key>, String> {
     Ok(Key::new(&bytes.map(letter)))
 }
 
-/// What to append to the file, if the server will then find the line in it.
-fn addition(invitation: &Invitation, before: &[u8]) -> Result<String, String> {
+/// What to append to the file, if the server will then find the line in it, and the file with it.
+fn addition(invitation: &Invitation, before: &[u8]) -> Result<(String, KeyList), String> {
     let Invitation {
         file,
         line,
@@ -108,7 +123,9 @@ fn addition(invitation: &Invitation, before: &[u8]) -> Result<String, String> {
         ));
     }
     match parse(&after) {
-        Ok(list) if list.lines.len() == count + 1 && list.lines[count].1 == *line => Ok(addition),
+        Ok(list) if list.lines.len() == count + 1 && list.lines[count].1 == *line => {
+            Ok((addition, list))
+        }
         Ok(_) | Err(_) => Err(format!(
             "a line can't be added to '{}': save it in UTF-8, with a line feed after each line",
             file.path.display()
@@ -117,22 +134,25 @@ fn addition(invitation: &Invitation, before: &[u8]) -> Result<String, String> {
 }
 
 /// One write, so that the server never reads half a line. A new file in its place would have another owner.
-fn append(invitation: &Invitation, addition: &str) -> io::Result<()> {
+fn append(path: &Path, addition: &str) -> io::Result<()> {
     let mut options = OpenOptions::new();
-    let mut file = options
-        .append(true)
-        .create(true)
-        .mode(0o600)
-        .open(&invitation.file.path)?;
-    let length = file.metadata()?.len();
-    let written = file
-        .write_all(addition.as_bytes())
-        .and_then(|()| file.sync_all());
-    if written.is_err() {
-        // A part of the line may allow more than all of it. The first error is reported.
-        drop(file.set_len(length));
+    let mut file = options.append(true).create(true).mode(0o600).open(path)?;
+    file.write_all(addition.as_bytes())?;
+    file.sync_all()
+}
+
+/// Takes back what was appended, unless others have changed the file. A part of a line may allow more than all of it.
+fn undo(path: &Path, addition: &str, before: Option<&[u8]>) -> io::Result<()> {
+    let now = fs::read(path)?;
+    let added = now.strip_prefix(before.unwrap_or_default());
+    match before {
+        _ if !added.is_some_and(|added| addition.as_bytes().starts_with(added)) => Ok(()),
+        Some(before) => OpenOptions::new()
+            .write(true)
+            .open(path)?
+            .set_len(before.len() as u64),
+        None => fs::remove_file(path),
     }
-    written
 }
 
 /// Lets the packaged service read a new file among its settings.

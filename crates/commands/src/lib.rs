@@ -81,9 +81,7 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
     };
     let mut options = Options::new(name, &*config.channel);
     let (key, mut warnings) = config.key.read_with_warnings()?;
-    if config.link.key.is_some() {
-        warnings.push("the server does not know the link's key: copy all of the link, or ask for a new invitation".to_owned());
-    } else if key.is_none() && config.link.channel.is_some() {
+    if key.is_none() && config.link.channel.is_some() {
         warnings.push("if the link has &key=, put it in quotes: a shell cuts it at &".to_owned());
     }
     options.config.key = key;

@@ -9,6 +9,8 @@ use mles_client::blocking::Client;
 use mles_common::client::{Event, Options};
 use mles_common::io::thread;
 use mles_common::tls::client_trust::TrustHints;
+use mles_sansio::access::Denial;
+use mles_sansio::client::End;
 use mles_server::config::{CommandConfig, PublishInput, Task};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
@@ -54,8 +56,18 @@ impl Program {
             receiver,
         };
         // If the queue is gone, so is the program.
-        program.spawn(|client, events| {
-            while let Some((event, envelope)) = client.next_with_envelope() {
+        let is_invited = config.link.key.is_some();
+        program.spawn(move |client, events| {
+            while let Some((mut event, envelope)) = client.next_with_envelope() {
+                if let Event::Ended {
+                    end: End::Refused { code: 4001 },
+                    why,
+                } = &mut event
+                    && is_invited
+                    && !Denial::is_reason(why)
+                {
+                    *why = UNKNOWN_KEY.to_owned();
+                }
                 let _ = events.send(ProgramEvent::Client(event, envelope));
             }
         })?;
@@ -108,6 +120,9 @@ impl Program {
         ExitCode::from(3)
     }
 }
+
+const UNKNOWN_KEY: &str =
+    "this key is unknown to the server: copy all of the link, or ask for a new invitation (4001)";
 
 /// Time to leave the channel after an interruption.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -286,6 +286,19 @@ fn invite_keeps_the_file_whole(binary: &Binary) {
     let columns: Vec<_> = added.split_whitespace().collect();
     assert_eq!(columns, ["bob", key_of(&link), "read+write", "a"]);
 
+    let full = fs::File::create("/dev/full").unwrap().into();
+    let args = ["invite", "bob", "-c", "a", "--config", &config];
+    let ended = Tool::with_stdout(binary, &args, &[], full).wait();
+    ended.assert_error("nobody was invited");
+    assert_eq!(fs::read_to_string(&path).unwrap(), text);
+    for line in [link.clone(), format!("sub {link} {link}")] {
+        let error = run(binary, &line).stderr.concat();
+        assert!(
+            error.starts_with("error: ") && !error.contains(key_of(&link)),
+            "{error}"
+        );
+    }
+
     let utf16 = "# x\n".bytes().flat_map(|byte| [byte, 0]).collect();
     for (text, error) in [(b"a b\n".to_vec(), "line 1"), (utf16, "save it in UTF-8")] {
         dir.file("keys", &text);

@@ -213,16 +213,26 @@ fn matches(
 fn exit(error: &clap::Error, has_channel: bool) -> Exit {
     if error.use_stderr() {
         let known = wrong_word(error, has_channel).or_else(|| wrong_command(error));
-        return Exit::mistakes(&[known.unwrap_or_else(|| {
+        return Exit::mistakes(&[without_key(known.unwrap_or_else(|| {
             let text = error.render().to_string();
             one_line(&text) + "; --help lists the options"
-        })]);
+        }))]);
     }
     Exit {
         code: 0,
         stdout: error.render().to_string().trim_end().to_owned() + "\n",
         stderr: String::new(),
     }
+}
+
+/// A message without the keys of links that it repeats.
+fn without_key(message: String) -> String {
+    let mut parts = message.split("key=");
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |text, part| match text.ends_with(['#', '&']) {
+        true => text + "key=…" + part.trim_start_matches(|c| !matches!(c, '&' | '\'' | ' ')),
+        false => text + "key=" + part,
+    })
 }
 
 /// What is wrong with an unknown word, if it is a common mistake.
@@ -258,6 +268,9 @@ fn wrong_command(error: &clap::Error) -> Option<String> {
                 "unexpected argument '{word}' found: a value with spaces needs quotes; --help lists the options"
             ),
         });
+    }
+    if word.contains("://") {
+        return Some("an address needs a command: mles talk 'LINK', or pub or sub".to_owned());
     }
     let similar = match error.get(ContextKind::SuggestedSubcommand) {
         Some(ContextValue::Strings(similar)) => similar.last(),

@@ -228,8 +228,14 @@ impl CommandConfig {
         }
         let channel = linked.filter(|_| given.is_empty()).unwrap_or(given);
         if channel.is_empty() {
-            let mistake = "the channel is missing: add --channel NAME";
-            check.mistakes.push(mistake.to_owned());
+            let quotes = if link.key.is_some() {
+                ", and put the link in quotes"
+            } else {
+                ""
+            };
+            check.mistakes.push(format!(
+                "the channel is missing: add --channel NAME{quotes}"
+            ));
         }
         let name = name.as_deref().map(link::visible);
         let name = name.or_else(|| link.bound_name().map(str::to_owned));

@@ -29,6 +29,8 @@ pub struct Invitation {
     pub line: Line,
     /// For whoever is invited.
     pub link: Link,
+    /// Whether no option and no configuration file has told the address of the link.
+    pub is_default_address: bool,
 }
 
 /// Invite a person or a device. It adds a line with a new key to the server's file of keys, and
@@ -113,6 +115,7 @@ impl Invitation {
         let mistake = |line: String| Exit::mistakes(&[line]);
         let rule = given.rule(Timestamp::now()).map_err(mistake)?;
         let (config, config_file) = given.server(env)?;
+        let is_default_address = given.url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
                 "the server has no file of keys: add the line keys = \"keys\" to '{}', run this command again, and \
@@ -138,6 +141,7 @@ impl Invitation {
             shared_key: config.key.read().unwrap_or_default(),
             line: Line(rule),
             link,
+            is_default_address,
         }))
     }
 }

@@ -25,7 +25,12 @@ impl Line {
     /// # Errors
     /// What is wrong, and what to do.
     pub fn parse(line: &str) -> Result<Option<Self>, Mistake> {
-        let (line, _comment) = split_at_word(line, "#");
+        let (line, comment) = split_at_word(line, "#");
+        // Whoever writes this wants the key to stop working.
+        let start = line.trim_start_matches(is_blank);
+        if start.starts_with("//") || start.starts_with(';') {
+            return Ok(None);
+        }
         if line.contains('\0') {
             return Err("it has NUL bytes, as after a crash: restore the file");
         }
@@ -45,6 +50,12 @@ impl Line {
         if words.iter().any(|word| word.starts_with(QUOTES)) {
             return Err("a column is in quotes: leave them out, and write a space as %20");
         }
+        let is_joined_comment = |it: &&str| !it.starts_with(char::is_whitespace);
+        if comment.filter(is_joined_comment).is_some_and(has_date) {
+            return Err(
+                "a date follows #: write # in a channel's name as %23, or a space after the # of a comment",
+            );
+        }
         // A comma joins words: `garden, news`.
         let is_joined = |pair: &&[&str]| pair[0].ends_with(',') || pair[1].starts_with(',');
         let (channels, rest) = rest.split_at(1 + rest.windows(2).take_while(is_joined).count());
@@ -58,6 +69,16 @@ impl Line {
                 return Err("only name= may follow the date; a comment begins with #");
             }
             _ => return Err(AFTER_CHANNELS),
+        };
+        // Whoever ends a key appends the day to its line.
+        let last_word =
+            name.and_then(|it| it.trim_matches(is_blank).rsplit_once(char::is_whitespace));
+        let name = match last_word.filter(|(_, day)| rule.end.is_none() && is_date(day)) {
+            Some((name, day)) => {
+                rule.end = Some(parse_last_day(day)?);
+                Some(name)
+            }
+            None => name,
         };
         rule.name = name.map(parse_name).transpose()?;
         if rule.name.is_some() && rule.key.is_none() {
@@ -141,9 +162,16 @@ fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<&'a str>) {
 }
 
 pub(crate) fn parse_who(who: &str) -> Result<Name, Mistake> {
+    if is_generated_key(who) {
+        return Err("the first column looks like a key: who comes first, then the key");
+    }
     // It is a label of metrics, too.
     let is_odd = |c| is_blank(c) || matches!(c, '"' | '\\' | '#' | '=');
-    match !(1..=WHO_MAX).contains(&who.len()) || who.contains(is_odd) || who.starts_with(QUOTES) {
+    match !(1..=WHO_MAX).contains(&who.len())
+        || who.contains(is_odd)
+        || who.starts_with(QUOTES)
+        || who.starts_with([';', '/'])
+    {
         true => Err(
             "who must be one word of at most 64 bytes, such as aunt-mary, without quotes, \\, # and =",
         ),
@@ -155,7 +183,7 @@ fn parse_key(key: &str) -> Result<Option<Key>, Mistake> {
     match key {
         "-" => Ok(None),
         "–" | "—" | "−" => Err("the key is a dash: for no key, write the hyphen -"),
-        _ if key.contains('…') || key.ends_with("...") => {
+        _ if key == "KEY" || key.contains('…') || key.ends_with("...") => {
             Err("the key is an example from a manual: make one with mles invite")
         }
         _ if key.len() > KEY_MAX => Err("the key is longer than 256 bytes: choose a shorter one"),
@@ -183,8 +211,9 @@ fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
         if name.contains('*') {
             return Err("* may only end a channel's name: write a star in a name as %2A");
         }
-        if is_date(item) {
-            return Err("a date is among the channels: it follows them, without a comma");
+        let is_member = ["name=", "until="].map(|start| split_at_word(item, start).1.is_some());
+        if has_date(item) || is_member.contains(&true) {
+            return Err("a date or name= is among the channels: they follow them, without a comma");
         }
         Ok(match is_prefix {
             true => Channels::Prefix(decode(name)?),
@@ -200,8 +229,11 @@ fn parse_name(text: &str) -> Result<Name, Mistake> {
     let quoted = text
         .strip_prefix(QUOTES)
         .and_then(|it| it.strip_suffix(QUOTES));
-    if text.split_whitespace().any(is_date) {
-        return Err("the name has a date in it: put the date before name=");
+    if has_date(text) {
+        return Err("the name has a date in it: give one last day, in the form 2027-01-31");
+    }
+    if text.split_whitespace().any(is_generated_key) {
+        return Err("the name has a key in it: begin a new line for each key");
     }
     match quoted.unwrap_or(text) {
         "" => Err("name= is empty: give the name, or leave it out"),
@@ -237,6 +269,26 @@ fn is_date(text: &str) -> bool {
     form.eq(*b"0000-00-00")
 }
 
+/// Whether a word looks like a date in any form: `2027-1-31`, `31.1.2027`, `until=1/31/27`.
+fn has_date(text: &str) -> bool {
+    text.split(|c: char| c.is_whitespace() || c == '=')
+        .any(|word| {
+            let is_number = |part: &str| {
+                (1..=4).contains(&part.len()) && part.bytes().all(|it| it.is_ascii_digit())
+            };
+            let parts = word.split(DATE_SEPARATORS);
+            word.len() > "1.2.3".len() && parts.clone().count() == 3 && parts.clone().all(is_number)
+        })
+}
+
+/// Whether it has the form of the keys that `mles invite` makes.
+fn is_generated_key(word: &str) -> bool {
+    word.len() == 26
+        && word
+            .bytes()
+            .all(|it| matches!(it, b'a'..=b'z' | b'2'..=b'7'))
+}
+
 /// Clients send names in the composed form (`spec/chat.md`). Percent-encoded bytes stay as they are.
 fn decode(text: &str) -> Result<Name, Mistake> {
     let text: String = text.nfc().collect();
@@ -248,7 +300,7 @@ fn decode(text: &str) -> Result<Name, Mistake> {
 
 /// Percent-encodes what would have a meaning in a line.
 fn encode(name: &str, keeps_spaces: bool) -> String {
-    let has_date = name.split_whitespace().any(is_date);
+    let has_date = has_date(name);
     let is_composed = unicode_normalization::is_nfc(name);
     let (mut text, mut is_special) = (String::new(), false);
     for (at, c) in name.char_indices() {
@@ -256,7 +308,7 @@ fn encode(name: &str, keeps_spaces: bool) -> String {
             // It would combine with a hexadecimal digit.
             _ if is_special && is_combining_mark(c) => true,
             ' ' => !keeps_spaces || at == 0 || at + 1 == name.len(),
-            '-' => has_date,
+            _ if DATE_SEPARATORS.contains(&c) => has_date,
             ',' | '*' | '=' => !keeps_spaces,
             '%' | '#' | char::REPLACEMENT_CHARACTER => true,
             _ => is_blank(c) || at == 0 && QUOTES.contains(&c) || !is_composed && !c.is_ascii(),
@@ -276,6 +328,8 @@ const COLUMNS: Mistake = "a line needs four columns: who, key, rights and channe
 
 const AFTER_CHANNELS: Mistake = "only a last day and name= may follow the channels: separate channels with commas, \
      and write a space in a channel's name as %20";
+
+const DATE_SEPARATORS: [char; 3] = ['-', '.', '/'];
 
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 

@@ -194,10 +194,17 @@ fn changes(before: &ByWho<'_>, after: &ByWho<'_>) -> String {
         (!shown.is_empty()).then(|| format!("{verb} {}{more}", shown.join(", ")))
     };
     let has_changed = |who: &Name| before.get(who).is_some_and(|it| Some(it) != after.get(who));
+    let is_open = |of: &ByWho<'_>, who: &Name| {
+        of.get(who)
+            .is_some_and(|rules| rules.iter().any(|it| it.key.is_none()))
+    };
     let parts = [
         list("added", after, &|who| !before.contains_key(who)),
         list("changed", after, &has_changed),
         list("removed", before, &|who| !after.contains_key(who)),
+        list("now open to everybody:", after, &|who| {
+            is_open(after, who) && !is_open(before, who)
+        }),
     ];
     let parts: Vec<_> = parts.into_iter().flatten().collect();
     match parts.is_empty() {

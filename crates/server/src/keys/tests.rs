@@ -89,10 +89,7 @@ fn mistakes_name_the_line_and_the_remedy() {
         ("guest SECRET read ga*den", "%2A"),
         ("guest SECRET read 100%ff", "%25"),
         ("guest SECRET read garden, 2027-01-31", "without a comma"),
-        (
-            "guest SECRET read 2027-01-31",
-            "a date is among the channels",
-        ),
+        ("guest SECRET read 2027-01-31", "among the channels"),
         ("guest SECRET read garden 31.1.2027", "the form 2027-01-31"),
         (
             "guest SECRET read garden until=2027-01-31",
@@ -104,8 +101,28 @@ fn mistakes_name_the_line_and_the_remedy() {
             "only name= may follow the date",
         ),
         (
-            "guest SECRET read garden name=Bob 2027-01-31",
-            "put the date before",
+            "guest SECRET read garden name=Bob 2027-1-31",
+            "a date in it",
+        ),
+        (
+            "guest SECRET read garden name=Bob until=2027-01-31",
+            "a date in it",
+        ),
+        (
+            "guest SECRET read garden 2028-01-31 name=Bob 2027-01-31",
+            "one last day",
+        ),
+        ("guest SECRET read garden,31.1.2027", "without a comma"),
+        ("guest SECRET read garden,name=Bob", "without a comma"),
+        ("guest SECRET read garden #news 2027-01-31", "%23"),
+        ("guest KEY read garden", "from a manual"),
+        (
+            "p3vu7kq2fd5ysm6hxoa4rjwzbe guest read garden",
+            "who comes first",
+        ),
+        (
+            "a SECRET read a name=Ab p3vu7kq2fd5ysm6hxoa4rjwzbe read b",
+            "a new line",
         ),
         ("guest SECRET read garden name=", "name= is empty"),
         ("guest SECRET read garden name = Bob", "name= may follow"),
@@ -123,6 +140,15 @@ fn mistakes_name_the_line_and_the_remedy() {
             "{line}: {mistake}"
         );
     }
+}
+
+#[test]
+fn ways_to_end_a_key() {
+    let text =
+        "//a key read x\n ; b key read x\nc key read 1.2.3 name=C D  2027-01-31 # since 1.1.2026";
+    let expected =
+        "c: may only read on '1.2.3', as 'C D', until the end of 2027-01-31 (UTC): expired";
+    assert_eq!(explained(text, FEBRUARY), [expected]);
 }
 
 #[test]
@@ -207,7 +233,7 @@ fn reloading() {
 }
 
 fn names() -> impl Strategy<Value = String> {
-    let part = r#"[a*,%#=" \t\n\r'“é\u{301}\u{200b}\u{85}\u{feff}\u{fffd}]|name=|2027-01-31|%41"#;
+    let part = r#"[a*,%#=" \t\n\r'“é\u{301}\u{200b}\u{85}\u{feff}\u{fffd}]|name=|until=|2027-01-31|1\.2\.27|%41"#;
     proptest::collection::vec(part, 1..5).prop_map(|parts| parts.concat())
 }
 

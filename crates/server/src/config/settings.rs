@@ -68,12 +68,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// certificate by the name that a client asks for (SNI); the first one is the default. It reloads changed files
         /// within seconds, and at once on SIGHUP. Without a certificate it makes one for this machine, and accepts
         /// connections from this machine only.
-        "tls-cert": File(ANY), example: &["fullchain.pem"], summary: "Certificate chain, PEM";
+        "tls-cert": File(ANY), example: &["fullchain.pem"], summary: "Certificate chain, PEM; needs `tls-key`";
 
         /// Private key of the certificate in PEM format. Needs `tls-cert`. Several keys are in the order of their
         /// certificates.
-        "tls-key": File(ANY), example: &["privkey.pem"],
-            summary: "Private key of the certificate, PEM";
+        "tls-key": File(ANY), example: &["privkey.pem"];
 
         /// Name of this server in the DNS. The server gets a certificate for it from Let's Encrypt, renews it, and
         /// accepts connections on all addresses. It must be reachable from the Internet under this name, on port 443 or
@@ -97,7 +96,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// File with a key for each person or device, and what it may do on which channels. mles invite adds a line to
         /// it. The server reloads a changed file within seconds, and closes the sessions that it does not allow any
         /// more. The shared key stays valid beside it.
-        "keys": File(1), example: &["keys"], summary: "File with a key for each person";
+        "keys": File(1), example: &["keys"];
     }
     "Certificate authority" {
         /// Contact for the authority.

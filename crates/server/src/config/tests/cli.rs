@@ -71,7 +71,7 @@ fn help_mentions_every_option_and_fits_a_terminal() {
 fn brief_help() {
     let brief = print("-h");
     assert_eq!(print("help"), brief);
-    assert!(brief.lines().count() <= 28, "{brief}");
+    assert!(brief.lines().count() <= 26, "{brief}");
     for line in brief.lines() {
         assert!(line.len() <= 80, "too long: {line}");
     }

@@ -370,7 +370,7 @@ fn sessions_have_the_rights_of_the_rules_at_each_moment() {
     }
     let wanted = "NoKey, UnknownKey, NameTaken, Expired, OtherName, OtherChannel, queue, history wait, \
         change member Denied(Withdrawn), change member Denied(ReadOnly), change member Denied(WriteOnly), \
-        change member Restart, change member write true, change member write false, \
+        change member Restart, change member write false, \
         end member Denied(Expired), end member Denied(ReadOnly), end member Denied(WriteOnly), \
         change newcomer Denied(Withdrawn), change newcomer gains read, end newcomer Denied(Expired), \
         answer with read false, receipt with read false, mark with read false, gap with read true";

@@ -237,7 +237,8 @@ fn a_server_that_stays_away(client: &Binary) {
 
 /// One that stops after its first receipt.
 fn a_server_that_hangs(client: &Binary) {
-    let server = Server::start(client, "");
+    // Another thread might not have written the receipt when alice has her pong.
+    let server = Server::start(client, "--threads 1");
     let mut tool = start(client, "pub", &server.url(), "-l --timeout=5s");
     let mut alice = server.join("alice", "c");
     tool.write("one\n");

@@ -1,6 +1,6 @@
 //! The file of `--keys`: a line for each key, with its rights (`docs/keys.md`).
 //!
-//! Nothing here shows a key, or a column that may be a key in the wrong place.
+//! Mistakes and warnings show no column, because it may be a key in the wrong place.
 
 use mles_common::io::file::NamedFile;
 use mles_sansio::Key;

@@ -232,5 +232,5 @@ impl Session {
     }
 }
 
-/// How much time checks may take in advance. Messages wait for a part of that at most.
+/// Time for checks in a row, before other events get their turn.
 const BURST: Duration = Duration::from_millis(2);

@@ -145,8 +145,14 @@ fn read_file(file: &NamedFile) -> Result<(Option<Key>, Vec<String>), String> {
 /// Whether this is the beginning of a file for `--keys`. Its first line may be a comment that everybody knows.
 fn is_key_list(bytes: &[u8]) -> bool {
     let text = String::from_utf8_lossy(bare(bytes));
-    let is_rule = |line| Line::parse(line).is_ok_and(|line| line.is_some());
-    text.starts_with("# who ") || text.lines().any(is_rule)
+    let rule = |line| Line::parse(line).ok().flatten();
+    let mut lines = text.lines();
+    // A passphrase can look like a line with a key: "please do read this".
+    let is_open = lines
+        .next()
+        .and_then(rule)
+        .is_some_and(|line| line.0.key.is_none());
+    text.starts_with("# who ") || is_open || lines.any(|line| rule(line).is_some())
 }
 
 /// The key in a text, without its byte-order mark and one line end. The error completes "it …".
@@ -262,6 +268,14 @@ mod tests {
     }
 
     /// A2.8
+    #[test]
+    fn a_passphrase_is_not_taken_for_a_file_of_keys() {
+        assert!(!is_key_list(b"please do read this\n"));
+        for text in ["# who  key", "all - read news", "# friends\nbob key read a"] {
+            assert!(is_key_list(text.as_bytes()), "{text}");
+        }
+    }
+
     #[test]
     fn first_line_without_its_end() {
         let dir = TestDir::new();

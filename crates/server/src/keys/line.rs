@@ -244,7 +244,7 @@ fn parse_name(text: &str) -> Result<Name, Mistake> {
 /// The end of a last day such as `2027-01-31` in UTC, in microseconds since 1970.
 ///
 /// # Errors
-/// It has another form, or is no day of the calendar.
+/// It has another form, or is not a valid date.
 pub(crate) fn parse_last_day(text: &str) -> Result<u64, Mistake> {
     if !is_date(text) {
         return Err("the last day must have the form 2027-01-31");

@@ -54,7 +54,7 @@ fn envelopes() -> Vec<Mutant> {
             renames(|server, number, wires| format!("{server}.{}", number + 1 + wires.number))
         })
         .noticed_by("E1.5/origin-and-seq E1.6"),
-        mutant("counts anew for each session", || {
+        mutant("counts from 1 in each session", || {
             rewrites(|envelope, _| {
                 if is_receipt(envelope) {
                     envelope["at"] = json!(format!("000000000000.{}", envelope["accepted"]));

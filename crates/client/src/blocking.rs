@@ -80,6 +80,13 @@ impl Client {
         self.0.accepted()
     }
 
+    /// The same without those that a lost server may not have stored, until the next server has answered. So this number can
+    /// fall; see [`Options::resend_after_crash`].
+    #[must_use]
+    pub fn confirmed(&self) -> u64 {
+        self.0.confirmed()
+    }
+
     /// The indexes of messages that were omitted since the last call because they are too big for the server; see
     /// [`Options::leave_out_too_big`].
     #[must_use]

@@ -85,7 +85,7 @@ impl Options {
     }
 
     /// Whether to keep accepted messages for 10 s, and send them again if a server with entries has lost them in a crash.
-    /// Until the next server has answered, they do not count in `Client::accepted`. They take up to 32 MiB. Default: no.
+    /// They take up to 32 MiB. Default: yes.
     #[must_use]
     pub fn resend_after_crash(mut self, resend: bool) -> Self {
         self.resend = resend;
@@ -164,7 +164,7 @@ impl From<Inner> for Options {
             trust_error: None,
             rename: false,
             leave_out: false,
-            resend: false,
+            resend: true,
         }
     }
 }

@@ -46,7 +46,6 @@ impl Program {
             .rename_if_taken(
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
-            .resend_after_crash(matches!(config.task, Task::Pub(_)))
             .leave_out_too_big(!is_single);
         let client = Client::start(&config.url, options).map_err(|error| error.to_string())?;
         let (sender, receiver) = sync_channel(EVENT_QUEUE);
@@ -111,7 +110,7 @@ impl Program {
 
     /// The exit code after an interruption, if the client was given this many messages.
     pub(crate) fn interrupted_exit(&self, given: u64) -> ExitCode {
-        let what = match given.saturating_sub(self.client.accepted()) {
+        let what = match given.saturating_sub(self.client.confirmed()) {
             0 => return ExitCode::SUCCESS,
             1 => "message".to_owned(),
             messages => format!("{messages} messages"),

@@ -39,7 +39,7 @@ pub(crate) fn run(
     })?;
     loop {
         let event = program.next(publish.deadline());
-        let (given, accepted) = (lock(&source).given, client.accepted());
+        let (given, accepted) = (lock(&source).given, client.confirmed());
         match event {
             Some(ProgramEvent::Client(event, _)) => {
                 let mut source = lock(&source);

@@ -77,6 +77,7 @@ pub enum Event {
 #[derive(Clone, Debug)]
 pub struct Progress {
     accepted: Arc<AtomicU64>,
+    confirmed: Arc<AtomicU64>,
     ended: Arc<AtomicBool>,
     name: Arc<Mutex<Name>>,
     rights: Arc<Mutex<Rights>>,
@@ -89,6 +90,7 @@ impl Progress {
     fn new(config: &ClientConfig) -> Self {
         Self {
             accepted: Arc::default(),
+            confirmed: Arc::default(),
             ended: Arc::default(),
             name: Arc::new(Mutex::new(config.uid.clone())),
             rights: Arc::default(),
@@ -101,6 +103,12 @@ impl Progress {
     #[must_use]
     pub fn accepted(&self) -> u64 {
         self.accepted.load(Ordering::Relaxed)
+    }
+
+    /// The same without those that a lost server may not have stored. This number can fall.
+    #[must_use]
+    pub fn confirmed(&self) -> u64 {
+        self.confirmed.load(Ordering::Relaxed)
     }
 
     /// Whether the client has ended: it takes no more messages.

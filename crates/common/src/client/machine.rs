@@ -237,7 +237,10 @@ impl Machine {
     fn follow(&mut self, actions: Vec<(ClientAction, Option<Envelope>)>) {
         // Before the user can see an event that depends on it.
         let accepted = self.machine.accepted();
-        self.progress.accepted.store(accepted, Ordering::Relaxed);
+        self.progress.confirmed.store(accepted, Ordering::Relaxed);
+        self.progress
+            .accepted
+            .fetch_max(accepted, Ordering::Relaxed);
         *lock(&self.progress.rights) = self.machine.rights();
         let left_out = self.machine.take_left_out();
         if !left_out.is_empty() {

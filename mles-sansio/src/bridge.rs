@@ -46,6 +46,8 @@ pub(crate) struct Bridges {
     channels_created: u64,
     /// Channels whose use may have changed.
     rechecks: BTreeSet<GroupId>,
+    /// Channels with a message of a caller, until they are bridged (Q3.4).
+    wanted_once: BTreeSet<GroupId>,
     /// Position of a recheck of all channels.
     scan: Option<GroupId>,
 }
@@ -153,6 +155,13 @@ impl Bridges {
     pub(crate) fn recheck(&mut self, group: GroupId) {
         if !self.bridges.is_empty() {
             self.rechecks.insert(group);
+        }
+    }
+
+    /// Bridges a channel, as if a member had joined and left.
+    pub(crate) fn want_once(&mut self, group: GroupId) {
+        if !self.bridges.is_empty() {
+            self.wanted_once.insert(group);
         }
     }
 

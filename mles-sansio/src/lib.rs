@@ -145,6 +145,7 @@ pub mod client;
 mod context;
 mod node;
 pub mod peering;
+pub mod publish;
 mod session;
 mod wire;
 

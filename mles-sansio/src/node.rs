@@ -21,6 +21,7 @@ use crate::session::{Effect, Sessions};
 mod effects;
 pub(crate) mod history;
 mod invariants;
+mod publish;
 
 /// A Mles server without its sockets.
 ///

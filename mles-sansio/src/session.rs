@@ -22,6 +22,7 @@ mod keep_alive;
 mod lag;
 mod receipts;
 mod replay;
+mod watch;
 
 use access::{Access, AwaitCheck, Permit};
 use receipts::{EndedSenders, Numbering};
@@ -101,6 +102,9 @@ impl Sessions {
             (Input::Frame(_), Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
                 cx.out.report_breach(rule);
+            }
+            (Input::Frame(_), Conn::Joined(session)) if session.is_watcher => {
+                return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
             }
             (Input::Frame(frame), Conn::Joined(session)) => {
                 if let Some(Err(who)) = session.permit.as_mut().map(|it| it.use_write()) {
@@ -237,7 +241,9 @@ struct AwaitIncumbent {
 #[derive(Clone, Debug)]
 struct Session {
     group: GroupId,
+    /// Its key among the members of the channel. See [`Session::name`].
     uid: Name,
+    is_watcher: bool,
     /// When anything last arrived (K1.1).
     last_heard: Instant,
     /// Keep-alive pings sent since then.

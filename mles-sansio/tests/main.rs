@@ -25,6 +25,7 @@ mod model;
 mod net;
 mod network;
 mod properties;
+mod publish;
 mod random_events;
 mod rejoins;
 mod scenarios;

@@ -66,6 +66,8 @@ fn step() -> impl Strategy<Value = Step> {
         1 => (who(), bad_header())
             .prop_map(|(who, (text, code))| Step::BadHeader { who, text, code }),
         20 => (who(), frame()).prop_map(|(who, frame)| Step::Message { who, frame }),
+        5 => (0..4_u8, 0..3_u8, any::<bool>(), frame())
+            .prop_map(|(uid, channel, is_named, frame)| Step::Publish { uid, channel, is_named, frame }),
         2 => who().prop_map(|who| Step::OwnForm { who }),
         2 => who().prop_map(|who| Step::Input { who, input: Input::Heard }),
         3 => who().prop_map(|who| Step::Input { who, input: Input::Pong }),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Decision, Rules};
+use mles_sansio::publish::{Caller, Published, Rejection};
 use mles_sansio::{
     Action, Config, ConnId, Ending, Event, Frame, GroupId, Name, Now, Record, Role, Seed, Sent,
 };
@@ -72,6 +73,19 @@ impl Node {
     /// It admits everybody.
     pub fn set_rules(&mut self, _: Now, _: Arc<Rules>) -> Actions<'_> {
         Actions(self.actions.drain(..))
+    }
+
+    /// It has no channels to publish on.
+    pub fn publish(
+        &mut self,
+        _: Now,
+        _: &Caller,
+        _: Frame,
+    ) -> (Result<Published, Rejection>, Actions<'_>) {
+        (
+            Err(Rejection::ShuttingDown),
+            Actions(self.actions.drain(..)),
+        )
     }
 
     fn pass(&mut self, now: Now, event: Event) {

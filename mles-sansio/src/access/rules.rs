@@ -1,6 +1,6 @@
 //! Finds the key of a header, and the rules that apply to it (spec: A4).
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
@@ -16,6 +16,8 @@ pub struct Rules {
     rules: Vec<Rule>,
     /// Each key once, in the same order.
     keys: Vec<Key>,
+    /// The index of each key by its digest.
+    digests: BTreeMap<[u8; 32], usize>,
     /// Those that rules are bound to.
     names: BTreeSet<Name>,
     check_time: Duration,
@@ -42,6 +44,7 @@ impl Rules {
         }
         Self {
             rules,
+            digests: keys.iter().map(Key::digest).zip(0..).collect(),
             keys,
             names,
             check_time: Duration::from_nanos(steps * STEP_NANOS),
@@ -84,7 +87,7 @@ impl Rules {
         channel: &str,
         unix: u64,
     ) -> Result<Grant, Refusal> {
-        let own = key.map_or(&[][..], |key| &self.rules[self.with_key(Some(key))]);
+        let own = key.map_or(&[][..], |key| self.of_key(key));
         let open = &self.rules[self.with_key(None)];
         let owner = self.owner(uid);
         let is_free = owner.is_none() || own.iter().any(|rule| rule.name.as_ref() == owner);
@@ -127,8 +130,17 @@ impl Rules {
         Err(Refusal { denial, who })
     }
 
+    /// Finds a key that a client has sent as it is.
+    pub(crate) fn known_key(&self, key: &Key) -> Option<&Key> {
+        self.keys.get(*self.digests.get(&key.digest())?)
+    }
+
+    pub(crate) fn of_key(&self, key: &Key) -> &[Rule] {
+        &self.rules[self.with_key(Some(key))]
+    }
+
     pub(crate) fn has_key(&self, key: &Key) -> bool {
-        !self.with_key(Some(key)).is_empty()
+        !self.of_key(key).is_empty()
     }
 
     fn with_key(&self, key: Option<&Key>) -> Range<usize> {

@@ -20,6 +20,11 @@ impl Key {
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
+
+    /// Compare this in place of a key that a client has sent: the time that it takes tells nothing.
+    pub(crate) fn digest(&self) -> [u8; 32] {
+        hmac_sha256::Hash::hash(&self.0)
+    }
 }
 
 impl fmt::Debug for Key {

@@ -41,6 +41,11 @@ pub struct EntryId {
 }
 
 impl EntryId {
+    pub(crate) fn new(origin: super::NodeId, number: u64) -> Self {
+        let server = (origin.0 >> 80) as u64;
+        Self { server, number }
+    }
+
     /// Parses the written form.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
@@ -60,10 +65,7 @@ impl Entry {
     /// The id that clients see.
     #[must_use]
     pub fn id(&self) -> EntryId {
-        EntryId {
-            server: (self.origin.0 >> 80) as u64,
-            number: self.seq,
-        }
+        EntryId::new(self.origin, self.seq)
     }
 }
 

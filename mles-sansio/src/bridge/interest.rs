@@ -34,7 +34,12 @@ impl Bridges {
 
     pub(super) fn recheck_channel(&mut self, cx: &mut Context, group: GroupId, demand: Demand) {
         let channel = cx.channels.get(group);
-        let wanted = channel.is_some_and(|channel| !channel.members.is_empty() || demand.below);
+        let once = self.wanted_once.contains(&group);
+        if once && (demand.synced || channel.is_none()) {
+            self.wanted_once.remove(&group);
+            self.rechecks.insert(group); // That one starts the time until the channel is closed.
+        }
+        let wanted = channel.is_some_and(|it| !it.members.is_empty() || demand.below || once);
         let linger = cx.config.peering.linger;
         let most = cx.config.bridge_channels;
         for id in self.ids() {

@@ -13,12 +13,14 @@ use crate::{peering, session};
 
 /// Where a message came from. It is not sent back there.
 #[derive(Clone, Copy, Debug)]
-enum Sender {
+pub(super) enum Sender {
     Session(ConnId),
     /// The message is the announcement of this session.
     Joiner(ConnId),
     Link(ConnId),
     Bridge(BridgeId),
+    /// A client without a session.
+    Caller,
 }
 
 impl Node {
@@ -91,14 +93,18 @@ impl Node {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let group = self.cx.channels.get_or_create(&channel);
         let waits = !self.peering.links.is_synced(group); // W1.1
+        let is_watcher = joiner.is_watcher();
         self.sessions.join(&mut self.cx, group, joiner, waits);
         self.peering.links.join_upstream(&mut self.cx, group); // C1.1
-        let announcement = NewMessage {
-            uid: uid.clone(),
-            frame: header::announcement(&uid, &channel),
-            sent: None,
-        };
-        self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
+        // Q4.1
+        if !is_watcher {
+            let announcement = NewMessage {
+                uid: uid.clone(),
+                frame: header::announcement(&uid, &channel),
+                sent: None,
+            };
+            self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
+        }
         self.cx.out.emit(Action::Resume { conn, link: false });
         self.cx.out.notice(Notice::Joined { conn, uid, channel });
     }
@@ -120,12 +126,13 @@ impl Node {
     }
 
     /// Distributes an accepted message to everybody except its sender.
-    fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
+    pub(super) fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
         let (mut member, link, bridge) = match sender {
             Sender::Session(conn) | Sender::Joiner(conn) => (Some(conn), None, None),
             Sender::Link(conn) => (None, Some(conn), None),
             Sender::Bridge(bridge) => (None, None, Some(bridge)),
+            Sender::Caller => (None, None, None),
         };
         if let Some(record) = &accepted.record
             && accepted.members_with_token > 0
@@ -173,7 +180,7 @@ impl Node {
     /// its links, which know it by the former id, and dials again.
     ///
     /// This visits every connection and every channel, and costs the peer its link.
-    fn take_new_node_id(&mut self) {
+    pub(super) fn take_new_node_id(&mut self) {
         let cx = &mut self.cx;
         // The messages of waiting sessions are recognised by the former id (W1.4).
         self.sessions.end_all_waiting(cx);

@@ -48,6 +48,10 @@ impl Sessions {
         self.check_all(cx)
     }
 
+    pub(crate) fn rules(&self) -> Option<&Rules> {
+        self.access.rules.as_deref()
+    }
+
     /// Whether the end of a session's rule has come, so that [`check_all`](Self::check_all) is due.
     pub(crate) fn has_expired_grant(&self, unix: u64) -> bool {
         self.access.earliest_end.is_some_and(|end| end <= unix)
@@ -98,6 +102,9 @@ impl Sessions {
             Err(violation) => return self.close_for_violation(cx, conn, violation), // A4.1
         };
         match rules.decide(key, uid, channel, cx.now.unix) {
+            Ok(grant) if joiner.is_watcher() && !grant.rights.may_read() => {
+                self.deny(cx, conn, Denial::WriteOnly, Some(grant.who)) // Q4.1
+            }
             Ok(grant) => {
                 joiner.permit = Some(self.access.permit(key.cloned(), grant));
                 self.claim_uid(cx, joiner)
@@ -135,7 +142,7 @@ impl Sessions {
         member: ConnId,
     ) -> Option<Effect> {
         let session = self.session(member)?;
-        let (uid, channel) = (session.uid.clone(), &cx.channels.get(session.group)?.name);
+        let (uid, channel) = (session.name(), &cx.channels.get(session.group)?.name);
         let permit = match self.conns.get_mut(&conn)? {
             Conn::Joined(session) => &mut session.permit,
             Conn::AwaitIncumbent(waiting) => &mut waiting.permit,

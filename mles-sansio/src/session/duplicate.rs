@@ -11,7 +11,7 @@ impl Sessions {
         let conn = joiner.conn;
         let channel = cx.channels.by_name(&joiner.channel);
         let incumbent = channel.and_then(|channel| channel.members.get(&joiner.uid));
-        let Some(incumbent) = incumbent.copied() else {
+        let Some(incumbent) = incumbent.copied().filter(|_| !joiner.is_watcher()) else {
             return Some(Effect::Join(joiner));
         };
         let Some(session) = self.session_mut(incumbent) else {

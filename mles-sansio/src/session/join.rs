@@ -49,7 +49,8 @@ impl Sessions {
 
     /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream's history.
     pub(crate) fn join(&mut self, cx: &mut Context, group: GroupId, joiner: Joiner, waits: bool) {
-        let (conn, uid, extensions) = (joiner.conn, joiner.uid, joiner.extensions);
+        let (uid, is_watcher) = (joiner.member_key(), joiner.is_watcher());
+        let (conn, extensions) = (joiner.conn, joiner.extensions);
         let numbering = extensions.entries.as_ref().map(Numbering::new);
         let seq_at_join = cx.channels.update(group, |channel| {
             channel.members.insert(uid.clone(), conn);
@@ -65,6 +66,7 @@ impl Sessions {
         let mut session = Session {
             group,
             uid,
+            is_watcher,
             last_heard: cx.now.mono,
             unanswered_pings: 0,
             keep_alive_at,
@@ -120,7 +122,7 @@ impl Sessions {
         }
         cx.out.notice(Notice::Left {
             conn,
-            uid: session.uid.clone(),
+            uid: session.name(),
             channel: channel.clone(),
         });
         let Some(conn) = session.newcomer else {

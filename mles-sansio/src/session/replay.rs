@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
-use super::{Conn, DeliveryState, Session, Sessions};
+use super::{Conn, DeliveryState, Session, Sessions, watch};
 use crate::api::limits::REPLAY_BATCH;
 use crate::api::{Action, ConnId, Frame, GroupId, Record, Timer};
 use crate::channel::Form;
@@ -67,7 +67,12 @@ impl Sessions {
             }
         }
         let numbering = session.numbering.as_deref();
+        let watched = extensions.watch.zip(cx.channels.get(group));
+        let start = watched.and_then(|(last, it)| watch::replay_start(it, last, since.as_ref()));
         let form = |it: &Record| {
+            if start.is_some_and(|start| it.order() <= start) {
+                return Form::Omitted;
+            }
             // E2.1
             if since.as_ref().is_some_and(|since| since.covers(it.id())) {
                 return Form::Omitted;

@@ -2,7 +2,8 @@
 
 use alloc::string::String;
 
-use crate::api::{Frame, Key, Kind, Name, Violation};
+use crate::api::limits::NUMBER_MAX;
+use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
@@ -40,6 +41,8 @@ pub(crate) struct Extensions {
     /// The frame that marks the end of the replay (J2.7).
     pub(crate) mark: Option<Frame>,
     pub(crate) entries: Option<Request>,
+    /// It makes the session a watcher, whose replay has at most this many messages (Q4.1).
+    pub(crate) watch: Option<u64>,
 }
 
 /// Also returns the optional members.
@@ -53,9 +56,9 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
     // Unknown and reserved members are ignored (H1.6, H4.1).
     let names = [
-        "uid", "channel", "auth", "peer", "live", "entries", "since", "sent",
+        "uid", "channel", "auth", "peer", "live", "watch", "entries", "since", "sent",
     ];
-    let [uid, channel, auth, peer, live, entries @ ..] = json::members(text, names)?;
+    let [uid, channel, auth, peer, live, watch, entries @ ..] = json::members(text, names)?;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -75,6 +78,7 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     let extensions = Extensions {
         mark: live.and_then(Value::into_string).map(Frame::text),
         entries: Request::parse(entries),
+        watch: watch.and_then(Value::into_number),
     };
     Ok((header, extensions))
 }
@@ -110,6 +114,27 @@ pub fn compose(uid: &str, channel: &str, key: Option<&Key>) -> Frame {
     let auth = key.map(|key| alloc::format!("{:016x}", auth::hash(uid, channel, Some(key))));
     Frame::text(with_auth(uid, channel, auth.as_deref()))
 }
+
+/// The header of a watcher (Q4.1) that gets envelopes, at most `last` messages after the ids in
+/// `since`, and then [`WATCHER_MARK`]. `None` if it would be too long.
+#[must_use]
+pub fn compose_watcher(
+    uid: &str,
+    channel: &str,
+    key: Option<&Key>,
+    last: Option<u64>,
+    since: &[EntryId],
+) -> Option<Frame> {
+    let last = last.map_or(NUMBER_MAX - 1, |last| last.min(NUMBER_MAX - 1));
+    let since: String = since.iter().map(|id| alloc::format!("{id} ")).collect();
+    let members = alloc::format!(
+        r#""watch":{last},"live":"{WATCHER_MARK}","entries":"token","since":"{since}""#
+    );
+    with_members(&compose(uid, channel, key), &members)
+}
+
+/// The frame that ends the replay after [`compose_watcher`].
+pub const WATCHER_MARK: &str = "live";
 
 /// Adds members to a header. `None` if it would be too long.
 pub(crate) fn with_members(header: &Frame, members: &str) -> Option<Frame> {

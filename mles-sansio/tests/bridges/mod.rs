@@ -1,7 +1,7 @@
 //! Bridges to a server without peering, as scenarios (spec/peering.md, section "Bridges").
 
 mod catch_up;
-mod harness;
+pub(crate) mod harness;
 mod interest;
 mod messages;
 mod random_runs;

@@ -22,6 +22,8 @@ const SECOND: Micros = 1_000_000;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Model {
+    /// Those whose announcement a replay has left out (J2.9).
+    left_out: BTreeSet<Pair>,
     config: Config,
     pub(crate) mono: Micros,
     pub(crate) unix: Micros,
@@ -148,6 +150,17 @@ impl Model {
         if let Some(State::Member { pair, .. }) = self.sessions.get(&conn) {
             let pair = pair.clone();
             self.accept(conn, &pair, frame); // M1.1, L2.1
+        }
+    }
+
+    /// Q3.2, Q3.3
+    pub(crate) fn publish(&mut self, pair: &Pair, is_named: bool, frame: Frame) {
+        let is_known = self.is_announced(pair) || self.members().values().any(|it| it == pair);
+        let announcement = (is_named && !is_known).then(|| canonical(pair));
+        for frame in announcement.into_iter().chain([frame]) {
+            self.channel(&pair.1);
+            self.accept(u64::MAX, pair, frame);
+            self.forget_empty();
         }
     }
 
@@ -297,6 +310,9 @@ impl Model {
 
     /// An entry of an earlier run. Members do not get it.
     pub(crate) fn restore(&mut self, pair: &Pair, ts: Micros, frame: Frame) {
+        if !self.is_announced(pair) {
+            self.left_out.remove(pair);
+        }
         let channel = self.channel(&pair.1);
         channel.last = ts.max(channel.last);
         channel.is_restored = true;
@@ -305,7 +321,7 @@ impl Model {
     }
 
     /// The frames of a history for this joiner.
-    fn replayed_entries(&self, history: &[usize], joiner: &Pair) -> Vec<Frame> {
+    fn replayed_entries(&mut self, history: &[usize], joiner: &Pair) -> Vec<Frame> {
         let entries: Vec<&Entry> = history.iter().map(|&n| &self.entries[n]).collect();
         let members = self.members();
         let is_known = |uid: &String| {
@@ -320,11 +336,25 @@ impl Model {
             let outlived = 2 * later >= self.config.history_limit;
             entries[at].announces && outlived && !is_known(&entries[at].uid) // J2.9
         };
-        let replayed = (0..entries.len()).filter(|&at| !is_left_out(at));
-        replayed.map(|at| entries[at].frame.clone()).collect()
+        let (left_out, replayed): (Vec<_>, Vec<_>) =
+            (0..entries.len()).partition(|&at| is_left_out(at));
+        let pair = |at: usize| (entries[at].uid.clone(), joiner.1.clone());
+        self.left_out.extend(left_out.into_iter().map(pair));
+        replayed
+            .into_iter()
+            .map(|at| entries[at].frame.clone())
+            .collect()
+    }
+
+    /// Whether the history has an announcement of this uid.
+    fn is_announced(&self, pair: &Pair) -> bool {
+        let history = self.history(&pair.1);
+        history.iter().any(|it| it.announces && it.uid == pair.0)
     }
 
     fn accept(&mut self, from: u64, pair: &Pair, frame: Frame) {
+        let is_unknown = self.left_out.remove(pair) && self.is_announced(pair);
+        let announcement = Some(canonical(pair)).filter(|it| is_unknown && *it != frame);
         for (conn, state) in &self.sessions {
             if let State::Member {
                 pair: (_, channel),
@@ -335,6 +365,7 @@ impl Model {
                 && *conn != from
             {
                 let stream = self.streams.get_mut(conn).expect("a member's stream");
+                stream.extend(announcement.clone()); // J3.10
                 stream.push(frame.clone()); // J2.3, M1.2
             }
         }

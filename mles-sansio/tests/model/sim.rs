@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use mles_sansio::publish::Caller;
 use mles_sansio::{
     Action, Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, LagCause, Node, NodeId,
     Notice, Now, Seed,
@@ -34,6 +35,13 @@ pub(crate) enum Step {
     },
     OwnForm {
         who: usize,
+    },
+    /// A caller without a session sends a message. It `is_named` if it asks for its name.
+    Publish {
+        uid: u8,
+        channel: u8,
+        is_named: bool,
+        frame: Frame,
     },
     /// Anything but a message, also before the header.
     Input {
@@ -130,6 +138,21 @@ impl Sim {
                 if let Some((who, pair)) = pair {
                     self.input(who, Input::Frame(canonical(&pair))); // J3.8
                 }
+            }
+            Step::Publish {
+                uid,
+                channel,
+                is_named,
+                frame,
+            } => {
+                let pair = (format!("u{uid}"), format!("c{channel}"));
+                let mut caller = Caller::new(pair.1.as_str().into());
+                caller.user = Some(pair.0.as_str().into());
+                caller.name = caller.user.clone().filter(|_| *is_named);
+                let publish =
+                    |node: &mut Node, now| node.publish(now, &caller, frame.clone()).1.collect();
+                let tell = |model: &mut Model| model.publish(&pair, *is_named, frame.clone());
+                self.call(format!("{caller:?}"), publish, tell);
             }
             Step::Input { who, input } => {
                 if let Some(who) = self.clients.pick(*who, |_| true) {
@@ -305,10 +328,20 @@ impl Sim {
 
     /// Passes one event to the node and to the model, and executes the actions.
     fn run(&mut self, event: Event, tell: impl FnOnce(&mut Model)) {
+        let name = event.to_string();
+        self.call(name, |node, now| node.handle(now, event).collect(), tell);
+    }
+
+    fn call(
+        &mut self,
+        name: String,
+        handle: impl FnOnce(&mut Node, Now) -> Vec<Action>,
+        tell: impl FnOnce(&mut Model),
+    ) {
         let now = self.now();
-        let mut said = vec![event.to_string()];
+        let mut said = vec![name];
         self.model.look();
-        let actions: Vec<Action> = self.node.handle(now, event).collect();
+        let actions = handle(&mut self.node, now);
         said.extend(actions.iter().map(ToString::to_string));
         self.log.push((said, self.node.digest(now)));
         let mut lags = VecDeque::new();

@@ -196,6 +196,20 @@ impl Net {
         self.execute_all(host, actions);
     }
 
+    /// A caller without a session sends a text.
+    pub(crate) fn post(&mut self, host: usize, channel: &str, text: &str) {
+        let (now, caller) = (
+            self.now(host),
+            mles_sansio::publish::Caller::new(channel.into()),
+        );
+        let (_, actions) = self
+            .host(host)
+            .node
+            .publish(now, &caller, Frame::text(text.to_owned()));
+        let actions = actions.with_sent().collect();
+        self.execute_all(host, actions);
+    }
+
     fn execute_all(&mut self, host: usize, actions: Vec<(Action, Option<Sent>)>) {
         for (action, sent) in actions {
             if let Some(log) = &mut self.log {

@@ -1,0 +1,87 @@
+//! Messages without a session (spec: Q2, Q3).
+
+use super::Node;
+use super::effects::Sender;
+use crate::access::Rights;
+use crate::api::{Actions, EntryId, Frame, Name, Now};
+use crate::channel::accept::NewMessage;
+use crate::publish::{Caller, Identity, Published, Rejection};
+use crate::wire::header;
+
+impl Node {
+    /// Checks that a caller has these rights on its channel.
+    ///
+    /// # Errors
+    ///
+    /// Why [`publish`](Self::publish) or a join would fail now.
+    pub fn identify(
+        &self,
+        now: Now,
+        caller: &Caller,
+        needs: Rights,
+    ) -> Result<Identity, Rejection> {
+        if self.cx.shutting_down {
+            return Err(Rejection::ShuttingDown);
+        }
+        let identity = match self.sessions.rules() {
+            Some(rules) => caller.identify_by_rules(rules, needs, now.unix),
+            None => caller.identify_by_key(self.cx.config.key.as_ref()),
+        };
+        identity.map_err(Rejection::Denied)
+    }
+
+    /// Handles the event that a caller sends one message. All members get it, and the caller does
+    /// not become one (Q3.2).
+    pub fn publish(
+        &mut self,
+        now: Now,
+        caller: &Caller,
+        frame: Frame,
+    ) -> (Result<Published, Rejection>, Actions<'_>) {
+        self.begin_event(now);
+        let result = self.identify(now, caller, Rights::Write).map(|sender| {
+            let (uid, name) = (&sender.uid, &caller.channel);
+            let channel = self.cx.channels.by_name(name);
+            let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
+            if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
+                // Its replay would leave the message out as its own (W1.4).
+                self.sessions.end_wait(&mut self.cx, member); // Q3.2
+            } else if caller.name.is_some() && !is_announced {
+                self.accept_published(name, uid, header::announcement(uid, name)); // Q3.3
+            }
+            self.cx.out.stats.messages += 1;
+            self.cx.out.stats.message_bytes += frame.payload.len() as u64;
+            let (id, ts) = self.accept_published(name, uid, frame);
+            Published { id, ts, sender }
+        });
+        (result, self.finish_event(now))
+    }
+
+    /// Returns id and time of the entry. No member keeps the channel alive meanwhile.
+    fn accept_published(&mut self, name: &Name, uid: &Name, frame: Frame) -> (EntryId, u64) {
+        let cx = &mut self.cx;
+        let group = cx.channels.get_or_create(name);
+        self.peering.links.join_upstream(cx, group); // Q3.4
+        self.bridges.want_once(group); // Q3.4
+        let (uid, sent) = (uid.clone(), None);
+        let message = NewMessage { uid, frame, sent };
+        let accepted = cx.channels.update(group, |channel| {
+            let accepted = channel.accept_own(cx.now, cx.node_id, message, &cx.config)?;
+            Ok((accepted, channel.seq, channel.last_ts))
+        });
+        match accepted {
+            Some(Ok((accepted, seq, ts))) => {
+                let id = EntryId::new(cx.node_id, seq);
+                self.distribute(group, accepted, Sender::Caller);
+                self.peering.links.check_interest(&mut self.cx, group);
+                self.cx.arm_expiry();
+                (id, ts)
+            }
+            Some(Err(NewMessage { uid, frame, .. })) => {
+                self.take_new_node_id();
+                self.accept_published(name, &uid, frame)
+            }
+            None => panic!("a channel exists when it was just created"),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Messages of clients without a session, such as those of plain HTTP (`spec/http.md`).
+//!
+//! ```
+//! use mles_sansio::publish::Caller;
+//! use mles_sansio::{Config, Frame, Instant, Node, Now, Seed};
+//!
+//! let mut node = Node::new(Config::default(), &Seed([7; 32]));
+//! let now = Now { mono: Instant::default(), unix: 1_766_556_000_000_000 };
+//! let (result, actions) = node.publish(now, &Caller::new("backups".into()), Frame::text("done"));
+//! actions.for_each(drop); // A runtime executes them.
+//!
+//! let entry = node.history("backups").next().unwrap();
+//! assert_eq!((&*entry.uid, entry.id()), ("http", result.unwrap().id));
+//! ```
+
+use crate::access::{Denial, Refusal, Rights, Rules};
+use crate::api::{EntryId, Key, Name};
+
+/// A client without a session. Its names must be valid in a header (H1.4, H1.9, H2.1).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Caller {
+    /// Where it publishes or reads.
+    pub channel: Name,
+    /// What it has sent as its key.
+    pub key: Option<Key>,
+    /// The name that it asks for. The node announces it with a message (Q3.3).
+    pub name: Option<Name>,
+    /// Its name, unless the key is bound to one.
+    pub user: Option<Name>,
+}
+
+/// What a caller may do (Q2).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Identity {
+    /// The sender of its messages.
+    pub uid: Name,
+    /// Its key, if the node has that one.
+    pub key: Option<Key>,
+    /// Of the rule that admits it, if the node has rules.
+    pub who: Option<Name>,
+}
+
+/// An accepted message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Published {
+    /// The id of its entry.
+    pub id: EntryId,
+    /// The time of its entry, in microseconds since 1970.
+    pub ts: u64,
+    /// Who has sent it.
+    pub sender: Identity,
+}
+
+/// Why a caller is turned away.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Rejection {
+    /// Its key does not allow it.
+    Denied(Refusal),
+    /// The node is shutting down.
+    ShuttingDown,
+}
+
+impl Caller {
+    /// Without a key and a name.
+    #[must_use]
+    pub fn new(channel: Name) -> Self {
+        Self {
+            channel,
+            key: None,
+            name: None,
+            user: None,
+        }
+    }
+
+    /// On a node with one shared key, or none.
+    pub(crate) fn identify_by_key(&self, shared: Option<&Key>) -> Result<Identity, Refusal> {
+        let denial = match (shared, &self.key) {
+            (None, _) => None, // Q2.2
+            (Some(_), None) => Some(Denial::NoKey),
+            (Some(shared), Some(key)) => {
+                (shared.digest() != key.digest()).then_some(Denial::UnknownKey) // Q2.1
+            }
+        };
+        if let Some(denial) = denial {
+            return Err(Refusal { denial, who: None });
+        }
+        let name = self.name.as_ref().or(self.user.as_ref());
+        Ok(Identity {
+            uid: name.cloned().unwrap_or_else(|| DEFAULT_UID.into()), // Q2.3
+            key: shared.cloned(),
+            who: None,
+        })
+    }
+
+    /// On a node with rules. `unix` is the time in microseconds since 1970.
+    pub(crate) fn identify_by_rules(
+        &self,
+        rules: &Rules,
+        needs: Rights,
+        unix: u64,
+    ) -> Result<Identity, Refusal> {
+        let key = self.key.as_ref().and_then(|key| rules.known_key(key));
+        let decide = |uid: &Name| match rules.decide(key, uid, &self.channel, unix) {
+            Ok(grant) => Ok((uid.clone(), grant)),
+            Err(refusal) if refusal.denial == Denial::NoKey && self.key.is_some() => {
+                let denial = Denial::UnknownKey;
+                Err(Refusal { denial, ..refusal })
+            }
+            Err(refusal) => Err(refusal),
+        };
+        let own = key.into_iter().flat_map(|key| rules.of_key(key));
+        let mut own = own.filter(|rule| rule.covers(&self.channel) && !rule.is_expired(unix));
+        let bound = own.clone().find_map(|rule| rule.name.as_ref());
+        // Q2.3
+        let (uid, grant) = match self.name.as_ref().or(bound).or(self.user.as_ref()) {
+            Some(uid) => decide(uid)?,
+            None => match own.clone().next().map(|rule| decide(&rule.who)) {
+                Some(Ok(granted)) => granted,
+                Some(Err(_)) | None => decide(&DEFAULT_UID.into())?,
+            },
+        };
+        let denial = match (grant.rights, needs) {
+            (Rights::Read, Rights::Write | Rights::ReadWrite) => Denial::ReadOnly,
+            (Rights::Write, Rights::Read | Rights::ReadWrite) => Denial::WriteOnly,
+            (Rights::Read | Rights::Write | Rights::ReadWrite, _) => {
+                let (key, who) = (key.cloned(), Some(grant.who));
+                return Ok(Identity { uid, key, who });
+            }
+        };
+        // Q2.1: the channel may be open for the other right, which says nothing about this one.
+        let denial = match key {
+            None if self.key.is_none() => Denial::NoKey,
+            None => Denial::UnknownKey,
+            Some(key) if rules.of_key(key).iter().all(|it| it.is_expired(unix)) => Denial::Expired,
+            Some(_) if own.clone().next().is_none() => Denial::OtherChannel,
+            Some(_) if own.any(|it| it.rights == needs || it.rights == Rights::ReadWrite) => {
+                Denial::OtherName
+            }
+            Some(_) => denial,
+        };
+        let who = key
+            .and_then(|key| rules.of_key(key).first())
+            .map(|it| it.who.clone());
+        Err(Refusal { denial, who })
+    }
+}
+
+/// The sender of a message if nothing else names one.
+const DEFAULT_UID: &str = "http";

@@ -1,0 +1,54 @@
+//! Watchers: members that only read, are not announced and take no uid (spec: Q4).
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::{Joiner, Session};
+use crate::api::{Name, Record};
+use crate::channel::{Channel, Position};
+use crate::wire::envelope::Since;
+use crate::wire::header::announces;
+
+impl Joiner {
+    pub(crate) fn is_watcher(&self) -> bool {
+        self.extensions.watch.is_some()
+    }
+
+    /// Its key among the members of the channel. That of a watcher is no valid uid (H1.9), so nobody
+    /// can claim it.
+    pub(super) fn member_key(&self) -> Name {
+        match self.is_watcher() {
+            true => format!("{}\0{}", self.uid, self.conn.0).into(), // Q4.1
+            false => self.uid.clone(),
+        }
+    }
+}
+
+impl Session {
+    /// The uid of its header.
+    pub(super) fn name(&self) -> Name {
+        match self.uid.split_once('\0').filter(|_| self.is_watcher) {
+            Some((uid, _)) => uid.into(),
+            None => self.uid.clone(),
+        }
+    }
+}
+
+/// The last entry that the replay of a watcher leaves out: it has at most `last` messages, and none
+/// before an entry that `since` covers (Q4.2).
+pub(super) fn replay_start(
+    channel: &Channel,
+    last: u64,
+    since: Option<&Since>,
+) -> Option<Position> {
+    let is_covered = |it: &&Record| since.is_some_and(|since| since.covers(it.id()));
+    let covered = channel.known_entries().filter(is_covered);
+    let is_message = |it: &&Record| !announces(&it.frame, &it.uid, &channel.name);
+    let messages = channel.known_entries().filter(is_message);
+    let mut positions: Vec<_> = messages.map(|it| it.order()).collect();
+    positions.sort_unstable();
+    let too_old = positions
+        .into_iter()
+        .nth_back(usize::try_from(last).unwrap_or(usize::MAX));
+    covered.map(|it| it.order()).chain(too_old).max() // Q4.2
+}

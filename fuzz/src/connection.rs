@@ -181,6 +181,7 @@ fn play(from_proxy: bool, pieces: &[&[u8]], room: usize) -> (Vec<u8>, Vec<Event>
                     Progress::Wait(_) | Progress::Yield => pending = Some(waiting),
                     Progress::Session { rest, role } => {
                         let opened = Opened {
+                            reader: None,
                             role,
                             source: Source::default(),
                             is_live: false,

@@ -208,6 +208,7 @@ mod tests {
         let tasks = Rc::new(Tasks::new(0, limits));
         let (role, source) = (Role::Accepted, Source::default());
         let opened = Opened {
+            reader: None,
             role,
             source,
             is_live: false,

@@ -73,6 +73,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
                 "Whoever has the link can join, in a browser or with: mles talk 'LINK'{channel}"
             ),
         }),
+        (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
         (keys > 1).then(|| format!("{} has {keys} lines now; the earlier ones stay valid.", rule.who)),
         (invitation.is_default_address).then(|| "The link has the default address; --url or --config gives another one.".to_owned()),

@@ -6,6 +6,8 @@ use data_encoding::BASE64;
 use jiff::Timestamp;
 use mles_client::Envelope;
 use mles_common::client::chat::{self, Names};
+use mles_connection::json::escape;
+pub(crate) use mles_connection::json::time;
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
 
@@ -79,23 +81,11 @@ pub(crate) fn timestamp(ts: u64) -> Option<Timestamp> {
     Timestamp::from_microsecond(i64::try_from(ts).ok()?).ok()
 }
 
-/// The same as RFC 3339 has it, always with six decimals, so that times sort as text.
-pub(crate) fn time(ts: u64) -> String {
-    timestamp(ts).map_or_else(|| ts.to_string(), |time| format!("{time:.6}"))
-}
-
-/// A JSON string. It also escapes characters that are valid in JSON but affect terminals and line readers.
+/// A JSON string.
 fn quoted(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + 2);
-    for c in serde_json::Value::from(text).to_string().chars() {
-        match c {
-            '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' => {
-                let _ = write!(out, "\\u{:04x}", u32::from(c));
-            }
-            _ => out.push(c),
-        }
-    }
-    out
+    let mut out = String::from('"');
+    escape(text, &mut out);
+    out + "\""
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ use crate::batch::{Batch, EVENT_COST, READ_BUDGET};
 use crate::groups::{conn_id, slot};
 use crate::inbound::Inbound;
 use crate::outbound::{FollowUp, Outbound, SessionLimits, Step};
+use crate::reader::Reader;
 use crate::reassembly::ReassemblyBudget;
 use crate::session::Session;
 use crate::tls_batch::TlsBatch;
@@ -74,6 +75,8 @@ pub struct Opened {
     pub is_live: bool,
     /// Bytes received after the upgrade.
     pub rest: Vec<u8>,
+    /// If it is a response of plain HTTP, and no WebSocket.
+    pub reader: Option<Box<Reader>>,
 }
 
 impl Opened {
@@ -84,6 +87,7 @@ impl Opened {
             source,
             is_live: false,
             rest,
+            reader: None,
         }
     }
 }
@@ -110,7 +114,7 @@ impl<S: Socket> Connections<S> {
     /// Starts a session. `transport` gets its id. If it fails, the node is told that the connection is lost.
     pub fn open(
         &mut self,
-        opened: Opened,
+        mut opened: Opened,
         transport: impl FnOnce(ConnId) -> io::Result<Transport<S>>,
     ) -> ConnId {
         let place = u32::try_from(self.sessions.vacant_key()).unwrap_or(u32::MAX);
@@ -121,9 +125,12 @@ impl<S: Socket> Connections<S> {
         if opened.is_live {
             self.report(Event::Pong { conn });
         }
+        if let Some(frame) = opened.reader.as_mut().and_then(|it| it.header.take()) {
+            self.report(Event::Frame { conn, frame });
+        }
         match transport(conn) {
             Ok(transport) => {
-                let session = Session::new(conn, source, transport, opened.rest);
+                let session = Session::new(conn, source, transport, opened.rest, opened.reader);
                 self.sessions.insert(session);
                 self.outbound.open(conn);
                 self.enqueue(conn); // TLS or `rest` may have input.

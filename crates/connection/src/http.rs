@@ -1,8 +1,8 @@
 //! HTTP/1.1 before the WebSocket: one request and one response for each connection (RFC 9110, RFC 9112, RFC 6455
 //! section 4.2; spec: T1, T2, X1).
 //!
-//! A connection becomes a WebSocket, or gets one file or one sentence and is closed. There are no request bodies, no
-//! pipelining and no connection reuse, hence no request smuggling. Ambiguous requests are rejected.
+//! A connection becomes a WebSocket, or gets one file or one sentence and is closed. Request bodies and further requests
+//! are for `mles-web`. Ambiguous requests are rejected.
 
 use httparse::{Error, Header, Status};
 use mles_common::http::{elements, parse_nonce, single};
@@ -248,12 +248,16 @@ impl Availability {
 /// Responds to a request. `availability` affects upgrades, and `/healthz` during shutdown; a full server is healthy.
 #[must_use]
 pub fn respond(head: &Head<'_>, availability: Availability, health: &Health) -> Answer {
-    // The page is at `/mles/` with and without a web site, so that invitations stay valid.
-    let below = head.path().strip_prefix("/mles");
-    let path = below
-        .filter(|path| path.starts_with('/'))
-        .unwrap_or(head.path());
+    let path = below_page(head).unwrap_or(head.path());
     built_in(head, path, availability, health).answer(head.method != "HEAD")
+}
+
+/// The path after `/mles`, if that is a folder of it. Page and channels are there with and without a web site, so that
+/// invitations and scripts stay valid.
+#[must_use]
+pub fn below_page<'b>(head: &Head<'b>) -> Option<&'b str> {
+    let below = head.path().strip_prefix("/mles");
+    below.filter(|path| path.starts_with('/'))
 }
 
 /// What a server without any site responds, as if the request was for this path: 101, the page of channels, `/healthz`, or

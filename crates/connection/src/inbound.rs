@@ -21,6 +21,8 @@ pub struct Inbound {
     has_trailing_bytes: bool,
     /// Bytes to discard while the session closes.
     discard_budget: usize,
+    /// The client sends no frames. Reading only notices the end of the connection.
+    pub(crate) is_ignored: bool,
 }
 
 /// What a session reads.
@@ -69,6 +71,7 @@ impl Inbound {
             close_read: false,
             has_trailing_bytes: false,
             discard_budget: DISCARD_MAX,
+            is_ignored: false,
         }
     }
 
@@ -128,7 +131,7 @@ impl Inbound {
     fn parse(&mut self, bytes: &mut [u8], seen: &mut ReadSummary, mut report: impl FnMut(Event)) {
         let conn = self.conn;
         let mut at = 0;
-        while at < bytes.len() {
+        while at < bytes.len() && !self.is_ignored {
             match self.phase {
                 Phase::Paused => {
                     self.rest = bytes[at..].to_vec();
@@ -234,7 +237,7 @@ impl Inbound {
     /// Whether the close handshake is complete after this end's close frame is sent. After a fault, the close frame of
     /// the other end can't be recognised; the end of the stream tells the client.
     pub fn is_over(&self) -> bool {
-        self.phase == Phase::Closing && self.finished
+        self.phase == Phase::Closing && (self.finished || self.is_ignored)
     }
 
     /// Whether the socket may be closed: closing it with unread bytes could destroy the close frame (X1.16).

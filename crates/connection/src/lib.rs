@@ -12,6 +12,7 @@
 //! | [`socket`] | such a socket, on mio |
 //! | [`inbound`] | turns received bytes into events for the node |
 //! | [`outbound`], [`groups`] | turn the node's actions into bytes |
+//! | [`reader`], [`json`] | turn frames into JSON lines, for clients of plain HTTP |
 //! | [`reassembly`] | the memory for incomplete messages |
 
 pub mod accept;
@@ -23,8 +24,10 @@ mod frame_log;
 pub mod groups;
 pub mod http;
 pub mod inbound;
+pub mod json;
 pub mod outbound;
 pub mod pending;
+pub mod reader;
 pub mod reassembly;
 mod session;
 pub mod socket;

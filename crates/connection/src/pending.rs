@@ -29,6 +29,8 @@ pub struct AcceptConfig {
     pub health: Arc<Health>,
     /// Whether a web server answers requests that are not upgrades to Mles.
     pub has_web: bool,
+    /// Whether it answers at least those for channels.
+    pub has_channels: bool,
 }
 
 impl AcceptConfig {
@@ -39,6 +41,7 @@ impl AcceptConfig {
             handshake_timeout,
             health,
             has_web: false,
+            has_channels: false,
         }
     }
 }
@@ -270,6 +273,7 @@ impl<S: Socket> Pending<S> {
         }
         let check = |head: &Head<'_>| policy.check(head);
         let mut head = RequestHead::new(config.has_web, Some(&check));
+        head.has_channels = config.has_channels;
         head.head = std::mem::take(&mut self.head);
         let outcome = head.receive(
             &std::mem::take(&mut self.received),

@@ -8,6 +8,7 @@ use mles_sansio::{ConnId, Event, Source};
 use crate::batch::{EVENT_COST, SHARE};
 use crate::inbound::{Inbound, Phase, ReadSummary};
 use crate::outbound::{FrameSink, Outbound, Written};
+use crate::reader::Reader;
 use crate::tls_batch::TlsBatch;
 use crate::transport::{Socket, Transport};
 
@@ -20,6 +21,8 @@ pub(crate) struct Session<S> {
     pub(crate) denial: Option<Denial>,
     pub(crate) transport: Transport<S>,
     pub(crate) inbound: Inbound,
+    /// If the client reads over plain HTTP.
+    reader: Option<Box<Reader>>,
     /// It will run in the next iteration.
     pub(crate) is_queued: bool,
     /// The socket was full.
@@ -49,13 +52,17 @@ impl<S: Socket> Session<S> {
         source: Source,
         transport: Transport<S>,
         rest: Vec<u8>,
+        reader: Option<Box<Reader>>,
     ) -> Self {
         let is_dialed = transport.is_dialed();
+        let mut inbound = Inbound::new(conn, is_dialed, rest);
+        inbound.is_ignored = reader.is_some();
         Self {
             conn,
             client: (!is_dialed).then_some(source),
             denial: None,
-            inbound: Inbound::new(conn, is_dialed, rest),
+            inbound,
+            reader,
             transport,
             is_queued: false,
             is_blocked: false,
@@ -122,7 +129,7 @@ impl<S: Socket> Session<S> {
         &mut self,
         outbound: &mut Outbound,
         tls_batch: &mut TlsBatch,
-        report: impl FnMut(Event),
+        mut report: impl FnMut(Event),
     ) -> bool {
         if self.inbound.phase() == Phase::Ended {
             return true;
@@ -133,7 +140,15 @@ impl<S: Socket> Session<S> {
             return true;
         }
         let mut sink = tls_batch.sink(&mut self.transport);
-        let written = outbound.write(self.conn, &mut sink, report);
+        let written = match &mut self.reader {
+            None => outbound.write(self.conn, &mut sink, report),
+            Some(reader) => {
+                let written = outbound.write(self.conn, &mut reader.sink(&mut sink), &mut report);
+                let answer = reader.take_answer(self.conn, written == Written::Everything);
+                answer.into_iter().for_each(report);
+                written
+            }
+        };
         self.is_blocked = written == Written::Blocked;
         self.count_unsent(tls_batch);
         if written == Written::Closed {

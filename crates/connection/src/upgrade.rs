@@ -18,6 +18,8 @@ pub struct RequestHead<'c> {
     pub(crate) head: Vec<u8>,
     /// Whether a web server answers what is not an upgrade to Mles.
     web: bool,
+    /// Whether it answers at least requests for channels.
+    pub(crate) has_channels: bool,
     check: Option<&'c HeadCheck<'c>>,
 }
 
@@ -57,6 +59,7 @@ impl<'c> RequestHead<'c> {
         Self {
             head: Vec::new(),
             web,
+            has_channels: false,
             check,
         }
     }
@@ -91,6 +94,12 @@ impl<'c> RequestHead<'c> {
         }
         let mut response = match http::respond(&request, availability(), health) {
             Answer::Upgrade { response } => response,
+            Answer::Close {
+                status: 404 | 405, ..
+            } if self.has_channels && http::below_page(&request).is_some() => {
+                let received = std::mem::take(&mut self.head);
+                return Ok(Some(UpgradeOutcome::Web { received }));
+            }
             Answer::Close { response, status } => return Ok(Some(answer(response, status))),
         };
         // Only a valid request occupies a session.

@@ -1,6 +1,7 @@
 //! The queue from the node's thread to the writer's.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::SyncSender;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -32,6 +33,8 @@ pub(crate) struct Waiting {
     cost: u64,
     /// Accepted entries that came later and had no room.
     pub(crate) lost: u64,
+    /// Each gets a signal when the file has all entries so far.
+    pub(crate) waiters: Vec<SyncSender<()>>,
     /// New dates for entries that the writer has taken before.
     pub(crate) corrections: Vec<DateCorrection>,
     /// A part of the list.
@@ -63,6 +66,16 @@ impl Queue {
             self.filled.notify_one();
         }
         waiting.oldest
+    }
+
+    /// Makes the writer commit at once, and signal that.
+    pub(crate) fn commit(&self, waiter: SyncSender<()>) {
+        let mut waiting = lock(&self.waiting);
+        // A writer that hangs takes none. Those that are dropped learn it at once.
+        if waiting.waiters.len() < WAITERS_MAX {
+            waiting.waiters.push(waiter);
+        }
+        self.hurry(&mut waiting);
     }
 
     /// Queues corrections of dates.
@@ -151,5 +164,7 @@ impl Waiting {
 
 /// The most that waits for the writer, in bytes as the history counts them. A single batch may have more.
 pub(crate) const COST_MAX: u64 = 8 << 20;
+
+const WAITERS_MAX: usize = 4096;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::mpsc::Receiver;
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -63,6 +63,16 @@ impl Recorder {
         if let Some(writer) = &mut self.writer {
             writer.new.push((channel, entry.into()));
         }
+    }
+
+    /// Asks for all entries so far to be written at once; `None` without a file. The receiver gets a signal when a killed
+    /// server would not lose them, and is disconnected if the file can't take them now.
+    pub fn commit(&mut self) -> Option<Receiver<()>> {
+        let writer = self.writer.as_mut()?;
+        let (waiter, signal) = sync_channel(1);
+        writer.queue.put(&mut writer.new);
+        writer.queue.commit(waiter);
+        Some(signal)
     }
 
     /// Corrects dates as the node has done, and warns. Call it after each event with [`mles_sansio::Node::date_corrections`].

@@ -37,6 +37,7 @@ pub(crate) fn start(
         counters: counters.clone(),
         missed: 0,
         corrections: Vec::new(),
+        waiters: Vec::new(),
         next_commit: now,
         next_flush: None,
         log_limit: LOG_MAX,
@@ -88,6 +89,8 @@ struct Writer {
     missed: u64,
     /// Since the last commit. A file that failed gets them before it is completed.
     corrections: Vec<DateCorrection>,
+    /// Those who wait for the next commit.
+    waiters: Vec<SyncSender<()>>,
     next_commit: Instant,
     /// When committed transactions have to be on the disk, or else be copied into the database.
     next_flush: Option<Instant>,
@@ -114,6 +117,7 @@ impl Writer {
                     Err(trouble) => self.fail(trouble),
                 }
             }
+            self.signal_waiters();
             if is_closed {
                 if !self.is_complete {
                     let path = self.path.display();
@@ -138,6 +142,7 @@ impl Writer {
                 self.counters.set_waiting(taken.oldest);
             }
             self.corrections.extend(taken.corrections);
+            self.waiters.extend(taken.waiters);
             self.missed += taken.lost;
             let new = taken.new.len() as u64;
             if !self.is_complete {
@@ -149,7 +154,17 @@ impl Writer {
             } else if taken.lost > 0 {
                 self.fail(too_slow());
             }
+            self.signal_waiters();
             is_closed = taken.is_closed;
+        }
+    }
+
+    /// Call it after a commit or a failure.
+    fn signal_waiters(&mut self) {
+        for waiter in self.waiters.drain(..) {
+            if self.is_complete {
+                let _ = waiter.try_send(()); // It may have given up.
+            }
         }
     }
 
@@ -203,6 +218,7 @@ impl Writer {
         loop {
             (self.wake)();
             let taken = self.queue.take(Instant::now() + COMMIT_INTERVAL, None);
+            self.waiters.extend(taken.waiters);
             if taken.lost > 0 {
                 self.missed += taken.lost;
                 return Err(too_slow());
@@ -230,8 +246,11 @@ impl Writer {
             }
             // New messages of a complete file do not wait for the end of the list.
             let now = Instant::now();
-            if self.is_complete && self.next_commit <= now {
+            if self.is_complete && (self.next_commit <= now || !self.waiters.is_empty()) {
                 database.commit()?;
+                self.waiters
+                    .drain(..)
+                    .for_each(|waiter| _ = waiter.try_send(()));
                 database.begin(&self.corrections)?;
                 self.next_commit = now + COMMIT_INTERVAL;
             }

@@ -6,6 +6,7 @@
 //! 3. [`Server::start`] starts the services, and returns the listening sockets for the runtime.
 //! 4. The main loop passes events to the node with [`NodeHost::handle`].
 
+mod calls;
 mod input;
 mod node;
 mod server;

@@ -1,15 +1,18 @@
 //! The node, and whatever its actions concern beside sessions.
 
 use std::sync::Arc;
+use std::sync::mpsc::Receiver;
 
 use mles_connection::connections::Command;
 use mles_history::Recorder;
 use mles_sansio::access::Rules;
-use mles_sansio::{Action, Event, Notice, Now, Record};
+use mles_sansio::publish::{Caller, Identity, Published, Rejection};
+use mles_sansio::{Action, Event, Frame, Notice, Now, Record};
 use mles_server::Node;
 use mles_server::keys::WatchedKeys;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;
+use mles_web::channels::Call;
 
 /// An action that does not concern sessions.
 #[derive(Debug)]
@@ -26,6 +29,8 @@ pub struct NodeHost<'a> {
     pub node: &'a mut Node,
     /// Copies the history to its file.
     pub history: &'a mut Recorder,
+    /// What clients of plain HTTP ask.
+    pub calls: Option<&'a Receiver<Call>>,
     /// Counts.
     pub meter: &'a Meter,
     /// Does the rest.
@@ -33,24 +38,57 @@ pub struct NodeHost<'a> {
 }
 
 /// A call of the node.
-enum Step {
+enum Step<'a> {
     Event(Event),
     Rules(Arc<Rules>),
+    /// With the place for the result.
+    Publish(&'a Caller, Frame, &'a mut Result<Published, Rejection>),
 }
 
 impl NodeHost<'_> {
     /// Handles an event. `execute` gets what concerns sessions, in order. [`Event::Timeout`] also gives the node the
-    /// rules of a file of keys that has changed.
+    /// rules of a file of keys that has changed, and a call that waits.
     pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Command)) {
-        if matches!(event, Event::Timeout)
-            && let Some(rules) = self.meter.keys().and_then(WatchedKeys::take_changed)
-        {
-            self.step(now, Step::Rules(rules), &mut execute);
+        if matches!(event, Event::Timeout) {
+            if let Some(rules) = self.meter.keys().and_then(WatchedKeys::take_changed) {
+                self.step(now, Step::Rules(rules), &mut execute);
+            }
+            // Each call comes with such an event.
+            if let Some(call) = self.calls.and_then(|calls| calls.try_recv().ok()) {
+                self.answer(now, call, &mut execute);
+            }
         }
         self.step(now, Step::Event(event), &mut execute);
     }
 
-    fn step(&mut self, now: Now, step: Step, execute: &mut impl FnMut(Command)) {
+    /// Sending fails only if the caller's thread has ended.
+    fn answer(&mut self, now: Now, call: Call, execute: &mut impl FnMut(Command)) {
+        match call {
+            Call::Identify(caller, needs, reply) => {
+                let result = self.node.identify(now, &caller, needs);
+                if let Err(rejection) = &result {
+                    self.count_use(Err(rejection));
+                }
+                let _ = reply.try_send(result);
+            }
+            Call::Publish(caller, frame, reply) => {
+                let mut result = Err(Rejection::ShuttingDown);
+                self.step(now, Step::Publish(&caller, frame, &mut result), execute);
+                self.count_use(result.as_ref().map(|it| &it.sender));
+                let _ = reply.try_send(result.map(|published| (published, self.history.commit())));
+            }
+        }
+    }
+
+    fn count_use(&self, result: Result<&Identity, &Rejection>) {
+        match (self.meter.keys(), result) {
+            (Some(keys), Ok(identity)) => keys.count(identity.who.as_ref(), false),
+            (Some(keys), Err(Rejection::Denied(refusal))) => keys.count(refusal.who.as_ref(), true),
+            (None, _) | (_, Err(Rejection::ShuttingDown)) => {}
+        }
+    }
+
+    fn step(&mut self, now: Now, step: Step<'_>, execute: &mut impl FnMut(Command)) {
         let mut actions = match step {
             Step::Event(Event::Restored { channel, entry }) => {
                 let record = self.history.restored_record(entry);
@@ -58,10 +96,15 @@ impl NodeHost<'_> {
             }
             Step::Event(event) => self.node.handle(now, event),
             Step::Rules(rules) => self.node.set_rules(now, rules),
+            Step::Publish(caller, frame, result) => {
+                let actions;
+                (*result, actions) = self.node.publish(now, caller, frame);
+                actions
+            }
         };
         if let Some(keys) = self.meter.keys() {
             for decision in actions.take_decisions() {
-                keys.count(&decision);
+                keys.count(decision.who.as_ref(), decision.denial.is_some());
                 execute(Command::Decision(decision));
             }
         }

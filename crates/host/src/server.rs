@@ -1,5 +1,6 @@
 //! Startup, listening and shutdown.
 
+use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -18,8 +19,10 @@ use mles_server::peers::registry::unreachable;
 use mles_server::program::services::{Services, Signals, receive_signals};
 use mles_server::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
 use mles_web::Web;
+use mles_web::channels::Call;
 use mles_web::hosting::Hosting;
 
+use crate::calls::Calls;
 use crate::{Arrival, Input, NodeHost, SideEffect};
 
 /// What a thread needs to take new connections through their handshakes.
@@ -67,7 +70,9 @@ impl Server {
             handshake_timeout: ready.config.handshake_timeout,
             health: admission.health.clone(),
             has_web: web.is_some(),
+            has_channels: true,
         });
+        let web = Some(web.map_or_else(|| Web::start(&ready.config, &admission.health), Ok)?);
         Ok(Self {
             signals,
             ready,
@@ -98,6 +103,11 @@ impl Server {
         let report = send.clone();
         let wake = move || report(Input::Event(Event::Timeout));
         let history = Recorder::start(&mut self.ready, wake)?;
+        let (queue, calls) = channel();
+        if let Some(web) = &self.context.web {
+            let send = send.clone();
+            web.serve_channels(&self.ready.config, Box::new(Calls { queue, send }));
+        }
         let (banner, admission) = (self.ready.banner(), self.context.admission);
         let acceptor =
             |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
@@ -135,6 +145,7 @@ impl Server {
             run_side_effect: Box::new(side_effects(send, dialer)),
             node: self.ready.node,
             history,
+            calls,
             meter,
             web: self.context.web,
             shutdown,
@@ -148,6 +159,7 @@ pub struct Running {
     run_side_effect: Box<dyn Fn(SideEffect)>,
     node: Node,
     history: Recorder,
+    calls: Receiver<Call>,
     meter: Arc<Meter>,
     web: Option<Arc<Web>>,
     /// Locked while another thread announces the shutdown. An idle main loop may end before that is done.
@@ -160,6 +172,7 @@ impl Running {
         NodeHost {
             node: &mut self.node,
             history: &mut self.history,
+            calls: Some(&self.calls),
             meter: &self.meter,
             run_side_effect: &self.run_side_effect,
         }
@@ -169,6 +182,7 @@ impl Running {
     /// The function says whether downloads go on. Until they end, clients without a session still get their responses.
     pub fn finish(self) -> impl Fn() -> bool {
         drop(lock(&self.shutdown));
+        drop(self.calls); // Those who wait for an answer get a refusal.
         // The process ends before that.
         let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         self.history.finish(&self.node, deadline);

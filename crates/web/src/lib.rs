@@ -1,4 +1,4 @@
-//! The web server beside the channels: files of sites, a proxy, and the redirect from port 80.
+//! The web server beside the channels: files of sites, channels for `curl`, a proxy, and the redirect from port 80.
 //!
 //! Both servers pass a connection to [`Web::serve_aside`] if its first request is not an upgrade to Mles. It has a
 //! thread for as long as it sends HTTP requests. If an upgrade to Mles follows on the same connection, as behind a proxy
@@ -10,25 +10,28 @@
 //! | [`connection`] | a blocking connection, with or without TLS |
 //! | `requests` | the loop of requests and responses |
 //! | [`message`] | a request, its body, and a response |
+//! | [`channels`] | publishing and reading with plain HTTP |
 //! | [`proxy`] | paths that another server answers |
 //! | [`redirect`] | the redirect to `https://`, and challenges of a certificate authority |
 
 use std::cell::Cell;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use mles_common::io::deadline::DeadlineStream;
 use mles_common::io::thread::SERVICE;
 use mles_connection::admission::proxies::Proxies as TrustedProxies;
-use mles_connection::admission::{Accepted, Admission, AdmittedConnection};
-use mles_connection::http::{self, Availability, Health};
+use mles_connection::admission::{Accepted, Admission};
+use mles_connection::http::{self, Health};
+use mles_connection::pending::Policy;
 use mles_connection::transport::Tls;
 use mles_connection::upgrade::lingering_close;
 use mles_server::config::Config;
 
 mod body;
 mod buffered;
+pub mod channels;
 pub mod connection;
 mod deprecated;
 pub mod hosting;
@@ -45,10 +48,11 @@ mod write;
 
 pub use deprecated::*;
 
+use channels::{Channels, Host};
 use connection::Connection;
-use message::{Request, Response, redirect_to_folder};
+use message::{Request, from_bytes, is_read, redirect_to_folder};
 use proxy::Proxies;
-use requests::{Activity, Service, Timeouts};
+use requests::{Activity, End, Reply, Service, Timeouts};
 use site::Sites;
 
 /// The web server. All connections share it.
@@ -57,6 +61,7 @@ pub struct Web {
     health: Arc<Health>,
     proxies: Proxies,
     sites: Option<Sites>,
+    channels: OnceLock<Channels>,
     /// Shared with each response that is being sent, without those that may never end.
     transfers: Arc<()>,
 }
@@ -67,10 +72,16 @@ impl Web {
     /// # Errors
     /// One line that says what to do.
     pub fn new(config: &Config, health: &Arc<Health>) -> Result<Option<Arc<Self>>, String> {
+        let web = config.web.is_on().then(|| Self::start(config, health));
+        web.transpose()
+    }
+
+    /// The same, also without sites and a proxy.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub fn start(config: &Config, health: &Arc<Health>) -> Result<Arc<Self>, String> {
         let web = &config.web;
-        if !web.is_on() {
-            return Ok(None);
-        }
         let proxies = Proxies::new(&web.proxies).map_err(|error| format!("--proxy: {error}"))?;
         let sites = web.root.as_ref().map(|root| Sites::new(root, web));
         let sites = sites.transpose();
@@ -78,12 +89,18 @@ impl Web {
         for line in sites.iter().flat_map(Sites::without_start_page) {
             tracing::info!("{line}");
         }
-        Ok(Some(Arc::new(Self {
+        Ok(Arc::new(Self {
             health: health.clone(),
             proxies,
             sites,
+            channels: OnceLock::new(),
             transfers: Arc::default(),
-        })))
+        }))
+    }
+
+    /// Answers requests for channels from now on.
+    pub fn serve_channels(&self, config: &Config, host: Box<dyn Host>) {
+        self.channels.get_or_init(|| Channels::new(config, host));
     }
 
     /// Whether responses are being sent that the end of the process would cut off.
@@ -105,12 +122,16 @@ impl Web {
         let (web, admission) = (self.clone(), admission.clone());
         let serve = move || {
             let mut connection = Connection::new(&accepted.stream, tls);
-            let client = accepted.connection.get();
-            let received = web.serve(&mut connection, received, client, &admission);
+            let end = web.serve(&mut connection, received, &accepted, &admission);
             let tls = connection.tls;
-            match received {
-                Ok(Some(received)) => resume(accepted, tls, received),
-                Ok(None) => {}
+            match end {
+                Ok(End::Upgrade(received)) => resume(accepted, tls, received),
+                Ok(End::Session(reader)) => {
+                    if let Some(channels) = web.channels.get() {
+                        channels.host.open(accepted, tls, reader);
+                    }
+                }
+                Ok(End::Close) => {}
                 Err(error) => tracing::debug!("web connection failed: {error}"),
             }
         };
@@ -123,14 +144,15 @@ impl Web {
         &self,
         connection: &mut Connection<'_>,
         received: Vec<u8>,
-        client: AdmittedConnection,
+        accepted: &Accepted,
         admission: &Admission,
-    ) -> io::Result<Option<Vec<u8>>> {
+    ) -> io::Result<End> {
+        let client = accepted.connection.get();
         let respond = |request: &mut Request<'_, '_>| {
             if client.from_proxy {
                 believe(request, &admission.proxies);
             }
-            self.respond(request, admission.availability())
+            self.respond(request, accepted)
         };
         let (idle, transfer) = (Cell::new(false), Cell::new(None));
         let report = |activity| {
@@ -149,42 +171,48 @@ impl Web {
             timeouts: Timeouts::STANDARD,
         };
         connection.socket.set_nonblocking(false)?;
-        let received = service.serve(connection, received)?;
-        if received.is_none() {
+        let end = service.serve(connection, received)?;
+        match end {
             // Errors are those of a closed connection.
-            let _ = close(connection);
-        } else {
-            DeadlineStream::end(connection.socket)?;
+            End::Close => _ = close(connection),
+            End::Upgrade(_) => DeadlineStream::end(connection.socket)?,
+            End::Session(_) => {
+                // Such a client sends no pongs: only the system notices that it is gone.
+                let _ = connection
+                    .socket()
+                    .set_tcp_user_timeout(Some(READER_TIMEOUT));
+                DeadlineStream::end(connection.socket)?;
+            }
         }
-        Ok(received)
+        Ok(end)
     }
 
-    /// Answers a request: the first of proxy, site and built-in page that has something for it.
-    fn respond(&self, request: &mut Request<'_, '_>, availability: Availability) -> Response {
+    /// Answers a request: the first of proxy, site, built-in page and channels that has something for it (Q1.2).
+    fn respond(&self, request: &mut Request<'_, '_>, accepted: &Accepted) -> Reply {
         if let Some(response) = self.proxies.respond(request) {
-            return response;
+            return Reply::Response(response);
         }
-        // What the server responds without any site. Upgrades to Mles are not among these requests.
-        let built_in = |path| {
-            let found = http::built_in(request.head, path, availability, &self.health);
-            let mut response = Response::new(found.status).body(found.body.into());
-            response.lines = found.lines;
-            response
-        };
-        let Some(sites) = &self.sites else {
-            return built_in(request.head.path());
-        };
-        if let Some(response) = sites.respond(request) {
-            return response;
+        let head = request.head;
+        let below = http::below_page(head);
+        let channels = self.channels.get().zip(below);
+        if let Some(sites) = self
+            .sites
+            .as_ref()
+            .filter(|_| is_read(head) || channels.is_none())
+            && let Some(response) = sites.respond(request)
+        {
+            return Reply::Response(response);
         }
-        let path = match request.head.path().strip_prefix(PAGE) {
-            Some("") => return redirect_to_folder(request.head),
-            Some(path) if path.starts_with('/') => path,
-            Some(_) | None => request.head.path(),
-        };
-        match built_in(path) {
-            Response { status: 404, .. } => sites.not_found(request),
-            response => response,
+        if head.path() == PAGE && self.sites.is_some() {
+            return Reply::Response(redirect_to_folder(head));
+        }
+        // Upgrades to Mles are not among these requests.
+        let path = below.unwrap_or(head.path());
+        let built_in = http::built_in(head, path, accepted.availability(), &self.health);
+        match (built_in.status, channels, &self.sites) {
+            (404 | 405, Some((channels, path)), _) => channels.respond(request, path, accepted),
+            (404, None, Some(sites)) => Reply::Response(sites.not_found(request)),
+            _ => Reply::Response(from_bytes(built_in)),
         }
     }
 }
@@ -199,6 +227,9 @@ fn believe(request: &mut Request<'_, '_>, trusted: &TrustedProxies) {
 
 /// The page of channels beside a site, which may have an own one at `/`.
 const PAGE: &str = "/mles";
+
+/// How long a reader may leave bytes unacknowledged: as long as a silent session lasts (K1.2).
+const READER_TIMEOUT: Duration = Duration::from_secs(96);
 
 /// Between two looks at [`Web::is_sending`] during the shutdown.
 pub const SENDING_INTERVAL: Duration = Duration::from_millis(50);

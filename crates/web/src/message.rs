@@ -66,6 +66,15 @@ impl From<Bytes> for Body {
     }
 }
 
+/// The same response, for the request loop.
+pub(crate) fn from_bytes(response: http::Response) -> Response {
+    Response {
+        status: response.status,
+        lines: response.lines,
+        body: response.body.into(),
+    }
+}
+
 /// Whether the method is GET or HEAD.
 pub(crate) fn is_read(head: &Head<'_>) -> bool {
     matches!(head.method(), "GET" | "HEAD")

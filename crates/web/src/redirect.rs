@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mles_connection::accept::{Listener, Listening};
 use mles_connection::admission::{Accepted, Admission};
-use mles_connection::http::Health;
+use mles_connection::http::{Health, below_page};
 use mles_connection::transport::Tls;
 use mles_connection::upgrade::lingering_close;
 use mles_server::config::Listen;
@@ -14,7 +14,7 @@ use mles_server::program::listen;
 
 use crate::connection::Connection;
 use crate::message::{Body, Request, Response, is_read, query};
-use crate::requests::{Service, Timeouts};
+use crate::requests::{Reply, Service, Timeouts};
 use crate::spawn;
 
 /// What port 80 answers.
@@ -67,7 +67,7 @@ impl Redirect {
         let service = Service {
             admission,
             client,
-            respond: &|request| self.respond(request),
+            respond: &|request| Reply::Response(self.respond(request)),
             report: &|_| {},
             has_mles: false,
             timeouts: Timeouts::STANDARD,
@@ -85,6 +85,13 @@ impl Redirect {
             return Response::new(200)
                 .with("Content-Type", "application/octet-stream")
                 .body(Body::Bytes(answer.into()));
+        }
+        // Q1.3: after a redirect, the sender would go on sending its key unencrypted, and nobody would notice.
+        if matches!(head.method(), "POST" | "PUT") && below_page(head).is_some() {
+            return Response::text(
+                403,
+                "Publish to https://: this request, with its key, was not encrypted.",
+            );
         }
         let host = head.values("host").next().unwrap_or_default();
         let Some(name) = self.name(host).filter(|_| head.path().starts_with('/')) else {
@@ -165,6 +172,7 @@ mod tests {
                 301,
                 "https://mles.example:8443/",
             ),
+            (standard, "POST /mles/a", "mles.example", 403, ""), // Q1.3
             (standard, "GET /", "other.example", 404, ""),
             (standard, "GET /", "", 404, ""),
             (standard, "OPTIONS *", "mles.example", 404, ""),

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use mles_connection::admission::Admission;
 use mles_connection::http::{self, Availability, Framing, Head, Refusal};
+use mles_connection::reader::Reader;
 use mles_connection::upgrade::HEAD_TIMEOUT;
 
 use crate::body::RequestBody;
@@ -22,12 +23,32 @@ pub(crate) struct Service<'a> {
     pub(crate) admission: &'a Admission,
     /// The address of the client.
     pub(crate) client: IpAddr,
-    pub(crate) respond: &'a dyn Fn(&mut Request<'_, '_>) -> Response,
+    pub(crate) respond: &'a dyn Fn(&mut Request<'_, '_>) -> Reply,
     /// Called when the activity may have changed.
     pub(crate) report: &'a dyn Fn(Activity),
     /// Whether upgrades to Mles are returned to the caller.
     pub(crate) has_mles: bool,
     pub(crate) timeouts: Timeouts,
+}
+
+/// What a request gets.
+pub(crate) enum Reply {
+    Response(Response),
+    /// The connection is closed after it.
+    Last(Response),
+    /// A session writes the response.
+    Session(Box<Reader>),
+}
+
+/// Why the request loop has ended.
+#[derive(Debug)]
+pub(crate) enum End {
+    /// Close the connection, and read what the client still sends for a short time.
+    Close,
+    /// The client wants to upgrade to Mles. These are the bytes from the start of that request on.
+    Upgrade(Vec<u8>),
+    /// The client reads a channel.
+    Session(Box<Reader>),
 }
 
 /// What a connection does.
@@ -74,9 +95,8 @@ impl Timeouts {
 }
 
 impl Service<'_> {
-    /// Answers the requests of a connection. `received` are the bytes that were read before. If the client wants to upgrade
-    /// to Mles, returns the bytes from the start of that request on; the socket has timeouts then. Otherwise, close the
-    /// connection, and read what the client still sends for a short time.
+    /// Answers the requests of a connection. `received` are the bytes that were read before. The socket has timeouts
+    /// afterwards.
     ///
     /// A response may last as long as the client wants it, such as a stream of events or a WebSocket of an upstream. To end
     /// it, shut the socket down.
@@ -88,7 +108,7 @@ impl Service<'_> {
         &self,
         connection: &mut Connection<'_>,
         received: Vec<u8>,
-    ) -> io::Result<Option<Vec<u8>>> {
+    ) -> io::Result<End> {
         let mut input = Buffered::new(connection, received);
         let mut deadline = None;
         let refusal = loop {
@@ -97,11 +117,11 @@ impl Service<'_> {
                 Ok(Some((head, used))) => {
                     (self.report)(Activity::Request);
                     if self.has_mles && head.is_upgrade_to_mles() {
-                        return Ok(Some(received));
+                        return Ok(End::Upgrade(received));
                     }
                     input.consume(used);
-                    if !self.exchange(&head, &mut input)? {
-                        return Ok(None);
+                    if let Some(end) = self.exchange(&head, &mut input)? {
+                        return Ok(end);
                     }
                     (self.report)(Activity::Idle);
                     deadline = None;
@@ -110,7 +130,7 @@ impl Service<'_> {
                     Ok(1..) => {}
                     Err(error) if error.kind() != ErrorKind::TimedOut => return Err(error),
                     // The client has closed the connection between two requests, or was silent.
-                    Ok(0) | Err(_) if received.is_empty() => return Ok(None),
+                    Ok(0) | Err(_) if received.is_empty() => return Ok(End::Close),
                     Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
                     Err(_) => break Refusal::HeadTimeout,
                 },
@@ -120,7 +140,7 @@ impl Service<'_> {
         self.admission.answered(refusal.status());
         input.inner.write_all(&http::dated(refusal.response()))?;
         input.inner.flush()?;
-        Ok(None)
+        Ok(End::Close)
     }
 
     /// Receives more of a request head, which must be complete at `deadline`. Returns the number of bytes.
@@ -141,14 +161,15 @@ impl Service<'_> {
         input.read_more()
     }
 
-    /// Answers one request. Returns whether another may follow.
-    fn exchange(&self, head: &Head<'_>, input: &mut Input<'_, '_>) -> io::Result<bool> {
+    /// Answers one request. Returns nothing if another may follow.
+    fn exchange(&self, head: &Head<'_>, input: &mut Input<'_, '_>) -> io::Result<Option<End>> {
         input.inner.set_timeout(self.timeouts.stall)?;
         let Some(framing) = Framing::of(head) else {
             let mut response =
                 Response::text(501, "Send the body with Content-Length, or chunked.");
             self.admission.answered(response.status);
-            return write(&mut response, head, false, input.inner);
+            write(&mut response, head, false, input.inner)?;
+            return Ok(Some(End::Close));
         };
         let encrypted = input.inner.is_encrypted();
         let expects = head.is_http11() && head.lists("expect", "100-continue");
@@ -157,23 +178,31 @@ impl Service<'_> {
             framing,
             expects: expects && !framing.is_complete(),
         };
-        let mut response = (self.respond)(&mut Request {
+        let reply = (self.respond)(&mut Request {
             head,
             client: self.client,
             encrypted,
             body: &mut body,
         });
+        let (mut response, is_last) = match reply {
+            Reply::Response(response) => (response, false),
+            Reply::Last(response) => (response, true),
+            Reply::Session(reader) => {
+                self.admission.answered(200);
+                return Ok(Some(End::Session(reader)));
+            }
+        };
         self.admission.answered(response.status);
         let is_complete = body.finish();
         let is_stopping = self.admission.availability() == Availability::ShuttingDown;
-        let keep = is_complete && !is_stopping && head.keeps_alive();
+        let keep = is_complete && !is_last && !is_stopping && head.keeps_alive();
         (self.report)(Activity::sending(&response.body));
         let keep = write(&mut response, head, keep, input.inner)?;
         if let Body::Tunnel(tunnel) = &mut response.body {
             tunnel::run(input, &mut tunnel.0)?;
-            return Ok(false);
+            return Ok(Some(End::Close));
         }
-        Ok(keep)
+        Ok((!keep).then_some(End::Close))
     }
 }
 

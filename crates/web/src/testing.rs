@@ -19,7 +19,7 @@ use rustls::{ClientConnection, StreamOwned};
 
 use crate::connection::Connection;
 use crate::message::{Request, Response};
-use crate::requests::{Service, Timeouts};
+use crate::requests::{End, Reply, Service, Timeouts};
 
 /// Accepts connections on loopback, with a thread for each.
 pub(crate) fn listen(handle: impl Fn(TcpStream) + Send + Sync + 'static) -> SocketAddr {
@@ -64,7 +64,7 @@ pub(crate) fn serve(
     let service = Service {
         admission: &admission(),
         client: socket.peer_addr().unwrap().ip(),
-        respond,
+        respond: &|request| Reply::Response(respond(request)),
         report: &|_| {},
         has_mles: true,
         timeouts,
@@ -77,7 +77,10 @@ pub(crate) fn serve(
     }
     socket.shutdown(Shutdown::Write)?;
     io::copy(&mut &*socket, &mut io::sink())?;
-    Ok(outcome)
+    Ok(match outcome {
+        End::Upgrade(received) => Some(received),
+        End::Close | End::Session(_) => None,
+    })
 }
 
 pub(crate) fn admission() -> Admission {

@@ -29,6 +29,7 @@ pub async fn run<S: AsyncRead + AsyncWrite + Unpin, A>(
     run_side_effect: &dyn Fn(SideEffect),
 ) {
     let mut host = NodeHost {
+        calls: None,
         node,
         history: &mut mles_host::Recorder::default(),
         meter,

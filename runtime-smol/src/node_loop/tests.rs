@@ -25,6 +25,7 @@ fn constant_events_do_not_stop_the_clock() {
     };
     let mut node = Node::new(settings, &Seed([0; 32]));
     let mut host = NodeHost {
+        calls: None,
         node: &mut node,
         history: &mut Recorder::default(),
         meter: &meter,

@@ -39,6 +39,7 @@ fn main_loop(config: &Config) -> MainLoop {
 fn run(main_loop: MainLoop, config: &Config) {
     let meter = Meter::new(&main_loop.admission, config);
     main_loop.run(NodeHost {
+        calls: None,
         node: &mut Node::new(config.node().unwrap(), &Seed([0; 32])),
         history: &mut mles_host::Recorder::default(),
         meter: &meter,
@@ -61,6 +62,7 @@ fn connection(admission: &Arc<Admission>) -> (Input, TcpStream) {
         stream: accepted.stream,
         tls: Tls::None,
         opened: Opened {
+            reader: None,
             role: Role::Accepted,
             source: Source::default(),
             is_live: false,

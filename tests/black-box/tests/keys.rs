@@ -50,6 +50,17 @@ impl Host {
             .log()
             .wait_for(&format!("keys reloaded: added {who}"));
         let [link] = ended.stdout.try_into().unwrap();
+        let curl = format!(
+            "{}/mles/garden?key={}'",
+            url.replace("wss", "https"),
+            key_of(&link)
+        );
+        let has_curl = ended.stderr.iter().any(|line| line.ends_with(&curl));
+        assert!(
+            has_curl || !options.contains("garden --write"),
+            "{:?}",
+            ended.stderr
+        );
         link
     }
 

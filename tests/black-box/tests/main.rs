@@ -21,6 +21,7 @@ mod history;
 mod hostile;
 mod hostile_peer;
 mod hosting;
+mod http;
 mod keys;
 mod load;
 mod many_sessions;

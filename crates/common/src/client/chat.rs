@@ -59,6 +59,21 @@ pub fn compose(name: &str, message: &str) -> Frame {
     Frame::text([name, message].join(SEPARATOR))
 }
 
+/// Creates a text message from UTF-8, and a binary one from other bytes. A text or an image gets the name, if there is one.
+#[must_use]
+pub fn message(name: Option<&str>, mut bytes: Vec<u8>) -> Frame {
+    match (name, std::str::from_utf8(&bytes)) {
+        (Some(name), Ok(text)) => compose(name, text),
+        (None, Ok(_)) => Frame::text(bytes),
+        (Some(name), Err(_)) if image(&bytes).is_some() => {
+            bytes.reserve_exact(1 + name.len() + NAME_END.len());
+            bytes.extend([b"\0", name.as_bytes(), NAME_END].concat());
+            Frame::binary(bytes)
+        }
+        (Some(_) | None, Err(_)) => Frame::binary(bytes),
+    }
+}
+
 /// An image in a binary message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Image<'a> {
@@ -90,7 +105,7 @@ pub fn image(payload: &[u8]) -> Option<Image<'_>> {
 
 /// Splits off the name after an image.
 fn signed(payload: &[u8]) -> Option<(&str, &[u8])> {
-    let payload = payload.strip_suffix(b"\0mles")?;
+    let payload = payload.strip_suffix(NAME_END)?;
     let zero = payload.iter().rposition(|byte| *byte == 0)?;
     let name = std::str::from_utf8(&payload[zero + 1..]).ok()?;
     is_short(name).then_some((name, &payload[..zero]))
@@ -124,6 +139,9 @@ fn is_short(name: &str) -> bool {
 
 /// Follows the size of the file.
 const WEBP: &[u8] = b"WEBP";
+
+/// Follows the name after an image.
+const NAME_END: &[u8] = b"\0mles";
 
 const SEPARATOR: &str = ": ";
 

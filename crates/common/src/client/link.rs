@@ -54,6 +54,17 @@ impl Link {
         self.name.as_deref().filter(|_| self.key.is_some())
     }
 
+    /// The address at which plain HTTP publishes on the channel, with the key.
+    #[must_use]
+    pub fn reveal_for_curl(&self) -> String {
+        let page = self.address.trim_end_matches('/');
+        let site = page.strip_suffix("/mles").unwrap_or(page);
+        let channel = self.channel.as_deref().unwrap_or("CHANNEL");
+        let key = self.key.as_ref().map_or(&[][..], Key::as_bytes);
+        let [channel, key] = [channel.as_bytes(), key].map(|it| percent_encode(it, ENCODED));
+        format!("{site}/mles/{channel}?key={key}")
+    }
+
     /// The link, with its key.
     #[must_use]
     pub fn reveal(&self) -> String {

@@ -80,16 +80,25 @@ pub fn log_close(conn: ConnId, client: Option<mles_sansio::Source>, why: Closing
 /// fail2ban counts: the others are not guesses.
 pub fn log_decision(client: mles_sansio::Source, decision: &Decision) {
     let address = Ipv6Addr::from_bits(client.0).to_canonical();
-    let key = match &decision.who {
+    let who = decision.who.as_deref();
+    match decision.denial {
+        Some(denial) => log_denial(address, denial, who, decision.was_member),
+        None => {
+            let who = who.unwrap_or_default();
+            log_member(address, format_args!("admitted {address}: {who}"));
+        }
+    }
+}
+
+/// Logs why a client is kept out, or put out if it `was_member`. `who` names its line in the file of keys.
+pub fn log_denial(address: IpAddr, denial: Denial, who: Option<&str>, was_member: bool) {
+    let key = match who {
         Some(who) => format!("the key of {who}"),
         None => "a client without a key".to_owned(),
     };
-    let Some(denial) = decision.denial else {
-        let who = decision.who.as_deref().unwrap_or_default();
-        return log_member(address, format_args!("admitted {address}: {who}"));
-    };
     let reason = match denial {
-        Denial::NoKey if !decision.was_member => return log(address, "no key", Some(4001), false),
+        Denial::NoKey if !was_member => return log(address, "no key", Some(4001), false),
+        Denial::UnknownKey if !was_member => return log(address, "wrong key", Some(4001), true),
         Denial::NoKey => "the channel is not open any more".to_owned(),
         Denial::NameTaken => format!("{key} can't use a name that belongs to another key"),
         Denial::Expired => format!("{key} has expired"),
@@ -99,7 +108,7 @@ pub fn log_decision(client: mles_sansio::Source, decision: &Decision) {
         Denial::WriteOnly => format!("{key} may only write"),
         Denial::Withdrawn | Denial::UnknownKey | _ => format!("{key} was withdrawn"),
     };
-    match decision.was_member {
+    match was_member {
         true => log_member(address, format_args!("closed {address}: {reason}")),
         false => log(address, reason, None, false),
     }

@@ -38,6 +38,7 @@ impl Thread {
         }
         let transport = Transport::accepted(Tls::Accepted(tls), wire);
         let opened = Opened {
+            reader: None,
             role: Role::Accepted,
             source: Source::default(),
             is_live: false,

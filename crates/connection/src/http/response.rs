@@ -33,7 +33,8 @@ impl<B: From<Bytes>> Response<B> {
     }
 
     /// Text that must not be cached. `lines` are further header lines.
-    pub(super) fn uncached(status: u16, lines: &str, media_type: &str, text: String) -> Self {
+    #[must_use]
+    pub fn uncached(status: u16, lines: &str, media_type: &str, text: String) -> Self {
         let lines = format!(
             "{lines}Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n\
              Content-Type: {media_type}; charset=utf-8\r\n"

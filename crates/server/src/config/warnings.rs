@@ -40,6 +40,10 @@ impl Config {
                  --peers-file, --peers-url, --backbone or --bridge".to_owned()
             }),
             self.web.warning(),
+            self.web.proxies.iter().find(|rule| matches!(&*rule.prefix, "" | "/mles")).map(|rule| format!(
+                "--proxy {rule}: it also gets /mles/, so the chat page and publishing with curl can't be reached; give it a \
+                 path of its own if you need them"
+            )),
         ];
         found.into_iter().flatten().collect()
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mles_common::io::file::NamedFile;
 use mles_common::io::thread::lock;
-use mles_sansio::access::{Decision, Rule, Rules};
+use mles_sansio::access::{Rule, Rules};
 use mles_sansio::{Key, Name};
 
 use super::{KeyList, about, first_mistake, read_text};
@@ -72,12 +72,11 @@ impl WatchedKeys {
         lock(&self.changed).take()
     }
 
-    /// Counts a join or a refusal.
-    pub fn count(&self, decision: &Decision) {
-        if let Some(who) = &decision.who {
+    /// Counts a use of the line with this `who`, or a refusal.
+    pub fn count(&self, who: Option<&Name>, is_refused: bool) {
+        if let Some(who) = who {
             let mut usage = lock(&self.usage);
-            usage.by_who.entry(who.clone()).or_default()[usize::from(decision.denial.is_some())] +=
-                1;
+            usage.by_who.entry(who.clone()).or_default()[usize::from(is_refused)] += 1;
         }
     }
 

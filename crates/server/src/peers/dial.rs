@@ -60,6 +60,7 @@ pub fn dial(
         stream,
         tls: Tls::Dialed(Box::new(tls)),
         opened: Opened {
+            reader: None,
             role,
             source,
             is_live: handshake.is_live(),

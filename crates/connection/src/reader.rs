@@ -1,0 +1,244 @@
+//! A reader: a session whose client gets JSON lines over plain HTTP (spec: Q5).
+//!
+//! For the node and the outboxes it is a watcher with envelopes, so it shares frames, replays and limits with the other
+//! members. Its frames become lines on their way to the socket, piece by piece: a large message needs no more memory than
+//! a small one.
+
+use std::fmt::Write;
+use std::io;
+
+use data_encoding::BASE64;
+use mles_sansio::envelope::{self, ENVELOPE_MAX, Enveloped};
+use mles_sansio::header::{WATCHER_MARK, announces};
+use mles_sansio::{ConnId, Ending, Event, Frame, HEADER_MAX, Kind, Name};
+
+use crate::byte_queue::ByteQueue;
+use crate::json;
+use crate::outbound::FrameSink;
+
+/// Turns the frames of a watcher into the body of a response.
+#[derive(Debug)]
+pub struct Reader {
+    /// The header of the watcher, until the node has it.
+    pub(crate) header: Option<Frame>,
+    channel: Name,
+    /// Whether the response goes on after the history.
+    follows: bool,
+    is_chunked: bool,
+    stage: Stage,
+    /// The first bytes of the header of the next frame.
+    frame_head: Vec<u8>,
+    /// The first byte of the current frame, and the bytes of its payload that are still to come.
+    current: Option<(u8, usize)>,
+    /// The part of its payload that is not converted yet.
+    payload: Vec<u8>,
+    /// Whether the beginning of its line is written.
+    has_begun: bool,
+    /// Whether the node waits for a pong.
+    was_pinged: bool,
+    unsent: ByteQueue,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Replay,
+    Live,
+    /// The end of the response is queued. The node is told when it has been sent.
+    Complete,
+    Reported,
+}
+
+impl Reader {
+    /// `header` is from [`compose_watcher`](mles_sansio::header::compose_watcher), and `head` begins the response.
+    #[must_use]
+    pub fn new(
+        header: Frame,
+        channel: Name,
+        head: Vec<u8>,
+        follows: bool,
+        is_chunked: bool,
+    ) -> Self {
+        let mut unsent = ByteQueue::default();
+        unsent.bytes = head;
+        Self {
+            header: Some(header),
+            channel,
+            follows,
+            is_chunked,
+            stage: Stage::Replay,
+            frame_head: Vec::new(),
+            current: None,
+            payload: Vec::new(),
+            has_begun: false,
+            was_pinged: false,
+            unsent,
+        }
+    }
+
+    /// The output for frames, which writes lines to `socket`.
+    pub(crate) fn sink<'a>(&'a mut self, socket: &'a mut impl FrameSink) -> impl FrameSink {
+        LineSink(self, socket)
+    }
+
+    /// What a WebSocket client would answer. `is_flushed`: the socket has taken all lines.
+    pub(crate) fn take_answer(&mut self, conn: ConnId, is_flushed: bool) -> Option<Event> {
+        if self.stage == Stage::Complete && is_flushed {
+            self.stage = Stage::Reported;
+            let how = Ending::CloseFrame(1000);
+            return Some(Event::Closed { conn, how });
+        }
+        std::mem::take(&mut self.was_pinged).then_some(Event::Pong { conn })
+    }
+
+    /// Queues the lines for a piece of the stream of frames.
+    fn convert(&mut self, mut bytes: &[u8]) {
+        if matches!(self.stage, Stage::Complete | Stage::Reported) {
+            return;
+        }
+        let mut lines = String::new();
+        while self.stage != Stage::Complete
+            && let Some((first, left)) = self.current.take().or_else(|| self.next_frame(&mut bytes))
+        {
+            let (part, rest) = bytes.split_at(left.min(bytes.len()));
+            self.payload.extend_from_slice(part);
+            bytes = rest;
+            self.convert_payload(first, part.len() == left, &mut lines);
+            if part.len() < left {
+                self.current = Some((first, left - part.len()));
+                break;
+            }
+        }
+        let out = &mut self.unsent.bytes;
+        if !self.is_chunked {
+            return out.extend_from_slice(lines.as_bytes());
+        }
+        if !lines.is_empty() {
+            let size = format!("{:x}\r\n", lines.len());
+            out.extend_from_slice([&size, &*lines, "\r\n"].concat().as_bytes());
+        }
+        // Q5.3: after a close frame this is missing, so the client knows that it was cut off.
+        if self.stage == Stage::Complete {
+            out.extend_from_slice(b"0\r\n\r\n");
+        }
+    }
+
+    /// Consumes the header of a frame. Returns its first byte and the length of its payload once it is complete.
+    fn next_frame(&mut self, bytes: &mut &[u8]) -> Option<(u8, usize)> {
+        loop {
+            self.frame_head.push(*bytes.split_off_first()?);
+            let length = match self.frame_head[1..] {
+                [short @ ..126] => usize::from(short),
+                [126, high, low] => usize::from(u16::from_be_bytes([high, low])),
+                [127, a, b, c, d, e, f, g, h] => {
+                    u64::from_be_bytes([a, b, c, d, e, f, g, h]) as usize
+                }
+                _ => continue,
+            };
+            let first = self.frame_head[0];
+            self.frame_head.clear();
+            return Some((first, length));
+        }
+    }
+
+    fn convert_payload(&mut self, first: u8, is_whole: bool, lines: &mut String) {
+        let kind = match first {
+            TEXT => Kind::Text,
+            BINARY => Kind::Binary,
+            PING => {
+                self.was_pinged = true;
+                return lines.push('\n'); // Q5.2
+            }
+            _ => return self.payload.clear(),
+        };
+        if !self.has_begun && (is_whole || self.payload.len() > ENVELOPE_MAX + HEADER_MAX) {
+            self.begin_line(kind, lines);
+        }
+        if !self.has_begun {
+            return;
+        }
+        // A character or a group of three bytes may be incomplete.
+        let done = match kind {
+            Kind::Text => {
+                let chunk = self.payload.utf8_chunks().next();
+                let text = chunk.map_or("", |chunk| chunk.valid());
+                json::escape(text, lines);
+                text.len()
+            }
+            Kind::Binary => {
+                let done = self.payload.len() - if is_whole { 0 } else { self.payload.len() % 3 };
+                BASE64.encode_append(&self.payload[..done], lines);
+                done
+            }
+        };
+        self.payload.drain(..done);
+        if is_whole {
+            let _ = writeln!(lines, r#"","replay":{}}}"#, self.stage == Stage::Replay);
+            (self.has_begun, self.payload) = (false, Vec::new());
+        }
+    }
+
+    /// Writes a line up to the message itself, unless the frame is the token, the mark or a join.
+    fn begin_line(&mut self, kind: Kind, lines: &mut String) {
+        let payload = std::mem::take(&mut self.payload).into();
+        let frame = Frame { kind, payload };
+        let Some(Enveloped::Entry { envelope, frame }) = envelope::split(&frame) else {
+            if frame.payload == WATCHER_MARK {
+                self.stage = if self.follows {
+                    Stage::Live
+                } else {
+                    Stage::Complete
+                };
+            }
+            return;
+        };
+        if announces(&frame, &envelope.uid, &self.channel) {
+            return; // Q5.1
+        }
+        let (id, time) = (envelope.id, json::time(envelope.ts));
+        let _ = write!(lines, r#"{{"id":"{id}","time":"{time}","uid":""#);
+        json::escape(&envelope.uid, lines);
+        lines.push_str(match kind {
+            Kind::Text => r#"","kind":"text","payload":""#,
+            Kind::Binary => r#"","kind":"binary","base64":""#,
+        });
+        (self.has_begun, self.payload) = (true, frame.payload.into());
+    }
+}
+
+struct LineSink<'a, S>(&'a mut Reader, &'a mut S);
+
+impl<S: FrameSink> LineSink<'_, S> {
+    fn write_unsent(&mut self) -> io::Result<()> {
+        let Self(reader, socket) = self;
+        while !reader.unsent.rest().is_empty() {
+            let taken = socket.write(reader.unsent.rest())?;
+            reader.unsent.advance(taken);
+        }
+        Ok(())
+    }
+}
+
+impl<S: FrameSink> FrameSink for LineSink<'_, S> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.write_unsent()?;
+        let part = &bytes[..bytes.len().min(PIECE)];
+        self.0.convert(part);
+        Ok(part.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.write_unsent()?;
+        self.1.flush()
+    }
+}
+
+/// The first byte of an unfragmented frame (RFC 6455 section 5.2).
+const TEXT: u8 = 0x81;
+const BINARY: u8 = 0x82;
+const PING: u8 = 0x89;
+
+/// Bytes of frames that are converted at once.
+const PIECE: usize = 16 * 1024;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,120 @@
+//! Many followers, slow clients, and a server that is killed.
+
+use std::io::Write;
+
+use black_box::{Binary, Server, Signal, TempDir, heavy, suite};
+
+use super::{Lines, ask, payloads, publish, response, try_ask};
+
+suite! {
+    followers_are_small,
+    a_follower_that_reads_nothing_delays_nobody,
+    slow_uploads_share_a_budget,
+    a_killed_server_has_what_it_has_confirmed,
+    without_a_working_file_the_status_says_so,
+}
+
+fn followers_are_small(binary: &Binary) {
+    const FOLLOWERS: u64 = 2000;
+    let _alone = heavy();
+    let server = Server::start(binary, "RUST_LOG=warn --max-sessions 3000");
+    publish(&server, "/mles/c", "first");
+    let before = server.memory(false);
+    let follow = |_| Lines::open(server.tls(), "/mles/c/messages?follow");
+    let mut followers: Vec<_> = (0..FOLLOWERS).map(follow).collect();
+    let text = "x".repeat(1000);
+    publish(&server, "/mles/c", &text);
+    for follower in &mut followers {
+        assert_eq!(follower.message().unwrap()["payload"], "first");
+        assert_eq!(follower.message().unwrap()["payload"], text);
+    }
+    let each = server.memory(false).saturating_sub(before) / FOLLOWERS;
+    eprintln!("{each} bytes for each follower");
+    assert!(each <= 20_000, "{each}");
+    assert!(server.threads() < 50);
+}
+
+/// Q5.3
+fn a_follower_that_reads_nothing_delays_nobody(binary: &Binary) {
+    let server = Server::start(binary, "--outbox 256KiB --max-message 64KiB");
+    let stuck = Lines::open(server.narrow_tls(), "/mles/c/messages?follow");
+    let mut follower = Lines::open(server.tls(), "/mles/c/messages?follow");
+    let (mut curl, text) = (server.tls(), "x".repeat(60_000));
+    for _ in 0..150 {
+        assert_eq!(
+            ask(&mut curl, "POST /mles/c", "", text.as_bytes()).status,
+            200
+        );
+        assert_eq!(follower.message().unwrap()["payload"], text);
+    }
+    server.wait_for_number("lagging", 1, "9 MB later");
+    stuck.assert_cut_off();
+}
+
+/// Q3.1
+fn slow_uploads_share_a_budget(binary: &Binary) {
+    let server = Server::start(binary, "--max-message 100KiB");
+    let head = "PUT /mles/c HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\n";
+    let (sender, answers) = std::sync::mpsc::channel();
+    for _ in 0..40 {
+        let (mut upload, sender) = (server.tls(), sender.clone());
+        write!(upload, "{head}{}", "x".repeat(99_999)).unwrap();
+        std::thread::spawn(move || drop(sender.send(response(&mut upload))));
+    }
+    for answer in answers.iter().take(30) {
+        let answer = answer.unwrap();
+        assert_eq!(
+            (answer.status, answer.field("Retry-After")),
+            (503, Some("10"))
+        );
+    }
+    publish(&server, "/mles/c", "small");
+    assert_eq!(payloads(&server, "/mles/c/messages"), ["small"]);
+}
+
+/// Q3.5
+fn a_killed_server_has_what_it_has_confirmed(binary: &Binary) {
+    let dir = TempDir::new();
+    let line = format!(
+        "--limit 1000 --history-file {}/history.db",
+        dir.path().display()
+    );
+    let mut server = Server::start(binary, &line);
+    let mut curl = server.tls();
+    let (sender, statuses) = std::sync::mpsc::sync_channel(0);
+    std::thread::spawn(move || {
+        for number in 0..1000 {
+            let answer = try_ask(&mut curl, "POST /mles/c", "", number.to_string().as_bytes());
+            sender.send(answer.map(|it| it.status).ok()).unwrap();
+        }
+    });
+    let mut all: Vec<_> = statuses.iter().take(500).collect();
+    server.signal(Signal::KILL);
+    server.wait();
+    all.extend(statuses);
+    let answered = all.iter().take_while(|status| status.is_some()).count();
+    assert!(
+        (500..=501).contains(&answered) && all[answered..].iter().all(Option::is_none),
+        "{all:?}"
+    );
+    // A disk that is busy with other tests may have caused a 202.
+    let confirmed = all.iter().rposition(|status| *status == Some(200)).unwrap() + 1;
+    let kept = payloads(&Server::start(binary, &line), "/mles/c/messages");
+    let expected: Vec<_> = (0..kept.len().max(confirmed))
+        .map(|it| it.to_string())
+        .collect();
+    assert_eq!(kept, expected);
+}
+
+/// Q3.5
+fn without_a_working_file_the_status_says_so(binary: &Binary) {
+    let dir = TempDir::new();
+    let line = format!("--history-file {}/history.db", dir.path().display());
+    let _owner = Server::start(binary, &line);
+    let second = Server::start(binary, &line);
+    assert_eq!(
+        ask(&mut second.tls(), "POST /mles/c", "", b"hi").status,
+        202
+    );
+    assert_eq!(payloads(&second, "/mles/c/messages"), ["hi"]);
+}

@@ -1,0 +1,203 @@
+//! The examples of `docs/http.md`, as they stand there, with the address of a server and its key.
+
+use std::process::{Command, Stdio};
+
+use black_box::{Binary, Process, Server, Signal, TempDir, suite};
+use serde_json::Value;
+
+use super::{Lines, messages, payloads, publish};
+
+suite! {
+    #[ignore = "needs curl, jq and Python's requests: run by .ci/run"]
+    examples_work,
+}
+
+const PAGE: &str = include_str!("../../../../docs/http.md");
+const KEY: &str = "p3vu7kq2p3vu7kq2p3vu";
+
+struct Reader {
+    server: Server,
+    binary: Binary,
+    dir: TempDir,
+}
+
+impl Reader {
+    /// The text of the page, for this server.
+    fn adapt(&self, text: &str) -> String {
+        let host = format!("localhost:{}", self.server.address().port());
+        text.replace("example.org", &host).replace("YOUR_KEY", KEY)
+    }
+
+    /// The blocks of code below a heading.
+    fn blocks(&self, heading: &str) -> Vec<String> {
+        let section = PAGE.split_once(&format!("# {heading}\n")).unwrap().1;
+        let section = section.split("\n##").next().unwrap();
+        let blocks = section.split("```").skip(1).step_by(2);
+        blocks
+            .map(|block| self.adapt(block.split_once('\n').unwrap().1))
+            .collect()
+    }
+
+    /// The value after this text in the first block below a heading.
+    fn value(&self, heading: &str, name: &str) -> String {
+        let block = &self.blocks(heading)[0];
+        let line = block
+            .lines()
+            .find_map(|line| line.trim().strip_prefix(name));
+        line.unwrap().trim().to_owned()
+    }
+
+    fn start(&self, script: &str) -> Process {
+        let certificate = self.server.home().path().join("mles/local.pem");
+        let python = std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned());
+        let functions = format!(
+            "mles() {{ '{}' \"$@\"; }}; python3() {{ command '{python}' \"$@\"; }}",
+            self.binary.path().display()
+        );
+        // The whole pipeline ends with the shell.
+        let script = format!(
+            "trap 'trap - TERM; kill 0' TERM; {functions}; set -eo pipefail; {{ {script}\n}} & wait $!"
+        );
+        let mut command = Command::new("bash");
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        command.args(["-c", &script]).current_dir(self.dir.path());
+        for name in ["CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "SSL_CERT_FILE"] {
+            command.env(name, &certificate);
+        }
+        command.envs([("KEY", KEY), ("MLES_KEY", KEY), ("no_proxy", "*")]);
+        Process::of(
+            command
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .unwrap(),
+        )
+    }
+
+    #[track_caller]
+    fn run(&self, script: &str) -> Vec<String> {
+        let ended = self.start(script).wait();
+        ended.assert_code(0);
+        ended.stdout
+    }
+
+    fn newest(&self, channel: &str) -> String {
+        payloads(
+            &self.server,
+            &format!("/mles/{channel}/messages?last=1&key={KEY}"),
+        )
+        .remove(0)
+    }
+
+    /// Sends what a service sends to the address of its example, and returns what `jq` makes of that.
+    fn sentence(&self, service: &str, block: usize, from: &str, body: &str) -> Value {
+        let url = self.value(service, "URL");
+        let path = &url[url.find("/mles/").unwrap()..];
+        let mut follower = Lines::open(
+            self.server.tls(),
+            &format!("/mles/team/messages?follow&last=0&key={KEY}"),
+        );
+        let joined = format!("on {from:?}");
+        let pipeline = self.start(&self.blocks("Make a sentence of somebody's JSON")[block]);
+        self.server.log().wait_for_all(&["joined: ", &joined]);
+        for body in [
+            "no JSON",
+            "7",
+            r#"{"zen":"Keep it logically awesome."}"#,
+            body,
+        ] {
+            publish(&self.server, path, body);
+        }
+        let message = follower.message().unwrap();
+        pipeline.signal(Signal::TERM);
+        message["payload"].clone()
+    }
+}
+
+fn examples_work(binary: &Binary) {
+    let server = Server::start(binary, &format!("MLES_KEY={KEY}"));
+    let reader = Reader {
+        server,
+        binary: *binary,
+        dir: TempDir::new(),
+    };
+    reader.dir.file("cat.jpg", b"\xff\xd8\xff cat");
+
+    reader.run(&reader.blocks("Publish")[0]);
+    assert_eq!(reader.newest("backups"), "NAS: disk full");
+    assert_eq!(
+        messages(&reader.server, &format!("/mles/photos/messages?key={KEY}"))[0]["kind"],
+        "binary"
+    );
+    let [history, _, follow, save] = &reader.blocks("Read")[..] else {
+        panic!("four blocks")
+    };
+    assert_eq!(reader.run(history).last().unwrap(), "NAS: disk full");
+    let follower = reader.start(follow);
+    follower.stdout().wait_for("disk full");
+    publish(&reader.server, &format!("/mles/backups?key={KEY}"), "live");
+    follower.stdout().wait_for("live");
+    follower.signal(Signal::TERM);
+    reader.run(&format!("{save}cmp cat.jpg newest.jpg"));
+
+    let crontab = &reader.blocks("cron")[0];
+    let command = crontab
+        .lines()
+        .last()
+        .unwrap()
+        .splitn(6, ' ')
+        .last()
+        .unwrap();
+    assert!(!command.contains('%'), "cron would cut it there");
+    reader.run(&command.replace("/usr/local/bin/backup", "false"));
+    assert_eq!(reader.newest("backups"), "backup failed");
+
+    let command = reader.value("systemd", "ExecStart=");
+    reader.run(
+        &command
+            .replace("%i", "backup.service")
+            .replace("%H", "attic"),
+    );
+    assert_eq!(reader.newest("alerts"), "backup.service failed on attic");
+
+    let [script, follow] = &reader.blocks("Python")[..] else {
+        panic!("two blocks")
+    };
+    reader.dir.file("publish.py", script);
+    reader.dir.file("follow.py", follow);
+    reader.run("python3 publish.py");
+    let follower = reader.start("python3 -u follow.py");
+    follower.stdout().wait_for("21.5 °C");
+    follower.signal(Signal::TERM);
+
+    // MicroPython has the same `requests`.
+    reader.dir.file("main.py", &reader.blocks("ESP32")[0]);
+    reader.run("python3 main.py");
+    assert_eq!(reader.newest("house"), "The door is open");
+
+    // These services are not run here. The requests are as their manuals describe them.
+    let (url, key) = (
+        reader.value("Home Assistant", "url:"),
+        reader.value("Home Assistant", "authorization:"),
+    );
+    reader.run(&format!(
+        "curl -fsS -H Authorization:{key} -d 'The washing is done' {url}"
+    ));
+    assert_eq!(reader.newest("house"), "The washing is done");
+    reader.run(&format!(
+        "curl -fsS -d '[Shop] [Down] timeout' '{}'",
+        reader.value("Uptime Kuma", "Post URL")
+    ));
+    assert_eq!(reader.newest("alerts"), "[Shop] [Down] timeout");
+    let push = r#"{"ref":"refs/heads/main","pusher":{"name":"alice"},"repository":{"full_name":"a/b"},"commits":[{},{}]}"#;
+    assert_eq!(
+        reader.sentence("GitHub", 0, "github", push),
+        "alice pushed 2 commits to a/b"
+    );
+    let alert =
+        r#"{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"Disk full"}}]}"#;
+    assert_eq!(
+        reader.sentence("Grafana", 1, "grafana", alert),
+        "Disk full is firing"
+    );
+}

@@ -172,6 +172,9 @@ export function retryDelay(tries, random) {
 
 const SERVERS_MAX = 1000; // whose highest number is remembered
 const SENT_MAX = 1000; // values of `sent` that are remembered (E4.1)
+const STORED_MS = 10_000; // after which a server has stored what it has accepted
+const KEPT_MAX = 16 * 1024 * 1024; // bytes of accepted messages that are kept for a server that crashes
+const KEPT_COST = 100; // bytes that count for each of them beside its payload
 
 const isWhole = (value) => Number.isSafeInteger(value) && value >= 0;
 
@@ -229,8 +232,10 @@ class Received {
 class Outgoing {
   token = newSecret(); // E4.4; null if the server's count can't be trusted
   accepted = 0; // how many messages the server is known to have accepted
-  unconfirmed = []; // messages that were sent and have no receipt, in the order of their numbers
+  unconfirmed = []; // messages that were sent and that the server may lack, in the order of their numbers
   #confirmed = 0; // the number of the message before these
+  #kept = []; // { message, at } of the messages up to that number that the server may not have stored; `at`: when it was confirmed
+  #keptBytes = 0;
 
   /** Takes the K of a new connection (E3.2). Returns the messages to send again (E4.2), or null if K is impossible. */
   resume(k) {
@@ -240,13 +245,34 @@ class Outgoing {
   }
 
   /** Returns the messages up to a number. The receipt of another server may be ahead: it confirms only what was sent (E4.3). */
-  confirm(number, receipt = {}) {
+  confirm(number, now, receipt = {}) {
     const messages = this.unconfirmed.splice(0, Math.max(0, number - this.#confirmed));
     this.#confirmed += messages.length;
     this.accepted = Math.max(this.accepted, this.#confirmed);
-    for (const message of messages) message.accepted = true;
-    if (messages.length > 0 && this.#confirmed === number) Object.assign(messages.at(-1), { id: receipt.id, time: receipt.time });
+    if (messages.length > 0 && this.#confirmed === number && receipt.id !== undefined) {
+      Object.assign(messages.at(-1), { id: receipt.id, time: receipt.time });
+    }
+    for (const message of messages) {
+      this.#kept.push({ message, at: now });
+      this.#keptBytes += message.size + KEPT_COST;
+    }
+    this.release(now);
     return messages;
+  }
+
+  /** Forgets the kept messages that a server has stored if it was alive at that time, and the oldest ones beyond the limit. */
+  release(aliveAt) {
+    while (this.#kept.length > 0 && (this.#kept[0].at + STORED_MS <= aliveAt || this.#keptBytes > KEPT_MAX)) {
+      this.#keptBytes -= this.#kept.shift().message.size + KEPT_COST;
+    }
+  }
+
+  /** The server may have crashed: the kept messages are unconfirmed again, and the next K tells which of them it has. */
+  unconfirmKept() {
+    if (this.#kept.length === 0) return;
+    this.unconfirmed = [...this.#kept.map(({ message }) => message), ...this.unconfirmed];
+    this.accepted = this.#confirmed -= this.#kept.length;
+    [this.#kept, this.#keptBytes] = [[], 0];
   }
 
   /** Takes out messages that the server has refused. They use no number. */
@@ -285,6 +311,8 @@ const CLOCK = {
     }
   },
 };
+
+const isUnaccepted = (message) => !message.accepted;
 
 function end(link) {
   for (const cancel of Object.values(link.timers)) cancel();
@@ -357,13 +385,13 @@ export class Client extends EventTarget {
 
   /** Messages that wait for a connection, oldest first. */
   get unsent() {
-    return [...this.#pending];
+    return this.#pending.filter(isUnaccepted);
   }
 
   /** Messages that would be lost if the connection were dead. */
   get unsure() {
     const unproven = this.#link?.mode === 'plain' ? unprovenOn(this.#link) : [];
-    return [...this.#guesser.doubtful, ...this.#outgoing.unconfirmed, ...unproven];
+    return [...this.#guesser.doubtful, ...this.#outgoing.unconfirmed, ...unproven].filter(isUnaccepted);
   }
 
   // Connecting
@@ -810,8 +838,10 @@ export class Client extends EventTarget {
 
   /** The server has accepted the own messages up to a number. */
   #confirm(link, number, receipt) {
-    const messages = this.#outgoing.confirm(number, receipt);
-    while (link.sent[0]?.message.accepted) link.sent.shift();
+    const confirmed = this.#outgoing.confirm(number, this.#clock.now(), receipt);
+    const messages = confirmed.filter(isUnaccepted); // the others were sent again after a crash
+    for (const message of messages) message.accepted = true;
+    for (const message of confirmed) if (link.sent[0]?.message === message) link.sent.shift();
     for (const message of messages) {
       if (message.state !== 'sent') this.#setState(message, 'sent');
       if (this.status !== 'idle') this.#emit('accepted', { message });
@@ -834,7 +864,7 @@ export class Client extends EventTarget {
   /** Draws a new token (E4.4). A replay has to tell about the messages without receipts, except those of the present connection. */
   #loseCount(present) {
     this.#outgoing.withdraw(present.map(({ message }) => message));
-    this.#guesser.doubt(this.#outgoing.unconfirmed);
+    this.#guesser.doubt(this.#outgoing.unconfirmed.filter(isUnaccepted));
     this.#outgoing = new Outgoing();
   }
 
@@ -894,6 +924,10 @@ export class Client extends EventTarget {
   #settle(link, code = 1006, clean = false) {
     this.#give(this.#guesser.abort());
     this.#endTest(link);
+    if (link.mode === 'entries') {
+      this.#outgoing.release(code === 1006 ? link.heard : Infinity); // a server that sends a close frame has not crashed
+      this.#outgoing.unconfirmKept();
+    }
     const all = link.sent.map(({ message }) => message);
     if (REFUSALS.has(code) && !link.isAnswered) { // 4001 also ends sessions that have joined (A6.1)
       this.#outgoing.withdraw(all);
@@ -923,6 +957,7 @@ export class Client extends EventTarget {
   // Events
 
   #setState(message, state, moved = null) {
+    if (message.accepted && message.state === 'sent' && state !== 'large') return; // also while it is sent again after a crash
     const isLost = (it) => it === 'doubt' || it === 'large';
     this.#lost += isLost(state) - isLost(message.state);
     message.state = state;

@@ -1076,7 +1076,7 @@ test('E4.2, E4.5: the worked session of the specification', () => {
   const messages = ['one', 'two', 'three', 'four'].map((text) => w.client.send(text));
   w.get(receipt(`${A}.811`, 1), receipt(`${A}.812`, 2));
   assert.deepEqual([since, w.client.unsure, messages[1].time], [undefined, messages.slice(2), 1766556000123]);
-  lose(w);
+  lose(w, 4005);
   w.client.send('five');
   assert.deepEqual([w.header().entries, w.header().since, w.header().sent], [token, `${A}.812 ${B}.57`, 2]);
   w.pass(7000);
@@ -1152,6 +1152,60 @@ test('E2.2: the user learns of a gap before the replay, which may be interrupted
   lose(w);
   answer(w, 1, entry(`${A}.501`, 'new'));
   assert.deepEqual([w.header().since, w.log], [`${A}.500`, ['gap', '?new']]);
+});
+
+test('what a crashed server has lost is sent again, and is not reported again', () => {
+  const w = withEntries();
+  const messages = ['stored', 'kept', 'lost', 'unconfirmed'].map((text) => w.client.send(text));
+  w.get(receipt(`${A}.1`, 1));
+  w.pass(9000);
+  w.get(receipt(`${A}.2`, 2));
+  w.pass(1000);
+  w.get(receipt(`${A}.3`, 3));
+  const changed = new Set();
+  w.client.addEventListener('sending', ({ message }) => changed.add(message.data));
+  w.pass(30_000); // the server was not heard in this time, so it may have stored nothing
+  w.client.connect();
+  w.open();
+  assert.deepEqual([w.header().sent, w.client.unsure], [1, [messages[3]]]);
+  answer(w, 2);
+  assert.deepEqual([w.said(), w.client.unsent, w.client.unsure], [['lost', 'unconfirmed'], [], [messages[3]]]);
+  lose(w); // it crashes again, and loses what it has just confirmed by K
+  answer(w, 1);
+  assert.deepEqual(w.said(), ['kept', 'lost', 'unconfirmed']);
+  w.get(receipt(`${B}.1`, 2), receipt(`${B}.2`, 3), receipt(`${B}.3`, 4));
+  assert.deepEqual(w.accepted, [`stored ${A}.1`, `kept ${A}.2`, `lost ${A}.3`, `unconfirmed ${B}.3`]);
+  assert.deepEqual([[...changed], messages[2].id, w.client.unsure], [['unconfirmed'], `${B}.2`, []]);
+});
+
+test('accepted messages are kept up to 16 MiB, and not beyond a close frame or a server without entries', () => {
+  const sentAfter = (code, ...frames) => {
+    const w = withEntries();
+    for (const frame of frames) w.client.send(frame);
+    w.get(receipt(`${A}.1`, frames.length));
+    lose(w, code);
+    return w;
+  };
+  const large = new Uint8Array(6 * 2 ** 20);
+  assert.equal(sentAfter(1006, large, large, large).header().sent, 1);
+  assert.equal(sentAfter(1012, 'one', 'two').header().sent, 2);
+  const w = sentAfter(1006, 'one');
+  w.mark();
+  assert.deepEqual([w.said(), w.client.unsure, w.accepted.length], [[], [], 1]);
+});
+
+test('finish() sends again what a server has lost that crashed before it answered the close frame', async () => {
+  const w = withEntries();
+  w.client.send('one');
+  w.get(receipt(`${A}.1`, 1));
+  finish(w);
+  lose(w);
+  answer(w, 0);
+  assert.deepEqual([w.said(), w.sockets[1].closed], [['one'], undefined]);
+  w.get(receipt(`${B}.1`, 1));
+  w.sockets[1].onclose({ code: 1000, reason: '', wasClean: true });
+  await settled();
+  assert.deepEqual([w.end, w.accepted], ['done', [`one ${A}.1`]]);
 });
 
 test('E4.3: a receipt from another server that is ahead skips no message', () => {
@@ -1277,7 +1331,7 @@ test('a K that is impossible or does not come is a malformed envelope', () => {
     w.client.send('one');
     w.client.send('two');
     w.get(receipt(`${A}.1`, 1));
-    lose(w);
+    lose(w, 1012);
     w.get(w.header().entries);
     if (frame === null) w.pass(60_000);
     else w.get(frame);

@@ -51,10 +51,11 @@ pub(super) fn a_server_that_is_killed(binary: &Binary) {
     say(&tab, "And this?");
     tab.expect(MARKS, "arrived waits");
     let server = server.successor().start();
-    // E4.2: only what has no receipt is sent. E2.2: the history is gone, and the page says so.
+    // E4.2: what the server has lost is sent again, and shown once. E2.2: the history is gone, and the page says so.
     tab.wait_for(&format!("{MARKS} === 'arrived arrived'"));
     let mut bob = server.join("bob", "example");
-    bob.expect([ALICE_JOINED, "alice: And this?"]);
+    bob.expect([ALICE_JOINED, "alice: Is this safe?", "alice: And this?"]);
+    tab.expect(ORDER, ["Is this safe?", "And this?"]);
     let next = "document.querySelector('.gap + .message .text').textContent";
     tab.expect(next, "And this?");
     assert_clean(&tab, &[CONNECTION_REFUSED]);

@@ -50,6 +50,8 @@ pub struct Published {
     pub id: EntryId,
     /// The time of its entry, in microseconds since 1970.
     pub ts: u64,
+    /// Whether the history has it. It may be too large for that (M3.8).
+    pub is_kept: bool,
     /// Who has sent it.
     pub sender: Identity,
 }

@@ -23,7 +23,7 @@ pub struct Reader {
     pub(crate) header: Option<Frame>,
     channel: Name,
     /// Whether the response goes on after the history.
-    follows: bool,
+    pub(crate) follows: bool,
     is_chunked: bool,
     stage: Stage,
     /// The first bytes of the header of the next frame.

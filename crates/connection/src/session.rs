@@ -114,6 +114,13 @@ impl<S: Socket> Session<S> {
                 Ok(0) | Err(_) if self.is_blocked && self.inbound.phase() == Phase::Closing => {
                     break;
                 }
+                // The same for one that asks for the history. That response ends by itself.
+                Ok(0) | Err(_)
+                    if self.reader.as_ref().is_some_and(|it| !it.follows)
+                        && self.inbound.phase() != Phase::Closing =>
+                {
+                    break;
+                }
                 Ok(0) | Err(_) => {
                     outcome.is_lost = true;
                     break;

@@ -179,13 +179,26 @@ pub fn timed_out(what: &str) -> io::Error {
 /// # Errors
 /// Those of a closed connection.
 pub fn lingering_close(socket: &TcpStream, tls: Option<&mut ServerTls>) -> io::Result<()> {
-    let mut timed = DeadlineStream::new(socket, Instant::now() + LINGER_TIMEOUT);
+    close_and_discard(socket, tls, LINGER_TIMEOUT, LINGER_BYTES as u64)
+}
+
+/// The same with other limits for time and bytes.
+///
+/// # Errors
+/// Those of a closed connection.
+pub fn close_and_discard(
+    socket: &TcpStream,
+    tls: Option<&mut ServerTls>,
+    time: Duration,
+    bytes: u64,
+) -> io::Result<()> {
+    let mut timed = DeadlineStream::new(socket, Instant::now() + time);
     if let Some(tls) = tls {
         tls.queue_close_alert();
         tls.flush(&mut timed)?;
     }
     socket.shutdown(Shutdown::Write)?;
-    io::copy(&mut timed.take(LINGER_BYTES as u64), &mut io::sink()).map(drop)
+    io::copy(&mut timed.take(bytes), &mut io::sink()).map(drop)
 }
 
 /// For receiving the request head, and for sending the response.

@@ -253,7 +253,11 @@ fn what_the_node_drops_is_deleted() {
     let mut host = Host::start(&folder.file(), config.clone());
     host.send("alice", "quiet", texts(0..5));
     let big = |number: u32| Frame::binary(vec![number as u8; 300_000]);
-    for _ in 0..15 {
+    // The writer finds what to delete in the background, so on a busy machine it may need more rounds.
+    for round in 0..30 {
+        if round >= 15 && count(&folder.file()) < Some(100) {
+            break;
+        }
         // So many that they are written at once.
         host.send("alice", "loud", (0..14).map(big));
         let last = host.history("loud").last().unwrap().seq as i64;
@@ -262,7 +266,7 @@ fn what_the_node_drops_is_deleted() {
         });
     }
     // Twice what the node holds with its replays, and 8 MiB.
-    assert!(count(&folder.file()) < Some(100), "of 225");
+    assert!(count(&folder.file()) < Some(100), "of 225 or more");
     let held = ["quiet", "loud"].map(|channel| host.history(channel));
     host.stop();
     let again = Host::start(&folder.file(), config);

@@ -139,10 +139,9 @@ impl Channels {
         self.uploads.check_length(frame.payload.len() as u64)?;
         let (published, commit) = self.ask(client, |reply| Call::Publish(caller, frame, reply))?;
         // Q3.5
-        let status = match commit.map(|commit| commit.recv_timeout(COMMIT_TIMEOUT)) {
-            None | Some(Ok(())) => 200,
-            Some(Err(_)) => 202,
-        };
+        let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
+        let is_stored = published.is_kept && commit.is_none_or(is_written);
+        let status = if is_stored { 200 } else { 202 };
         let (id, time) = (published.id, json::time(published.ts));
         let answer = format!("{{\"id\":\"{id}\",\"time\":\"{time}\"}}\n");
         Ok(Response::uncached(status, "", "application/json", answer))
@@ -151,7 +150,7 @@ impl Channels {
     fn read(
         &self,
         request: &Request<'_, '_>,
-        caller: Caller,
+        mut caller: Caller,
         accepted: &Accepted,
     ) -> Result<Reply, Response> {
         let (head, channel) = (request.head, caller.channel.clone());
@@ -160,6 +159,13 @@ impl Channels {
             since,
             follows,
         } = Selection::parse(head)?;
+        let has_body = head.method() != "HEAD";
+        let (last, follows) = if has_body {
+            (last, follows)
+        } else {
+            (Some(0), false)
+        };
+        caller.user = None; // A watcher takes no name.
         let call = |reply| Call::Identify(caller, Rights::Read, reply);
         let Identity { uid, key, .. } = self.ask(request.client, call)?;
         let header = compose_watcher(&uid, &channel, key.as_ref(), last, &since);
@@ -169,15 +175,18 @@ impl Channels {
             .with("Cache-Control", "no-store, no-transform")
             .with("X-Accel-Buffering", "no")
             .with("X-Content-Type-Options", "nosniff");
-        if head.method() == "HEAD" {
-            return Ok(Reply::Response(response));
-        }
         // Q5.4
         if let Some(refusal) = accepted.start_session().refusal() {
             return Err(refused(refusal));
         }
         let head_bytes = stream_head(&for_any_origin(response), head);
-        let reader = Reader::new(header, channel, head_bytes, follows, head.is_http11());
+        let reader = Reader::new(
+            header,
+            channel,
+            head_bytes,
+            follows,
+            has_body && head.is_http11(),
+        );
         Ok(Reply::Session(Box::new(reader)))
     }
 

@@ -26,7 +26,7 @@ use mles_connection::admission::{Accepted, Admission};
 use mles_connection::http::{self, Health};
 use mles_connection::pending::Policy;
 use mles_connection::transport::Tls;
-use mles_connection::upgrade::lingering_close;
+use mles_connection::upgrade::{LINGER_BYTES, LINGER_TIMEOUT, close_and_discard};
 use mles_server::config::Config;
 
 mod body;
@@ -131,11 +131,11 @@ impl Web {
                         channels.host.open(accepted, tls, reader);
                     }
                 }
-                Ok(End::Close) => {}
+                Ok(End::Close | End::CloseDuringUpload) => {}
                 Err(error) => tracing::debug!("web connection failed: {error}"),
             }
         };
-        if let Err(error) = spawn(serve) {
+        if let Err(error) = mles_common::io::thread::spawn("web", SERVICE, serve) {
             tracing::warn!("no thread for a web request: {error}; the connection is closed");
         }
     }
@@ -148,7 +148,12 @@ impl Web {
         admission: &Admission,
     ) -> io::Result<End> {
         let client = accepted.connection.get();
+        let has_given_way = Cell::new(false);
         let respond = |request: &mut Request<'_, '_>| {
+            // Requests for channels are messages, and keep their priority.
+            if http::below_page(request.head).is_none() && !has_given_way.replace(true) {
+                give_way();
+            }
             if client.from_proxy {
                 believe(request, &admission.proxies);
             }
@@ -174,7 +179,9 @@ impl Web {
         let end = service.serve(connection, received)?;
         match end {
             // Errors are those of a closed connection.
-            End::Close => _ = close(connection),
+            End::Close => _ = close(connection, LINGER_TIMEOUT, LINGER_BYTES as u64),
+            // Many clients read the response only after they have sent everything.
+            End::CloseDuringUpload => _ = close(connection, UPLOAD_LINGER, u64::MAX),
             End::Upgrade(_) => DeadlineStream::end(connection.socket)?,
             End::Session(_) => {
                 // Such a client sends no pongs: only the system notices that it is gone.
@@ -228,6 +235,9 @@ fn believe(request: &mut Request<'_, '_>, trusted: &TrustedProxies) {
 /// The page of channels beside a site, which may have an own one at `/`.
 const PAGE: &str = "/mles";
 
+/// How long the rest of a refused message is discarded.
+const UPLOAD_LINGER: Duration = Duration::from_secs(10);
+
 /// How long a reader may leave bytes unacknowledged: as long as a silent session lasts (K1.2).
 const READER_TIMEOUT: Duration = Duration::from_secs(96);
 
@@ -235,12 +245,12 @@ const READER_TIMEOUT: Duration = Duration::from_secs(96);
 pub const SENDING_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Closes a connection after its last response.
-fn close(connection: &mut Connection<'_>) -> io::Result<()> {
+fn close(connection: &mut Connection<'_>, time: Duration, bytes: u64) -> io::Result<()> {
     let tls = match &mut connection.tls {
         Tls::Accepted(tls) => Some(tls),
         Tls::Dialed(_) | Tls::None => None,
     };
-    lingering_close(connection.socket, tls)
+    close_and_discard(connection.socket, tls, time, bytes)
 }
 
 /// Starts a thread for web requests.

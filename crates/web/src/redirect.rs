@@ -87,10 +87,13 @@ impl Redirect {
                 .body(Body::Bytes(answer.into()));
         }
         // Q1.3: after a redirect, the sender would go on sending its key unencrypted, and nobody would notice.
-        if matches!(head.method(), "POST" | "PUT") && below_page(head).is_some() {
+        let has_key = head
+            .query()
+            .is_some_and(|it| it.split('&').any(|it| it.starts_with("key=")));
+        if (has_key || matches!(head.method(), "POST" | "PUT")) && below_page(head).is_some() {
             return Response::text(
                 403,
-                "Publish to https://: this request, with its key, was not encrypted.",
+                "Use https://: this request, with its key, was not encrypted.",
             );
         }
         let host = head.values("host").next().unwrap_or_default();
@@ -173,6 +176,13 @@ mod tests {
                 "https://mles.example:8443/",
             ),
             (standard, "POST /mles/a", "mles.example", 403, ""), // Q1.3
+            (
+                standard,
+                "GET /mles/a/messages?key=k",
+                "mles.example",
+                403,
+                "",
+            ),
             (standard, "GET /", "other.example", 404, ""),
             (standard, "GET /", "", 404, ""),
             (standard, "OPTIONS *", "mles.example", 404, ""),

@@ -45,6 +45,8 @@ pub(crate) enum Reply {
 pub(crate) enum End {
     /// Close the connection, and read what the client still sends for a short time.
     Close,
+    /// The same, but a refused message is still arriving.
+    CloseDuringUpload,
     /// The client wants to upgrade to Mles. These are the bytes from the start of that request on.
     Upgrade(Vec<u8>),
     /// The client reads a channel.
@@ -201,6 +203,9 @@ impl Service<'_> {
         if let Body::Tunnel(tunnel) = &mut response.body {
             tunnel::run(input, &mut tunnel.0)?;
             return Ok(Some(End::Close));
+        }
+        if is_last && !is_complete {
+            return Ok(Some(End::CloseDuringUpload));
         }
         Ok((!keep).then_some(End::Close))
     }

@@ -51,14 +51,20 @@ impl Node {
             }
             self.cx.out.stats.messages += 1;
             self.cx.out.stats.message_bytes += frame.payload.len() as u64;
-            let (id, ts) = self.accept_published(name, uid, frame);
-            Published { id, ts, sender }
+            let (id, ts, is_kept) = self.accept_published(name, uid, frame);
+            Published {
+                id,
+                ts,
+                is_kept,
+                sender,
+            }
         });
         (result, self.finish_event(now))
     }
 
-    /// Returns id and time of the entry. No member keeps the channel alive meanwhile.
-    fn accept_published(&mut self, name: &Name, uid: &Name, frame: Frame) -> (EntryId, u64) {
+    /// Returns id and time of the entry, and whether the history has it. The channel may exist only
+    /// for this moment.
+    fn accept_published(&mut self, name: &Name, uid: &Name, frame: Frame) -> (EntryId, u64, bool) {
         let cx = &mut self.cx;
         let group = cx.channels.get_or_create(name);
         self.peering.links.join_upstream(cx, group); // Q3.4
@@ -72,10 +78,11 @@ impl Node {
         match accepted {
             Some(Ok((accepted, seq, ts))) => {
                 let id = EntryId::new(cx.node_id, seq);
+                let is_kept = accepted.dropped.iter().all(|it| it.id() != id);
                 self.distribute(group, accepted, Sender::Caller);
                 self.peering.links.check_interest(&mut self.cx, group);
                 self.cx.arm_expiry();
-                (id, ts)
+                (id, ts, is_kept)
             }
             Some(Err(NewMessage { uid, frame, .. })) => {
                 self.take_new_node_id();

@@ -16,6 +16,7 @@ use mles_sansio::{
 use crate::common::{START, text_of};
 
 pub(crate) mod backbone;
+mod callers;
 mod older;
 mod states;
 mod trees;
@@ -192,20 +193,6 @@ impl Net {
     pub(crate) fn restore(&mut self, host: usize, channel: &Name, record: Record) {
         let now = self.now(host);
         let actions = self.host(host).node.restore(now, channel, record);
-        let actions = actions.with_sent().collect();
-        self.execute_all(host, actions);
-    }
-
-    /// A caller without a session sends a text.
-    pub(crate) fn post(&mut self, host: usize, channel: &str, text: &str) {
-        let (now, caller) = (
-            self.now(host),
-            mles_sansio::publish::Caller::new(channel.into()),
-        );
-        let (_, actions) = self
-            .host(host)
-            .node
-            .publish(now, &caller, Frame::text(text.to_owned()));
         let actions = actions.with_sent().collect();
         self.execute_all(host, actions);
     }

@@ -206,6 +206,16 @@ fn bodies_in_every_form(binary: &Binary) {
     let large = "\"ü".repeat(30_000);
     curl.write_all(large.as_bytes()).unwrap();
     assert_eq!(response(&mut curl).unwrap().status, 200);
+    let huge = ask(
+        &mut server.tls(),
+        "PUT /mles/c?key=k",
+        "",
+        &vec![0; 8 << 20],
+    );
+    assert_eq!(
+        huge.status, 413,
+        "for a client that reads only after it has sent all"
+    );
     let mut interrupted = server.tls();
     write!(interrupted, "{start}Content-Length: 9\r\n\r\nhalf").unwrap();
     interrupted
@@ -233,7 +243,14 @@ fn history_and_following(binary: &Binary) {
     assert_eq!(messages(&server, "/mles/c/messages?last=1"), expected[1..]);
     let since = format!("/mles/c/messages?since={}", first["id"].as_str().unwrap());
     assert_eq!(messages(&server, &since), expected[1..]);
-    let old = server.request("GET /mles/c/messages?last=1 HTTP/1.0\r\n\r\n");
+    let head = server.request("HEAD /mles/c/messages?follow HTTP/1.1\r\nHost: h\r\n\r\n");
+    assert_eq!((head.status, head.text()), (200, ""));
+    // As `nc -N` asks.
+    let (mut netcat, mut old) = (server.tls(), Vec::new());
+    write!(netcat, "GET /mles/c/messages?last=1 HTTP/1.0\r\n\r\n").unwrap();
+    netcat.sock.shutdown(std::net::Shutdown::Write).unwrap();
+    netcat.read_to_end(&mut old).unwrap();
+    let old = Response::parse(&old);
     assert_eq!(
         serde_json::from_str::<Value>(old.text()).unwrap(),
         expected[1]

@@ -63,7 +63,7 @@ pub fn compose(name: &str, message: &str) -> Frame {
 #[must_use]
 pub fn message(name: Option<&str>, mut bytes: Vec<u8>) -> Frame {
     match (name, std::str::from_utf8(&bytes)) {
-        (Some(name), Ok(text)) => compose(name, text),
+        (Some(name), Ok(text)) => compose(name, text.trim_start_matches('\u{feff}')),
         (None, Ok(_)) => Frame::text(bytes),
         (Some(name), Err(_)) if image(&bytes).is_some() => {
             bytes.reserve_exact(1 + name.len() + NAME_END.len());

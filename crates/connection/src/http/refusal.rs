@@ -79,7 +79,7 @@ refusals! {
     /// Unknown path on the metrics port.
     OnlyMetrics: 404 => "There is nothing at this address: ask for /metrics.",
     /// A method other than GET and HEAD.
-    Method: 405 "Allow: GET, HEAD\r\n" => "Use GET or HEAD: this server takes no other method.",
+    Method: 405 "Allow: GET, HEAD\r\n" => "Use GET or HEAD at this address: messages are published at /mles/CHANNEL.",
     /// The head was not complete in time.
     HeadTimeout: 408 => "The request head did not arrive in time: connect again and send it at once.",
     /// A WebSocket version other than 13 (RFC 6455 section 4.4).

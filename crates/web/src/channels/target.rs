@@ -80,8 +80,9 @@ impl Selection {
         Ok(Self {
             last: last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))?,
             since: since.ok_or_else(|| Response::text(400, BAD_SINCE))?,
-            follows: parameter(head, "follow")
-                .is_some_and(|it| !["0", "false", "False", "no"].contains(&it)),
+            follows: parameter(head, "follow").is_some_and(|it| {
+                !["0", "false", "no", "off"].contains(&&*it.to_ascii_lowercase())
+            }),
         })
     }
 }

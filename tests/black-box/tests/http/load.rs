@@ -11,7 +11,7 @@ suite! {
     a_follower_that_reads_nothing_delays_nobody,
     slow_uploads_share_a_budget,
     a_killed_server_has_what_it_has_confirmed,
-    without_a_working_file_the_status_says_so,
+    what_is_not_stored_gets_202,
 }
 
 fn followers_are_small(binary: &Binary) {
@@ -107,10 +107,14 @@ fn a_killed_server_has_what_it_has_confirmed(binary: &Binary) {
 }
 
 /// Q3.5
-fn without_a_working_file_the_status_says_so(binary: &Binary) {
+fn what_is_not_stored_gets_202(binary: &Binary) {
     let dir = TempDir::new();
     let line = format!("--history-file {}/history.db", dir.path().display());
-    let _owner = Server::start(binary, &line);
+    let owner = Server::start(binary, &format!("{line} --history-channel-bytes 64KiB"));
+    assert_eq!(
+        ask(&mut owner.tls(), "POST /mles/d", "", &[0; 70_000]).status,
+        202
+    );
     let second = Server::start(binary, &line);
     assert_eq!(
         ask(&mut second.tls(), "POST /mles/c", "", b"hi").status,

@@ -91,8 +91,8 @@ impl Reader {
 
     /// Sends what a service sends to the address of its example, and returns what `jq` makes of that.
     fn sentence(&self, service: &str, block: usize, from: &str, body: &str) -> Value {
-        let url = self.value(service, "URL");
-        let path = &url[url.find("/mles/").unwrap()..];
+        let url = self.blocks(service).remove(0);
+        let path = url[url.find("/mles/").unwrap()..].lines().next().unwrap();
         let mut follower = Lines::open(
             self.server.tls(),
             &format!("/mles/team/messages?follow&last=0&key={KEY}"),

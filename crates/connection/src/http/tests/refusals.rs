@@ -18,7 +18,7 @@ fn refusals_in_full() {
             Refusal::Method,
             "405 Method Not Allowed",
             "Connection: close\r\nAllow: GET, HEAD",
-            "Use GET or HEAD: this server takes no other method.",
+            "Use GET or HEAD at this address: messages are published at /mles/CHANNEL.",
         ),
         (
             Refusal::HeadTimeout,

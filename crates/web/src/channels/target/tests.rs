@@ -100,7 +100,7 @@ fn selections() {
         ("", Some((None, vec![], false))),
         ("follow&last=0", Some((Some(0), vec![], true))),
         ("follow=1&since=", Some((None, vec![], true))),
-        ("follow=false&followers", Some((None, vec![], false))),
+        ("follow=False&followers", Some((None, vec![], false))),
         (
             "since=4f1c09ab77e2.1,4f1c09ab77e2.2%204f1c09ab77e2.3",
             Some((None, vec![id(1), id(2), id(3)], false)),

@@ -306,7 +306,7 @@ fn tls() {
             client.0.read_exact(&mut body).unwrap();
         }
         client.send(body);
-        let _ = crate::close(client.0.get_mut());
+        let _ = crate::close(client.0.get_mut(), crate::LINGER_TIMEOUT, u64::MAX);
     });
     let rule = Proxy::parse(&format!("/api=https://localhost:{}", upstream.port()));
     let rule = rule.unwrap().trust(&trust()).unwrap();

@@ -244,7 +244,13 @@ fn denied(denial: Denial) -> Response {
         Denial::NoKey => "This needs a key: send it as Authorization: Bearer KEY, or add ?key=KEY.",
         Denial::UnknownKey => "The key is wrong: send all of it, and percent-encode it in ?key=.",
         Denial::Expired => "This key has expired: ask for a new one.",
-        _ => {
+        Denial::NameTaken
+        | Denial::OtherName
+        | Denial::OtherChannel
+        | Denial::ReadOnly
+        | Denial::WriteOnly
+        | Denial::Withdrawn
+        | _ => {
             let (first, rest) = denial.reason().split_at(1);
             return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));
         }

@@ -24,7 +24,7 @@ const CHANNEL_COST: u64 = 256;
 /// Additional overhead for each link on which it is joined, in bytes.
 const LINK_COST: u64 = 512;
 
-/// One channel. It exists while it has members, history, links or bridges.
+/// One channel. It exists while it has members, history, links, bridges or subscriptions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
@@ -45,6 +45,8 @@ pub(crate) struct Channel {
     pub(crate) links: Vec<ConnId>,
     /// Number of bridges with this channel.
     pub(crate) bridges: u32,
+    /// Whether a device gets notifications of it (N4.1).
+    pub(crate) has_subscriptions: bool,
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
     /// Members that wait for the upstream's history (W1.1), each with the length of
@@ -77,8 +79,13 @@ impl Channel {
         }
     }
 
+    /// Whether it has members or subscriptions on this node.
+    pub(crate) fn is_used_here(&self) -> bool {
+        !self.members.is_empty() || self.has_subscriptions // N4.1
+    }
+
     fn is_idle(&self) -> bool {
-        self.members.is_empty() && self.links.is_empty() && self.bridges == 0 // S2.1
+        !self.is_used_here() && self.links.is_empty() && self.bridges == 0 // S2.1
     }
 
     /// The cost without history, in bytes (M3.5).

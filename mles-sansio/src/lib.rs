@@ -12,10 +12,11 @@
 //! | `wire` | syntax of headers, envelopes and frames between nodes |
 //! | [`access`] | several keys, each with its rights |
 //! | `channel` | history, version vectors and the byte budget |
-//! | `context` | what the three parts below get for a call: time, settings, channels, output |
+//! | `context` | what the four parts below get for a call: time, settings, channels, output |
 //! | `session` | admission, joining, duplicates, replay, receipts, keep-alive and lag |
 //! | [`peering`] | links between nodes |
 //! | `bridge` | servers without peering |
+//! | [`push`] | notifications for devices without a session |
 //! | [`client`] | the client's side of the protocol, as a state machine of the same kind |
 //! | `node` | passes events to the parts, and the effects of each to the others |
 //!
@@ -146,6 +147,7 @@ mod context;
 mod node;
 pub mod peering;
 pub mod publish;
+pub mod push;
 mod session;
 mod wire;
 

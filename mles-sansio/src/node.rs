@@ -1,7 +1,7 @@
 //! The node: passes each event to the part that handles it, and the effects of that to the others.
 //!
-//! The parts are [`Sessions`], [`Peering`] and [`Bridges`]. Each owns its connections, and gets the
-//! channels and the output as a [`Context`]. This module is the only one that sees more than one.
+//! The parts are [`Sessions`], [`Peering`], [`Bridges`] and [`Subscribers`]. Each owns its state, and
+//! gets the channels and the output as a [`Context`]. Only this module sees more than one.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -16,12 +16,14 @@ use crate::bridge::{Bridges, Demand};
 use crate::channel::DateCorrection;
 use crate::context::{Context, Input};
 use crate::peering::Peering;
+use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
 
 mod effects;
 pub(crate) mod history;
 mod invariants;
 mod publish;
+mod push;
 
 /// A Mles server without its sockets.
 ///
@@ -37,6 +39,7 @@ pub struct Node {
     sessions: Sessions,
     peering: Peering,
     bridges: Bridges,
+    subscribers: Subscribers,
     /// How often the node id changed (S1.4).
     node_id_changes: u64,
     /// Events so far. It selects when a large node is checked.
@@ -52,6 +55,7 @@ impl Node {
             sessions: Sessions::default(),
             peering: Peering::default(),
             bridges: Bridges::new(seed, &config.bridges),
+            subscribers: Subscribers::default(),
             cx: Context::new(config, seed),
             node_id_changes: 0,
             #[cfg(debug_assertions)]
@@ -103,6 +107,7 @@ impl Node {
     /// that they do not allow (A6.1). It visits every connection.
     pub fn set_rules(&mut self, now: Now, rules: Arc<Rules>) -> Actions<'_> {
         self.reset(now);
+        self.subscribers.set_rules(&mut self.cx, rules.clone());
         let effects = self.sessions.set_rules(&mut self.cx, rules);
         effects.into_iter().for_each(|effect| self.apply(effect));
         self.finish_event(now)
@@ -126,12 +131,16 @@ impl Node {
         self.cx.wall_clock.observe(now);
         self.cx.out.date_corrections.clear();
         self.cx.out.decisions.clear();
+        self.subscribers.effects.clear();
         self.sessions.begin_event();
     }
 
     fn finish_event(&mut self, now: Now) -> Actions<'_> {
         while let Some(effect) = self.sessions.check_next(&mut self.cx) {
             self.apply(effect);
+        }
+        if !self.subscribers.is_empty() {
+            self.finish_push();
         }
         self.settle();
         self.enforce_budget(now);
@@ -159,7 +168,11 @@ impl Node {
     /// When the next [`Event::Timeout`] is due, and its purpose. The instant may be in the past.
     #[must_use]
     pub fn next_timeout(&self) -> Option<(Instant, Timer)> {
-        self.cx.out.timers.next()
+        let timer = self.cx.out.timers.next();
+        match self.subscribers.next_due() {
+            Some(at) if timer.is_none_or(|(other, _)| at < other) => Some((at, Timer::Relief)),
+            Some(_) | None => timer,
+        }
     }
 
     /// The node id, which is the origin of the messages that the node accepts.

@@ -36,6 +36,8 @@ pub(crate) struct Sessions {
     frames_replayed: usize,
     /// Connections whose replay the current event started.
     replays_begun: Vec<ConnId>,
+    /// Sessions that the current event ended.
+    ended: Vec<ConnId>,
     ended_senders: EndedSenders,
     access: Access,
 }

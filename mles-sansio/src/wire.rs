@@ -5,3 +5,4 @@ pub mod envelope;
 pub mod header;
 pub(crate) mod json;
 pub mod link_frame;
+pub(crate) mod push;

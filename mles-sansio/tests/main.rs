@@ -26,6 +26,7 @@ mod net;
 mod network;
 mod properties;
 mod publish;
+mod push;
 mod random_events;
 mod rejoins;
 mod scenarios;

@@ -132,7 +132,11 @@ impl Rules {
 
     /// Finds a key that a client has sent as it is.
     pub(crate) fn known_key(&self, key: &Key) -> Option<&Key> {
-        self.keys.get(*self.digests.get(&key.digest())?)
+        self.key_by_digest(&key.digest())
+    }
+
+    pub(crate) fn key_by_digest(&self, digest: &[u8; 32]) -> Option<&Key> {
+        self.keys.get(*self.digests.get(digest)?)
     }
 
     pub(crate) fn of_key(&self, key: &Key) -> &[Rule] {

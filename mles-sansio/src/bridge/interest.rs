@@ -39,7 +39,7 @@ impl Bridges {
             self.wanted_once.remove(&group);
             self.rechecks.insert(group); // That one starts the time until the channel is closed.
         }
-        let wanted = channel.is_some_and(|it| !it.members.is_empty() || demand.below || once);
+        let wanted = channel.is_some_and(|it| it.is_used_here() || demand.below || once);
         let linger = cx.config.peering.linger;
         let most = cx.config.bridge_channels;
         for id in self.ids() {

@@ -20,7 +20,7 @@ pub(crate) struct Accepted {
     pub(crate) members_with_token: usize,
     pub(crate) stored: Option<Action>,
     pub(crate) sent: Option<Sent>,
-    /// A copy for links, bridges and members with a token, if the channel has any.
+    /// A copy for links, bridges, subscriptions and members with a token, if the channel has any.
     pub(crate) record: Option<Record>,
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
@@ -98,7 +98,7 @@ impl Channel {
             members_with_token: self.members_with_token,
             stored,
             sent: record.sent,
-            record: is_needed.then(|| record.clone()),
+            record: (is_needed || self.has_subscriptions).then(|| record.clone()),
             dropped: self.store(record, config),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
         }

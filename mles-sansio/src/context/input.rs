@@ -35,3 +35,13 @@ impl Fault {
         }
     }
 }
+
+impl Input {
+    /// Whether the other end has sent something.
+    pub(crate) fn is_sign_of_life(&self) -> bool {
+        matches!(
+            self,
+            Self::Frame(_) | Self::Heard | Self::Pong | Self::Closed(Ending::CloseFrame(_))
+        )
+    }
+}

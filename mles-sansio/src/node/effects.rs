@@ -26,6 +26,9 @@ pub(super) enum Sender {
 impl Node {
     /// Passes an event of a connection to the part that owns it.
     pub(super) fn route(&mut self, conn: ConnId, input: Input) {
+        if !self.subscribers.is_empty() && input.is_sign_of_life() {
+            self.subscribers.heard(conn);
+        }
         if self.peering.owns(conn) {
             if let Some((group, accepted)) = self.peering.handle(&mut self.cx, conn, input) {
                 self.distribute(group, accepted, Sender::Link(conn)); // S1.2
@@ -89,12 +92,17 @@ impl Node {
 
     /// Joins a channel: replay, membership, announcement, in this order. Thus nothing is lost,
     /// repeated or reordered between history and live messages (J2.3).
-    fn join(&mut self, joiner: Joiner) {
+    fn join(&mut self, mut joiner: Joiner) {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let group = self.cx.channels.get_or_create(&channel);
         let waits = !self.peering.links.is_synced(group); // W1.1
         let is_watcher = joiner.is_watcher();
+        let push = joiner.take_push(&self.cx);
         self.sessions.join(&mut self.cx, group, joiner, waits);
+        if let Some((request, key)) = push {
+            let member = (conn, &uid, group);
+            self.subscribers.join(&mut self.cx, member, request, key);
+        }
         self.peering.links.join_upstream(&mut self.cx, group); // C1.1
         // Q4.1
         if !is_watcher {
@@ -169,6 +177,7 @@ impl Node {
         if let Some(record) = accepted.record {
             links.send(cx, group, &record, link, &accepted.dropped); // S1.2
             self.bridges.send(cx, group, &record, bridge);
+            self.subscribers.accept(cx, group, &record, link.is_some());
         }
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(cx, &[group]); // W1.5

@@ -3,7 +3,7 @@
 //! 1. The sessions of the node are the members of its channels, each under its own uid.
 //! 2. A newcomer waits for exactly one incumbent, which refers to it. A header that waits for its
 //!    check is in the queue.
-//! 3. A channel has members, history, links or bridges.
+//! 3. A channel has members, history, links, bridges or subscriptions.
 //! 4. Each state has its timer, and each timer its state.
 //! 5. The cost in the budget is the sum over the channels.
 //! 6. The upstream is the link on which this node is the lower end.
@@ -15,6 +15,7 @@
 //! 11. Connections of bridges are counted correctly, and a dial that waits is in the queue.
 //! 12. Entries are in history order.
 //! 13. Between events, no effect of a part is pending.
+//! 14. A subscribed device is present, due or idle, and its channel is marked.
 
 use core::hash::Hash;
 
@@ -36,6 +37,7 @@ impl Node {
         (self.cx.node_id, self.cx.shutting_down).hash(&mut hasher);
         self.sessions.hash(now.mono, &mut hasher);
         self.bridges.hash(&mut hasher);
+        self.subscribers.hash(now.mono, &mut hasher);
         self.cx.channels.hash(now.mono, &mut hasher);
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
@@ -59,11 +61,13 @@ impl Node {
         let size = self.sessions.connections().len()
             + self.peering.links.nodes().len()
             + self.bridges.connections()
+            + self.subscribers.len()
             + self.cx.channels.len();
         if size > 64 && !self.events.is_multiple_of(size as u64) {
             return;
         }
 
+        self.subscribers.check(&self.cx);
         let (members, cost) = self.cx.channels.check();
         assert_eq!(members, self.cx.out.stats.sessions, "invariant 1: members");
         assert_eq!(cost, self.cx.channels.cost(), "invariant 5");

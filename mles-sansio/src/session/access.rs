@@ -30,7 +30,7 @@ pub(super) struct Access {
 /// What a session has been admitted with.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub(super) struct Permit {
-    key: Option<Key>,
+    pub(super) key: Option<Key>,
     grant: Grant,
     has_sent: bool,
 }

@@ -5,9 +5,18 @@ use alloc::boxed::Box;
 use super::{
     Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, PeerUpgrade, Session, Sessions,
 };
-use crate::api::{Closing, ConnId, Frame, GroupId, Notice, Timer};
+use crate::api::{Closing, ConnId, Frame, GroupId, Key, Notice, Timer};
 use crate::context::Context;
-use crate::wire::{auth, header};
+use crate::wire::{auth, header, push};
+
+impl Joiner {
+    /// Takes the header's member `push`, with the key that admitted the client.
+    pub(crate) fn take_push(&mut self, cx: &Context) -> Option<(push::Request, Option<Key>)> {
+        let request = *self.extensions.push.take()?;
+        let key = self.permit.as_ref().map_or(&cx.config.key, |it| &it.key);
+        Some((request, key.clone()))
+    }
+}
 
 impl Sessions {
     pub(super) fn handle_header(
@@ -95,6 +104,11 @@ impl Sessions {
         cx.out.stats.joins += 1;
     }
 
+    /// The sessions that the current event has ended.
+    pub(crate) fn ended(&self) -> &[ConnId] {
+        &self.ended
+    }
+
     /// Removes a session from its channel (L1.1). A newcomer that waits for its uid joins (J1.6).
     pub(super) fn leave(
         &mut self,
@@ -102,6 +116,7 @@ impl Sessions {
         conn: ConnId,
         mut session: Session,
     ) -> Option<Effect> {
+        self.ended.push(conn);
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
         cx.out

@@ -144,6 +144,7 @@ impl Sessions {
         self.frames_replayed = 0;
         self.access.checks = 0;
         self.replays_begun.clear();
+        self.ended.clear();
     }
 
     /// Whether the current event has reached its limit on replayed frames.

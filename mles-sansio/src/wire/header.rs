@@ -1,5 +1,6 @@
 //! Syntax of the header frame and of the announcement made from it (spec: H1, H2, H4, J3).
 
+use alloc::boxed::Box;
 use alloc::string::String;
 
 use crate::api::limits::NUMBER_MAX;
@@ -7,7 +8,7 @@ use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
-use crate::wire::{auth, json};
+use crate::wire::{auth, json, push};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
 pub const HEADER_MAX: usize = 4096;
@@ -43,6 +44,7 @@ pub(crate) struct Extensions {
     pub(crate) entries: Option<Request>,
     /// It makes the session a watcher, whose replay has at most this many messages (Q4.1).
     pub(crate) watch: Option<u64>,
+    pub(crate) push: Option<Box<push::Request>>,
 }
 
 /// Also returns the optional members.
@@ -56,9 +58,9 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
     // Unknown and reserved members are ignored (H1.6, H4.1).
     let names = [
-        "uid", "channel", "auth", "peer", "live", "watch", "entries", "since", "sent",
+        "uid", "channel", "auth", "peer", "live", "watch", "push", "entries", "since", "sent",
     ];
-    let [uid, channel, auth, peer, live, watch, entries @ ..] = json::members(text, names)?;
+    let [uid, channel, auth, peer, live, watch, push, entries @ ..] = json::members(text, names)?;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -79,6 +81,7 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
         mark: live.and_then(Value::into_string).map(Frame::text),
         entries: Request::parse(entries),
         watch: watch.and_then(Value::into_number),
+        push: push.and_then(push::Request::parse),
     };
     Ok((header, extensions))
 }

@@ -6,7 +6,7 @@ mod bounded;
 mod channels;
 mod clocks;
 mod floods;
-mod frames;
+pub(crate) mod frames;
 pub(crate) mod harness;
 mod joiners;
 mod middle;

@@ -20,7 +20,7 @@ impl Links {
             return;
         };
         let joined = channel.links.contains(&upstream);
-        if !joined || !channel.members.is_empty() || self.is_wanted_below(group, channel) {
+        if !joined || channel.is_used_here() || self.is_wanted_below(group, channel) {
             return;
         }
         // Clients that open many channels, each for a moment, must not exhaust the link or the

@@ -9,10 +9,10 @@ use crate::channel::Channel;
 use crate::context::Context;
 
 impl Links {
-    /// Whether the channel has members here or below, or had some lately (C1.1, C1.2).
+    /// Whether the channel is used here or below, or was lately (C1.1, C1.2).
     pub(super) fn is_wanted(&self, cx: &Context, group: GroupId) -> bool {
         cx.channels.get(group).is_some_and(|channel| {
-            !channel.members.is_empty()
+            channel.is_used_here()
                 || channel
                     .wanted_until
                     .is_some_and(|until| until > cx.now.mono)

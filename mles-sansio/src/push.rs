@@ -1,0 +1,82 @@
+//! Notifications for devices without a session (`spec/push.md`).
+//!
+//! The node decides who is notified, and when. The runtime encrypts and sends notifications, and
+//! stores subscriptions. It starts with [`Node::enable_push`](crate::Node::enable_push), and then
+//! executes [`Node::push_effects`](crate::Node::push_effects) after each call of the node.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use core::fmt;
+
+use crate::api::Name;
+
+mod audience;
+mod services;
+mod subscribers;
+
+pub use services::Services;
+pub(crate) use subscribers::Subscribers;
+
+/// Limit on the subscriptions of a node (N3.4).
+pub const SUBSCRIPTIONS_MAX: usize = 10_000;
+
+/// One device on one channel. `Debug` output does not reveal the device (N1.4).
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Subscription {
+    /// The channel.
+    pub channel: Name,
+    /// The name with which the device joined last.
+    pub uid: Name,
+    /// The device's URL at its push service.
+    pub endpoint: Name,
+    /// The device's public key, in base64url without padding (RFC 8291).
+    pub p256dh: Name,
+    /// The device's authentication secret, in the same form.
+    pub auth: Name,
+    /// SHA-256 of the key with which the device joined, if it had one.
+    pub key_hash: Option<[u8; 32]>,
+    /// When the device last joined or left, in microseconds since 1970.
+    pub renewed: u64,
+}
+
+impl fmt::Debug for Subscription {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Subscription({:?}, {:?}, ..)", self.channel, self.uid)
+    }
+}
+
+/// The start of a message.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Preview {
+    /// The sender.
+    pub uid: Name,
+    /// The first 200 characters. `None` for a binary message.
+    pub text: Option<String>,
+}
+
+/// What a device is told.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Notification {
+    /// The recipient.
+    pub subscription: Arc<Subscription>,
+    /// The latest message that the device has not seen.
+    pub latest: Arc<Preview>,
+    /// Messages that the device has not seen, including those of earlier notifications.
+    pub count: u64,
+}
+
+/// One thing for the runtime to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Store this subscription, in place of one with the same endpoint and channel. A notification
+    /// that still waits for it is obsolete.
+    Subscribed(Arc<Subscription>),
+    /// Delete this subscription, and a notification that still waits for it.
+    Unsubscribed(Arc<Subscription>),
+    /// Send this notification.
+    Notify(Notification),
+    /// A client named an endpoint that [`Services`] does not allow.
+    UnknownService,
+}

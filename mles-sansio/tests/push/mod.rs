@@ -1,0 +1,311 @@
+//! Notifications (`spec/push.md`).
+
+mod limits;
+mod random_runs;
+mod servers;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mles_sansio::access::{Channels, Rights, Rule};
+use mles_sansio::push::{Effect, Services, Subscription};
+use mles_sansio::{Config, Event, Key, auth};
+use serde_json::{Value, json};
+
+use crate::common::{World, announcement, binary, close_frame, open, replayed, text, text_of};
+
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A node with push, and what a runtime keeps of its effects.
+struct Host {
+    world: World,
+    stored: Vec<Arc<Subscription>>,
+    /// Such as `phone room bob: hello (1)`.
+    notified: Vec<String>,
+    conns: u64,
+}
+
+impl Host {
+    fn new() -> Self {
+        Self::restored(World::new(Config::default()), Vec::new())
+    }
+
+    fn restored(mut world: World, stored: Vec<Arc<Subscription>>) -> Self {
+        let services = Services::new(vec!["push.example".into()]);
+        let actions = world.node.enable_push(world.now, services, stored.clone());
+        actions.for_each(drop);
+        let (notified, conns) = (Vec::new(), 100);
+        let mut host = Self {
+            world,
+            stored,
+            notified,
+            conns,
+        };
+        host.execute();
+        host
+    }
+
+    fn execute(&mut self) {
+        for effect in self.world.node.push_effects() {
+            match effect {
+                Effect::Subscribed(it) | Effect::Unsubscribed(it) => {
+                    self.stored
+                        .retain(|old| old.endpoint != it.endpoint || old.channel != it.channel);
+                    if matches!(effect, Effect::Subscribed(_)) {
+                        self.stored.push(it.clone());
+                    }
+                }
+                Effect::Notify(it) => {
+                    let (to, latest) = (name(&it.subscription), &it.latest);
+                    let text = latest.text.as_deref().unwrap_or("[binary]");
+                    self.notified
+                        .push(format!("{to} {}: {text} ({})", latest.uid, it.count));
+                }
+                Effect::UnknownService => self.notified.push("unknown service".into()),
+            }
+        }
+    }
+
+    fn event(&mut self, event: Event) {
+        self.world.event(event);
+        self.execute();
+    }
+
+    fn set_rules(&mut self, rules: Vec<Rule>) {
+        self.world.set_rules(rules);
+        self.execute();
+    }
+
+    fn wait(&mut self, span: Duration) {
+        let until = self.world.now.mono + span;
+        while self.world.advance_to_timer(until) {
+            self.event(Event::Timeout);
+        }
+    }
+
+    /// Returns the connection. The key is empty for none.
+    fn join(&mut self, uid: &str, channel: &str, key: &str, push: &Value) -> u64 {
+        self.conns += 1;
+        let hash = auth::hash(uid, channel, Key::new(key.as_bytes()).as_ref());
+        let auth = format!("{hash:x}");
+        let header = json!({"uid": uid, "channel": channel, "auth": auth, "push": push});
+        self.event(open(self.conns));
+        self.event(text(self.conns, &header.to_string()));
+        self.event(replayed(self.conns));
+        self.conns
+    }
+
+    /// Joins `room` with a device, and leaves.
+    fn subscribe(&mut self, uid: &str, key: &str, device: &str) {
+        let conn = self.join(uid, "room", key, &member(device));
+        self.event(close_frame(conn));
+    }
+
+    /// Joins `room` without a device, sends a message, and leaves.
+    fn say(&mut self, uid: &str, key: &str, message: &str) {
+        let conn = self.join(uid, "room", key, &Value::Null);
+        self.event(text(conn, message));
+        self.event(close_frame(conn));
+    }
+
+    fn take(&mut self) -> Vec<String> {
+        self.notified.sort();
+        std::mem::take(&mut self.notified)
+    }
+
+    /// Such as `phone room`.
+    fn subscriptions(&self) -> Vec<String> {
+        let mut names: Vec<_> = self.stored.iter().map(|it| name(it)).collect();
+        names.sort();
+        names
+    }
+}
+
+fn endpoint(device: &str) -> String {
+    format!("https://push.example/{device}")
+}
+
+fn name(it: &Subscription) -> String {
+    format!("{} {}", it.endpoint.rsplit('/').next().unwrap(), it.channel)
+}
+
+/// The member `push` of a device.
+fn member(device: &str) -> Value {
+    let (p256dh, auth) = ("B".repeat(87), "A".repeat(22));
+    json!({"endpoint": endpoint(device), "p256dh": p256dh, "auth": auth, "for": "all"})
+}
+
+fn rule(key: &str, rights: Rights) -> Rule {
+    let channels = vec![Channels::Prefix("".into())];
+    Rule::new(key.into(), Key::new(key.as_bytes()), rights, channels)
+}
+
+const NOTHING: [&str; 0] = [];
+
+#[test]
+fn a_phone_is_notified_at_once_and_then_each_minute() {
+    // N1.1, N2.1, N2.2
+    let mut host = Host::new();
+    host.subscribe("alice", "", "phone");
+    host.say("bob", "", "one");
+    assert_eq!(host.take(), ["phone room bob: one (1)"]);
+    host.say("bob", "", "two");
+    host.say("carol", "", "three");
+    host.say("alice-2", "", "her own");
+    host.wait(MINUTE - SECOND);
+    assert_eq!(host.take(), NOTHING);
+    host.wait(SECOND);
+    assert_eq!(host.take(), ["phone room carol: three (3)"]);
+    host.wait(DAY);
+    assert_eq!(host.take(), NOTHING);
+    host.subscribe("alice", "", "phone");
+    host.say("bob", "", "four");
+    assert_eq!(host.take(), ["phone room bob: four (1)"]);
+}
+
+#[test]
+fn a_silent_session_is_told_what_it_missed() {
+    // N2.3: K1.2 ends the session after 96 s.
+    let mut host = Host::new();
+    let phone = host.join("alice", "room", "", &member("phone"));
+    host.say("bob", "", "seen");
+    host.event(crate::common::pong(phone));
+    host.say("bob", "", "missed");
+    host.wait(95 * SECOND);
+    assert_eq!(host.take(), NOTHING);
+    host.wait(SECOND);
+    assert_eq!(host.take(), ["phone room bob: missed (1)"]);
+}
+
+#[test]
+fn a_device_that_replaces_its_silent_session_is_not_notified() {
+    // N2.3, J1.5
+    let mut host = Host::new();
+    host.join("alice", "room", "", &member("phone"));
+    host.say("bob", "", "in the replay");
+    host.join("alice", "room", "", &member("phone"));
+    host.wait(DAY);
+    assert_eq!(host.take(), NOTHING);
+}
+
+#[test]
+fn a_notification_has_the_start_of_a_text() {
+    // N2.4
+    let mut host = Host::new();
+    host.subscribe("alice", "", "phone");
+    for (first, letter) in [("a", "b"), ("a", "🌻"), ("🌻", "🌻")] {
+        host.say("bob", "", &format!("{first}{}", letter.repeat(1000)));
+        let start = format!("bob: {first}{} (", letter.repeat(199));
+        assert!(host.take()[0].contains(&start));
+        host.wait(MINUTE);
+    }
+    let bob = host.join("bob", "room", "", &Value::Null);
+    host.event(binary(bob, b"text"));
+    assert_eq!(host.take(), ["phone room bob: [binary] (4)"]);
+}
+
+#[test]
+fn a_member_of_another_form_is_ignored() {
+    // N1.2
+    let with = |name: &str, value: Value| {
+        let mut member = member("phone");
+        member[name] = value;
+        member
+    };
+    for push in [
+        json!(true),
+        json!("all"),
+        json!([member("phone")]),
+        json!({}),
+        with("for", json!("mentions")),
+        with("for", Value::Null),
+        with("endpoint", json!(1)),
+        with("p256dh", json!("B".repeat(86))),
+        with("p256dh", json!("+".repeat(87))),
+        with("auth", json!("A".repeat(23))),
+    ] {
+        let mut host = Host::new();
+        host.join("alice", "room", "", &push);
+        assert_eq!(host.world.node.stats().sessions, 1, "{push}");
+        assert_eq!(host.subscriptions(), NOTHING, "{push}");
+    }
+    let mut host = Host::new();
+    host.join(
+        "alice",
+        "room",
+        "",
+        &with("auth", json!("A".repeat(22) + "==")),
+    );
+    assert_eq!(*host.stored[0].auth, "A".repeat(22));
+}
+
+#[test]
+fn a_node_without_push_ignores_the_member() {
+    let mut host = Host::new();
+    host.world = World::new(Config::default());
+    host.subscribe("alice", "", "phone");
+    host.say("bob", "", "hello");
+    assert_eq!((host.subscriptions(), host.take()), (vec![], vec![]));
+}
+
+#[test]
+fn the_member_stays_secret() {
+    // N1.4
+    let mut host = Host::new();
+    host.subscribe("alice", "", "phone");
+    let history = host.world.kept("room");
+    assert_eq!(text_of(&history[0].1), announcement("alice", "room"));
+    let shown = format!("{:?} {:?}", host.stored, host.world.node);
+    assert!(!shown.contains("/phone") && !shown.contains("AAAA"));
+}
+
+#[test]
+fn only_known_services_are_allowed() {
+    // N1.3
+    let services = Services::new(vec!["push.example".into(), "localhost:8443".into()]);
+    for endpoint in [
+        "https://fcm.googleapis.com/fcm/send/a:b-c_d",
+        "https://fcm.googleapis.com:443/wp/a",
+        "https://jmt17.google.com/fcm/send/a",
+        "https://updates.push.services.mozilla.com/wpush/v2/a",
+        "https://web.push.apple.com/a",
+        "https://wns2-par02p.notify.windows.com/w/?token=a%2b",
+        "https://push.example/a",
+        "https://localhost:8443/",
+    ] {
+        assert!(services.allows(endpoint), "{endpoint}");
+    }
+    for endpoint in [
+        "",
+        "http://web.push.apple.com/a",
+        "https://web.push.apple.com",
+        "https://web.push.apple.com:8443/a",
+        "https://web.push.apple.com.other.example/a",
+        "https://web.push.apple.com@other.example/a",
+        "https://other.example#.push.apple.com/a",
+        "https://other.example?.push.apple.com/a",
+        "https://other.example\\.push.apple.com/a",
+        "https://other.example/.push.apple.com/a",
+        "https://webpush.apple.com/a",
+        "https://.push.apple.com/a",
+        "https://web.push.apple.com/a\r\nHost: other.example",
+        "https://web.push.apple.com/a b",
+        "https://script.google.com/a",
+        "https://jmt+1.google.com/a",
+        "https://storage.googleapis.com/a",
+        "https://a.push.example/a",
+        "https://push.example:8443/a",
+        "https://localhost/a",
+        "https://127.0.0.1:8443/a",
+    ] {
+        assert!(!services.allows(endpoint), "{endpoint}");
+    }
+    let mut host = Host::new();
+    let mut push = member("phone");
+    push["endpoint"] = json!("https://other.example/phone");
+    host.join("alice", "room", "", &push);
+    assert_eq!(host.take(), ["unknown service"]);
+    assert_eq!(host.subscriptions(), NOTHING);
+}

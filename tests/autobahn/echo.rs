@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use mles_sansio::access::{Decision, Rules};
 use mles_sansio::publish::{Caller, Published, Rejection};
+use mles_sansio::push::{Services, Subscription};
 use mles_sansio::{
     Action, Config, ConnId, Ending, Event, Frame, GroupId, Name, Now, Record, Role, Seed, Sent,
 };
@@ -86,6 +87,16 @@ impl Node {
             Err(Rejection::ShuttingDown),
             Actions(self.actions.drain(..)),
         )
+    }
+
+    /// It notifies nobody.
+    pub fn enable_push(&mut self, _: Now, _: Services, _: Vec<Arc<Subscription>>) -> Actions<'_> {
+        Actions(self.actions.drain(..))
+    }
+
+    /// It knows no devices.
+    pub fn forget_device(&mut self, _: Now, _: &Name) -> Actions<'_> {
+        Actions(self.actions.drain(..))
     }
 
     fn pass(&mut self, now: Now, event: Event) {

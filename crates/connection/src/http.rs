@@ -274,6 +274,7 @@ pub fn built_in(
         _ if !matches!(head.method, "GET" | "HEAD") => Err(Refusal::Method),
         "/healthz" if availability == Availability::ShuttingDown => Err(Refusal::ShuttingDown),
         "/healthz" => Ok(health.response()),
+        "/push-key" => health.push_key().ok_or(Refusal::NotFound), // N1.5
         _ => page::file(path).ok_or(Refusal::NotFound),
     };
     response.unwrap_or_else(Response::from)

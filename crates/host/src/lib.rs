@@ -8,11 +8,17 @@
 
 mod calls;
 mod input;
+#[cfg(not(feature = "push"))]
+mod no_push;
 mod node;
 mod server;
 
 pub use input::{Arrival, Input};
 pub use mles_history::Recorder;
+#[cfg(feature = "push")]
+pub use mles_push::Push;
 pub use mles_web::{SENDING_INTERVAL, Web};
+#[cfg(not(feature = "push"))]
+pub use no_push::Push;
 pub use node::{NodeHost, SideEffect};
 pub use server::{AcceptContext, Running, Server};

@@ -7,12 +7,15 @@ use mles_connection::connections::Command;
 use mles_history::Recorder;
 use mles_sansio::access::Rules;
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{Action, Event, Frame, Notice, Now, Record};
+use mles_sansio::push::{Services, Subscription};
+use mles_sansio::{Action, Event, Frame, Name, Notice, Now, Record};
 use mles_server::Node;
 use mles_server::keys::WatchedKeys;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;
 use mles_web::channels::Call;
+
+use crate::Push;
 
 /// An action that does not concern sessions.
 #[derive(Debug)]
@@ -31,6 +34,8 @@ pub struct NodeHost<'a> {
     pub history: &'a mut Recorder,
     /// What clients of plain HTTP ask.
     pub calls: Option<&'a Receiver<Call>>,
+    /// Notifies devices, if the server does that.
+    pub push: Option<&'a Push>,
     /// Counts.
     pub meter: &'a Meter,
     /// Does the rest.
@@ -43,15 +48,23 @@ enum Step<'a> {
     Rules(Arc<Rules>),
     /// With the place for the result.
     Publish(&'a Caller, Frame, &'a mut Result<Published, Rejection>),
+    EnablePush(Services, Vec<Arc<Subscription>>),
+    ForgetDevice(Name),
 }
 
 impl NodeHost<'_> {
     /// Handles an event. `execute` gets what concerns sessions, in order. [`Event::Timeout`] also gives the node the
-    /// rules of a file of keys that has changed, and a call that waits.
+    /// rules of a file of keys that has changed, what the threads of push have for it, and a call that waits.
     pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Command)) {
         if matches!(event, Event::Timeout) {
             if let Some(rules) = self.meter.keys().and_then(WatchedKeys::take_changed) {
                 self.step(now, Step::Rules(rules), &mut execute);
+            }
+            if let Some((services, stored)) = self.push.and_then(Push::take_initial) {
+                self.step(now, Step::EnablePush(services, stored), &mut execute);
+            }
+            for endpoint in self.push.into_iter().flat_map(Push::take_gone) {
+                self.step(now, Step::ForgetDevice(endpoint), &mut execute);
             }
             // Each call comes with such an event.
             if let Some(call) = self.calls.and_then(|calls| calls.try_recv().ok()) {
@@ -101,6 +114,8 @@ impl NodeHost<'_> {
                 (*result, actions) = self.node.publish(now, caller, frame);
                 actions
             }
+            Step::EnablePush(services, stored) => self.node.enable_push(now, services, stored),
+            Step::ForgetDevice(endpoint) => self.node.forget_device(now, &endpoint),
         };
         if let Some(keys) = self.meter.keys() {
             for decision in actions.take_decisions() {
@@ -123,6 +138,12 @@ impl NodeHost<'_> {
             }
         }
         self.history.correct_dates(self.node.date_corrections());
+        if let Some(push) = self.push {
+            self.node
+                .push_effects()
+                .iter()
+                .for_each(|it| push.execute(it));
+        }
     }
 
     /// Ends an iteration in which there were events.

@@ -23,7 +23,7 @@ use mles_web::channels::Call;
 use mles_web::hosting::Hosting;
 
 use crate::calls::Calls;
-use crate::{Arrival, Input, NodeHost, SideEffect};
+use crate::{Arrival, Input, NodeHost, Push, SideEffect};
 
 /// What a thread needs to take new connections through their handshakes.
 #[derive(Clone, Debug)]
@@ -102,7 +102,7 @@ impl Server {
         // The main loop looks after the history file in each iteration.
         let report = send.clone();
         let wake = move || report(Input::Event(Event::Timeout));
-        let history = Recorder::start(&mut self.ready, wake)?;
+        let history = Recorder::start(&mut self.ready, wake.clone())?;
         let (queue, calls) = channel();
         if let Some(web) = &self.context.web {
             let send = send.clone();
@@ -114,6 +114,7 @@ impl Server {
         let acceptors: Result<Vec<_>, _> = self.ready.take_listeners().map(acceptor).collect();
         let acceptors = acceptors.map_err(|error| format!("cannot listen: {error}"))?;
         let closers: Vec<_> = acceptors.iter().map(Acceptor::closer).collect();
+        let push = Push::start(&self.ready, wake);
         let (peers, meter) = (self.ready.peers().clone(), self.ready.meter.clone());
         let services = Services {
             config: self.ready.config.clone(),
@@ -146,6 +147,7 @@ impl Server {
             node: self.ready.node,
             history,
             calls,
+            push,
             meter,
             web: self.context.web,
             shutdown,
@@ -160,6 +162,7 @@ pub struct Running {
     node: Node,
     history: Recorder,
     calls: Receiver<Call>,
+    push: Option<Push>,
     meter: Arc<Meter>,
     web: Option<Arc<Web>>,
     /// Locked while another thread announces the shutdown. An idle main loop may end before that is done.
@@ -173,12 +176,13 @@ impl Running {
             node: &mut self.node,
             history: &mut self.history,
             calls: Some(&self.calls),
+            push: self.push.as_ref(),
             meter: &self.meter,
             run_side_effect: &self.run_side_effect,
         }
     }
 
-    /// Waits for the history file. The main loop has ended, because the node is shut down and there are no sessions.
+    /// Waits for the files of history and subscriptions. The main loop has ended, because the node is shut down and there are no sessions.
     /// The function says whether downloads go on. Until they end, clients without a session still get their responses.
     pub fn finish(self) -> impl Fn() -> bool {
         drop(lock(&self.shutdown));
@@ -186,6 +190,7 @@ impl Running {
         // The process ends before that.
         let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
         self.history.finish(&self.node, deadline);
+        self.push.iter().for_each(Push::finish);
         let web = self.web;
         move || web.as_ref().is_some_and(|web| web.is_sending())
     }

@@ -29,6 +29,7 @@ mod layer;
 mod listen;
 mod peering;
 mod proxy;
+mod push;
 mod report;
 mod service_links;
 mod session_limits;
@@ -114,6 +115,8 @@ pub struct Config {
     pub threads: Option<u8>,
     /// The network of servers.
     pub peering: Peering,
+    /// Push services besides the known ones, each `HOST` or `HOST:PORT` (N1.3).
+    pub push_services: Vec<String>,
     /// Format of log lines.
     pub log_format: LogFormat,
     /// Address to serve metrics on, if any.
@@ -233,6 +236,7 @@ impl Config {
             per_ip_limit: NonZeroU32::new(check.number("per-ip-limit")),
             threads: check.optional_number("threads"),
             peering: check.peering(env),
+            push_services: check.list("push-service", push::service, String::clone),
             log_format: check.log_format(),
             metrics: check.text("metrics", listen::metrics, SocketAddr::to_string),
         };

@@ -217,6 +217,8 @@ impl Web {
         let path = below.unwrap_or(head.path());
         let built_in = http::built_in(head, path, accepted.availability(), &self.health);
         match (built_in.status, channels, &self.sites) {
+            // N1.5: on a server without push, this is no link to a channel.
+            (404, Some((_, "/push-key")), _) => Reply::Response(from_bytes(built_in)),
             (404 | 405, Some((channels, path)), _) => channels.respond(request, path, accepted),
             (404, None, Some(sites)) => Reply::Response(sites.not_found(request)),
             _ => Reply::Response(from_bytes(built_in)),

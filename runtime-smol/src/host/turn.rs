@@ -32,6 +32,7 @@ pub async fn run<S: AsyncRead + AsyncWrite + Unpin, A>(
         calls: None,
         node,
         history: &mut mles_host::Recorder::default(),
+        push: None,
         meter,
         run_side_effect,
     };

@@ -28,6 +28,7 @@ fn constant_events_do_not_stop_the_clock() {
         calls: None,
         node: &mut node,
         history: &mut Recorder::default(),
+        push: None,
         meter: &meter,
         run_side_effect: &|_: SideEffect| {},
     };

@@ -42,6 +42,7 @@ fn run(main_loop: MainLoop, config: &Config) {
         calls: None,
         node: &mut Node::new(config.node().unwrap(), &Seed([0; 32])),
         history: &mut mles_host::Recorder::default(),
+        push: None,
         meter: &meter,
         run_side_effect: &|_: SideEffect| {},
     });

@@ -118,7 +118,10 @@ fn certificates_by_name(binary: &Binary) {
     let dir = TempDir::new();
     let [one, two] = ["one.example", "*.two.example"].map(|name| Certificate::new(&[name]));
     let server = start(binary, &[one.put(&dir, "one"), two.put(&dir, "two")]);
-    assert!(!server.home().path().join("mles").exists(), "none was made");
+    assert!(
+        !server.home().path().join("mles/local.pem").exists(),
+        "none was made"
+    );
     // No authority has signed the first one: who connects from a terminal has to know it.
     let fingerprint = format!("--fingerprint {}", one.fingerprint());
     let command = server.stdout().wait_for("talk wss://localhost:");

@@ -32,6 +32,7 @@ mod peering;
 mod peers_url;
 mod process;
 mod public_server;
+mod push;
 mod python;
 mod refusals;
 mod service_manager;

@@ -1,5 +1,6 @@
-//! The response to `/healthz`.
+//! The responses that describe the server: `/healthz` and `/mles/push-key`.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_sansio::Stats;
@@ -16,6 +17,8 @@ pub struct Health {
     hops: AtomicU64,
     /// Header lines that describe the server.
     fields: String,
+    /// In base64url, if the server sends push notifications.
+    push_key: OnceLock<String>,
 }
 
 impl Health {
@@ -50,6 +53,20 @@ impl Health {
     pub fn with_keys(mut self) -> Self {
         self.fields = self.fields.replace("Key: none", "Key: required") + "Mles-Keys: 1\r\n";
         self
+    }
+
+    /// Offers the key with which devices subscribe. Only the first call counts.
+    pub fn set_push_key(&self, key: String) {
+        self.push_key.get_or_init(|| key);
+    }
+
+    pub(super) fn push_key(&self) -> Option<Response> {
+        let key = self.push_key.get()?.clone();
+        let response = Response::new(200)
+            .with("Cache-Control", "no-cache")
+            .with("X-Content-Type-Options", "nosniff")
+            .with("Content-Type", "text/plain; charset=utf-8");
+        Some(response.body(key.into()))
     }
 
     /// Updates the numbers.

@@ -279,6 +279,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// be signed by an authority that this machine trusts, or match `peer-ca` or `peer-fingerprint`.
         "bridge": Text("wss://HOST[:PORT]", BRIDGES_MAX), example: &["wss://older.example"];
     }
+    "Notifications" {
+        /// Push service that devices may use, besides those of Apple, Google, Microsoft and Mozilla. Every client can
+        /// make the server post to it. Its certificate must be signed by an authority that this machine trusts.
+        "push-service": Text("HOST[:PORT]", ANY), example: &["push.example.org"];
+    }
     "Log" {
         /// Format of log lines: text, or json for one object per line. RUST_LOG sets the level.
         "log-format": Text("FORMAT", 1), default: "text";

@@ -99,6 +99,7 @@ fn defaults() {
         behind_proxy: BehindProxy::default(),
         key: KeySource::None,
         keys: None,
+        push_services: Vec::new(),
         limit: 200,
         history_channel_bytes: 8 << 20,
         history_bytes: 64 << 20,
@@ -220,6 +221,7 @@ fn every_setting(name: &dyn Fn(&str) -> String) -> Config {
         filelimit: 14,
         rate_limit: NonZeroU32::new(15),
         per_ip_limit: NonZeroU32::new(16),
+        push_services: vec!["push.example".into(), "[::1]:19".into()],
         log_format: LogFormat::Json,
         threads: Some(17),
         peering: Peering {
@@ -246,7 +248,8 @@ fn every_setting_from_each_place() {
     let values = format!(
         "10.0.0.1,[::]:2 1 /c,/d /k,/l one.example,two.example /f /keys a@b.example /cache false https://ca.example/d /ca \
          tiny id /eab /www 0 true A:b /p=http://h true 81 /sock 10.0.0.0/8 3 4 5 /h 6KiB 7MiB 80ms 9s 10 11s 12s 13 14 15 16 17 \
-         rediss://:p@db/1 wss://a,wss://[::1]:2 /o https://u/l?m 2m /p false /q {},{} wss://b:9 json 18",
+         rediss://:p@db/1 wss://a,wss://[::1]:2 /o https://u/l?m 2m /p false /q {},{} wss://b:9 \
+         Push.example:443,[::1]:19 json 18",
         "ab".repeat(32),
         "CD".repeat(32)
     );

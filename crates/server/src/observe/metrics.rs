@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mles_connection::admission::counters::ConnectionCounters;
@@ -12,10 +13,12 @@ use rustix::time::ClockId;
 mod exposition;
 mod history_file;
 mod meter;
+mod push;
 
 pub use history_file::HistoryFile;
 use history_file::HistoryFileState;
 pub use meter::Meter;
+pub use push::PushCounters;
 
 /// All metrics at one moment.
 #[derive(Clone, Debug)]
@@ -35,6 +38,8 @@ pub struct Snapshot {
     pub(crate) history_file: Option<HistoryFileState>,
     /// `None` without `--keys`.
     pub(crate) keys: Option<crate::keys::Usage>,
+    /// `None` without push.
+    pub(crate) push: Option<Arc<PushCounters>>,
     /// Start time, since 1970.
     pub(crate) started: Duration,
     pub(crate) uptime: Duration,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
+use std::sync::atomic::Ordering::Relaxed;
 
 use mles_connection::http::STATUSES;
 use mles_sansio::{Closing, Violation};
@@ -31,7 +32,7 @@ impl Snapshot {
         text.single("mles_lagging_sessions", "Sessions that read too slowly and receive nothing more.", stats.lagging);
         let threads = self.threads.iter().enumerate();
         text.labelled("mles_thread_connections", "Connections of each thread (--threads).", "thread", threads);
-        text.single("mles_channels", "Channels with members or history.", stats.channels);
+        text.single("mles_channels", "Channels with members, history or subscriptions.", stats.channels);
         text.single("mles_history_bytes", "Size of the history of all channels.", stats.history_bytes);
         text.single("mles_history_limit_bytes", "The limit on the size of the history (--history-bytes).", self.history_limit);
         if let Some(file) = self.history_file {
@@ -61,6 +62,13 @@ impl Snapshot {
         for why in closings() {
             let count = self.node.closes.get(&why).copied().unwrap_or_default();
             text.sample(format_args!("{{code=\"{}\",cause=\"{}\"}}", why.code(), cause(why)), count);
+        }
+
+        if let Some(push) = &self.push {
+            text.single("mles_push_subscriptions", "Devices that get notifications, counted once per channel.", push.subscriptions.load(Relaxed));
+            text.single("mles_push_file_outdated", "1 while the file with the subscriptions can't be written.", u8::from(push.is_file_outdated.load(Relaxed)));
+            let results = [("sent", &push.sent), ("gone", &push.gone), ("retried", &push.retried), ("failed", &push.failed)];
+            text.labelled("mles_push_attempts_total", "Attempts to send a notification, by result: accepted by the push service, the device is gone, to be repeated, or failed for good.", "result", results.map(|(result, count)| (result, count.load(Relaxed))));
         }
 
         if let Some(place) = self.node.place {

@@ -1,13 +1,13 @@
 //! Collects the numbers of the node, the admission and the process.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use mles_common::io::thread::lock;
 use mles_connection::admission::Admission;
 use mles_sansio::{Closing, Node};
 
-use super::{HistoryFile, NodeCounters, Process, Snapshot, TreePosition};
+use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
 use crate::config::Config;
 use crate::keys::WatchedKeys;
 use crate::tls::CertificateResolver;
@@ -23,6 +23,7 @@ pub struct Meter {
     started: Duration,
     certificates: Option<Arc<CertificateResolver>>,
     keys: Option<WatchedKeys>,
+    push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
 }
@@ -40,6 +41,7 @@ impl Meter {
             started: now.unwrap_or_default(),
             certificates: None,
             keys: None,
+            push: OnceLock::new(),
             node: Mutex::default(),
         }
     }
@@ -60,6 +62,11 @@ impl Meter {
     /// The state of the file of `--keys`, for the node's thread and the one that reads it.
     pub fn keys(&self) -> Option<&WatchedKeys> {
         self.keys.as_ref()
+    }
+
+    /// Adds the metrics of push. Only the first call counts.
+    pub fn set_push(&self, counters: Arc<PushCounters>) {
+        self.push.get_or_init(|| counters);
     }
 
     /// Copies the counters of the node.
@@ -100,6 +107,7 @@ impl Meter {
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
             keys: self.keys.as_ref().map(WatchedKeys::usage),
+            push: self.push.get().cloned(),
             started: self.started,
             uptime: self.admission.uptime(),
             process: Process::read(),

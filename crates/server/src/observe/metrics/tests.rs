@@ -60,6 +60,7 @@ fn snapshot() -> Snapshot {
     counters.failed();
     Snapshot {
         keys: None,
+        push: None,
         certificates: vec![(
             "mles.example".to_owned(),
             Duration::from_secs(1_800_000_000),

@@ -22,8 +22,8 @@ RUN apt-get update \
     && install --directory --owner=10001 --group=10001 --mode=700 /var/lib/mles
 COPY --from=build /mles/target/release/mles /usr/local/bin/mles
 USER 10001:10001
-# A port that needs no privileges, and where the server keeps the certificate that it makes itself, and its history: on a
-# volume they outlive the container.
+# A port that needs no privileges, and where the server keeps the certificate that it makes itself, its history and its
+# push subscriptions: on a volume they outlive the container.
 ENV MLES_PORT=8443 XDG_DATA_HOME=/var/lib MLES_HISTORY_FILE=/var/lib/mles/history.db
 EXPOSE 8443
 # 200, also with as many sessions as it takes. A port given by option is not known here: set MLES_PORT.

@@ -27,7 +27,7 @@ const FILES: &str = r#".SH FILES
 Settings of the service.
 .TP
 .I /var/lib/mles/
-Certificates and history of the service.
+Certificates, history and push subscriptions of the service.
 .TP
 .I /usr/share/doc/mles/
 All settings

@@ -49,7 +49,9 @@ static CLAUSES: LazyLock<Vec<Clause>> = LazyLock::new(|| {
     let peering = read("peering.md", include_str!("../../../spec/peering.md"));
     let entries = read("entries.md", include_str!("../../../spec/entries.md"));
     let access = read("access.md", include_str!("../../../spec/access.md"));
-    client.chain(peering).chain(entries).chain(access).collect()
+    let push = read("push.md", include_str!("../../../spec/push.md"));
+    let extensions = entries.chain(access).chain(push);
+    client.chain(peering).chain(extensions).collect()
 });
 
 /// All clauses, in the order of the text.
@@ -118,6 +120,7 @@ mod tests {
             ("peering.md", include_str!("../../../spec/peering.md")),
             ("entries.md", include_str!("../../../spec/entries.md")),
             ("access.md", include_str!("../../../spec/access.md")),
+            ("push.md", include_str!("../../../spec/push.md")),
         ] {
             let ids = text
                 .lines()

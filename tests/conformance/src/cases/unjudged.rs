@@ -2,6 +2,8 @@
 
 const CLIENT_WITH_ENTRIES: &str = "to a client, the tester is a server without entries; entries.json has vectors for what a client reads and drops";
 
+const PUSH: &str = "notifications show only at a push service that the server knows and trusts, which the tester is not";
+
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -57,6 +59,21 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "M4.3",
         "how much memory a server reserves for a declared length does not show in what it sends",
     ),
+    ("N1.1", PUSH),
+    ("N1.2", PUSH),
+    ("N1.3", PUSH),
+    ("N1.4", PUSH),
+    ("N1.5", PUSH),
+    ("N2.1", PUSH),
+    ("N2.2", PUSH),
+    ("N2.3", PUSH),
+    ("N2.4", PUSH),
+    ("N3.1", PUSH),
+    ("N3.2", PUSH),
+    ("N3.3", PUSH),
+    ("N3.4", PUSH),
+    ("N4.1", PUSH),
+    ("N4.2", PUSH),
     (
         "S2.5",
         "a server corrects dates after its clock was wrong, which no tester can make it",

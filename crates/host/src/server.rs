@@ -116,6 +116,8 @@ impl Server {
         let closers: Vec<_> = acceptors.iter().map(Acceptor::closer).collect();
         let push = Push::start(&self.ready, wake);
         let (peers, meter) = (self.ready.peers().clone(), self.ready.meter.clone());
+        // Metrics can be requested before the first iteration.
+        meter.update(&self.ready.node);
         let services = Services {
             config: self.ready.config.clone(),
             certificates: self.ready.certificates,

@@ -6,8 +6,9 @@
 import { Attachments } from './attachments.js';
 import { nameFault, readImage, writeImage, writeText } from './chat.js';
 import { load, notify, ring, showBell, store } from './device.js';
+import { $, element } from './dom.js';
 import { Invitations, RIGHTS, explainKey, fragmentOf } from './invitations.js';
-import { Log, element } from './log.js';
+import { Log } from './log.js';
 import { Client, explainClose, faultOf } from './mles.js';
 import { askServer, explainRefusal, missingText } from './server.js';
 import { People, bytesText, hashOf, isProgram, nextName, parseHash, shortName, tidy, timeText } from './text.js';
@@ -28,7 +29,6 @@ const NAME = 'mles.name'; // in localStorage
 const isWebKit = () => navigator.vendor.startsWith('Apple'); // also where others use it
 const TOUCH = '(hover: none) and (pointer: coarse)'; // the only keyboard may be one on the screen
 
-const $ = (id) => document.getElementById(id);
 const [say, jump, banner] = ['say', 'jump', 'banner'].map($);
 const fields = { name: $('name'), channel: $('channel'), key: $('key') };
 let client = null;
@@ -587,7 +587,7 @@ document.addEventListener('visibilitychange', () => {
     save(); // a phone may drop the page without another event
     log.unseen();
   } else {
-    log.showDay();
+    log.days.update();
   }
   seen();
 });

@@ -2,8 +2,8 @@
 //
 // The images that are about to be sent, in a strip above the field for a message.
 
+import { element } from './dom.js';
 import { prepare } from './images.js';
-import { element } from './log.js';
 import { bytesText } from './text.js';
 
 const IMAGES_MAX = 20; // in one go

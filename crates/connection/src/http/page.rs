@@ -14,35 +14,50 @@ const HEADERS: &str = "Cache-Control: no-cache\r\n\
     frame-ancestors 'none'\r\n\
     Cross-Origin-Opener-Policy: same-origin\r\n";
 
-const SCRIPT: &str = "text/javascript";
-
-macro_rules! read {
-    ($name:literal) => {
-        include_bytes!(concat!("../../../../page/", $name)).as_slice()
+/// Pairs each name with the content of that file in `page/`.
+macro_rules! files {
+    ($($name:literal,)+) => {
+        &[$(($name, include_bytes!(concat!("../../../../page/", $name))),)+]
     };
+}
+
+const INDEX: &[u8] = include_bytes!("../../../../page/index.html");
+
+/// `chat.js` and `mles.js` are links to the files of the JavaScript package.
+const FILES: &[(&str, &[u8])] = files![
+    "app.js",
+    "attachments.js",
+    "chat.js",
+    "days.js",
+    "device.js",
+    "dom.js",
+    "icon.svg",
+    "images.js",
+    "invitations.js",
+    "log.js",
+    "message.js",
+    "mles.js",
+    "server.js",
+    "style.css",
+    "text.js",
+];
+
+fn media_type(name: &str) -> &'static str {
+    match name.rsplit('.').next() {
+        Some("css") => "text/css; charset=utf-8",
+        Some("svg") => "image/svg+xml; charset=utf-8",
+        _ => "text/javascript; charset=utf-8",
+    }
 }
 
 /// The file at `path`. There is no favicon.ico, which some browsers request anyway; that is not an error.
 pub(super) fn file(path: &str) -> Option<Response> {
-    let (media_type, body) = match path {
-        "/" => ("text/html", read!("index.html")),
-        "/app.js" => (SCRIPT, read!("app.js")),
-        "/attachments.js" => (SCRIPT, read!("attachments.js")),
-        "/device.js" => (SCRIPT, read!("device.js")),
-        "/server.js" => (SCRIPT, read!("server.js")),
-        "/log.js" => (SCRIPT, read!("log.js")),
-        "/images.js" => (SCRIPT, read!("images.js")),
-        "/invitations.js" => (SCRIPT, read!("invitations.js")),
-        "/text.js" => (SCRIPT, read!("text.js")),
-        // Links to the files of the JavaScript package.
-        "/mles.js" => (SCRIPT, read!("mles.js")),
-        "/chat.js" => (SCRIPT, read!("chat.js")),
-        "/style.css" => ("text/css", read!("style.css")),
-        "/icon.svg" => ("image/svg+xml", read!("icon.svg")),
-        "/favicon.ico" => return Some(Response::new(204).with("Cache-Control", "max-age=86400")),
-        _ => return None,
+    let (media_type, body) = match path.strip_prefix('/')? {
+        "" => ("text/html; charset=utf-8", INDEX),
+        "favicon.ico" => return Some(Response::new(204).with("Cache-Control", "max-age=86400")),
+        name => (media_type(name), FILES.iter().find(|it| it.0 == name)?.1),
     };
-    let lines = format!("{HEADERS}Content-Type: {media_type}; charset=utf-8\r\n");
+    let lines = format!("{HEADERS}Content-Type: {media_type}\r\n");
     Some(Response {
         status: 200,
         lines: lines.into_bytes(),

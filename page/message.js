@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// One message of a conversation, and its element.
+
+import { isSender, readImage, readText } from './chat.js';
+import { button, element, nameElement } from './dom.js';
+import { PIXELS_MAX, scaled, sizeOf } from './images.js';
+import { fingerprint } from './mles.js';
+import { bytesText, isEmoji, shortName, splitParts } from './text.js';
+
+const TEXT_MAX = 1024 * 1024; // characters shown of one message
+const LONG = 5000; // characters of a text that scrolls by itself
+const PREVIEW = 384; // pixels of an image
+
+const messages = new WeakMap();
+
+/** The Message of an element of the conversation, or undefined. */
+export const messageOf = (entry) => messages.get(entry);
+
+function textElement(text) {
+  const cut = text.length - TEXT_MAX;
+  const made = element('p', text === '' ? 'text odd' : text.length > LONG ? 'text long' : 'text');
+  made.dir = 'auto';
+  for (const part of splitParts(cut > 0 ? text.slice(0, TEXT_MAX) : text)) {
+    if (typeof part === 'string') {
+      made.append(part);
+    } else if (part.code !== undefined) {
+      const code = element('code', part.isBlock ? 'block' : '', part.code);
+      if (part.isBlock) code.tabIndex = 0; // it scrolls
+      made.append(code);
+    } else {
+      const link = element('a', '', part.text ?? part.href);
+      made.append(Object.assign(link, { href: part.href, target: '_blank', rel: 'noopener noreferrer nofollow' }));
+    }
+  }
+  if (cut > 0) made.append(`… (${cut} more characters)`);
+  if (text === '') made.append('Empty message');
+  if (text.length > LONG) made.tabIndex = 0; // it scrolls
+  return made;
+}
+
+export class Message {
+  element = element('article', 'message');
+  name = null; // of the sender
+  text = null; // null for a binary message
+  at = null; // Unix time in ms
+  key; // fingerprint of the frame
+  bytes;
+  outgoing; // what Client.send() has returned, or null
+
+  #client;
+  #actions;
+  #uid;
+  #frame = null; // a text whose sender is not known yet
+  #urls = []; // of blobs
+  #avatar = element('span', 'avatar');
+  #label = element('span', 'name');
+  #content = element('div', 'bubble');
+  #footer = element('footer');
+
+  /** `uid` is undefined without entries. `actions`: resend(outgoing), and open(image) with { src, alt, sender, type, at }. */
+  constructor(frame, { client, actions, uid, past = false, outgoing = null }) {
+    [this.#client, this.#actions, this.#uid] = [client, actions, uid];
+    Object.assign(this, { key: fingerprint(frame), bytes: frame.length, outgoing });
+    messages.set(this.element, this);
+    this.#avatar.setAttribute('aria-hidden', 'true');
+    this.element.append(this.#avatar, this.#label, this.#content, this.#footer);
+    this.element.classList.toggle('past', past);
+    if (typeof frame === 'string') this.#readText(frame);
+    else this.#readBinary(frame);
+    this.#showName();
+    if (outgoing === null && !(uid === undefined ? past && this.name === client.name : uid === client.name)) return;
+    this.element.classList.add('own');
+    this.#footer.appendChild(element('span', 'tick')).setAttribute('role', 'img');
+    this.#showMark(uid === undefined ? null : 'arrived');
+    if (outgoing === null) return;
+    this.element.append(element('p', 'sending'));
+    this.showSending();
+  }
+
+  get isOwn() {
+    return this.element.matches('.own');
+  }
+
+  /** The message as it is copied together with others. */
+  get plainText() {
+    return `${this.#label.textContent}: ${this.#content.querySelector('img')?.alt ?? this.#content.textContent}`;
+  }
+
+  /** The address of the bridged server from which the message has come, or null. */
+  get #via() {
+    return this.#uid === undefined || isSender(this.#uid) ? null : this.#uid;
+  }
+
+  /** `time` is the element for `at`. */
+  setTime(at, time) {
+    this.at = at;
+    this.#footer.querySelector('time')?.remove();
+    this.#footer.prepend(time);
+  }
+
+  /** Looks again for the sender of a text, after a name was announced. Returns whether it is that one. */
+  recognise(name) {
+    if (this.#frame === null || readText(this.#frame, this.#client.names).name !== name) return false;
+    this.#readText(this.#frame);
+    this.#showName();
+    if (name === this.#client.name && this.element.matches('.past') && this.#via === null) this.element.classList.add('own');
+    return true;
+  }
+
+  /** Shows the state of an own message. */
+  showSending() {
+    const { state, size, accepted } = this.outgoing;
+    const texts = {
+      pending: 'Waiting to be sent', sent: '', checking: 'Checking whether it arrived',
+      doubt: 'May not have arrived', large: `Larger than this server takes (${bytesText(size)})`,
+    };
+    const line = this.element.querySelector('.sending');
+    this.element.dataset.sending = state;
+    line.textContent = texts[state];
+    const waits = this.#client.hasEntries && (state === 'pending' || this.#client.unsure.includes(this.outgoing));
+    this.#showMark(accepted ? 'arrived' : waits ? 'waits' : null);
+    if (state === 'doubt') line.append(' ', button('link', () => this.#actions.resend(this.outgoing), 'Send again'));
+  }
+
+  /** Frees the memory of images and files. */
+  release() {
+    for (const url of this.#urls.splice(0)) URL.revokeObjectURL(url);
+  }
+
+  #readText(frame) {
+    Object.assign(this, readText(frame, this.#client.names, this.#uid));
+    this.#frame = this.name === null ? frame : null;
+    this.#showText();
+  }
+
+  #showText() {
+    this.#content.replaceChildren(textElement(this.text));
+    this.element.classList.toggle('emoji', isEmoji(this.text));
+  }
+
+  #readBinary(frame) {
+    const image = readImage(frame, this.#uid);
+    this.name = image?.name ?? (isSender(this.#uid) ? this.#uid : null);
+    this.#content.append(image !== null ? this.#imageElement(image)
+      : element('p', 'odd', `Binary message of ${bytesText(frame.length)}: encrypted, or not meant for people`));
+  }
+
+  #showName() {
+    const { name, element: { dataset } } = this;
+    dataset.name = name === null ? '' : `.${name}`;
+    dataset.via = this.#via ?? '';
+    dataset.hue = name === null ? 'none' : fingerprint(name) >>> 29; // a capital changes these bits, not the last ones
+    this.#avatar.textContent = name === null ? '?' : [...shortName(name)][0];
+    this.#label.replaceChildren(name === null ? 'Unknown sender' : nameElement(name));
+    if (this.#via !== null) this.#label.append(element('span', 'via', ' via ', nameElement(this.#via.slice('wss://'.length))));
+  }
+
+  /** `mark`: 'arrived', 'waits' or null. */
+  #showMark(mark) {
+    const tick = this.#footer.querySelector('.tick');
+    const label = mark === 'arrived' ? 'Arrived at the server' : 'Not confirmed yet';
+    Object.assign(tick, { hidden: mark === null, title: label });
+    tick.setAttribute('aria-label', label);
+    tick.dataset.mark = mark ?? '';
+  }
+
+  #urlOf(bytes, type) {
+    this.#urls.push(URL.createObjectURL(new Blob([bytes], { type })));
+    return this.#urls.at(-1);
+  }
+
+  #imageElement({ file, type, name }) {
+    const size = sizeOf(file);
+    const unreadable = element('p', 'odd', 'An image that this browser cannot show');
+    if (size === null) return unreadable;
+    if (size[0] * size[1] > PIXELS_MAX) return element('p', 'odd', `Image of ${size[0]} × ${size[1]} pixels: too large to be shown`);
+    const [src, alt] = [this.#urlOf(file, type), name === null ? 'Image' : `Image from ${shortName(name)}`];
+    const img = Object.assign(element('img'), { src, alt, decoding: 'async' });
+    [img.width, img.height] = scaled(...size, PREVIEW);
+    const open = button('picture', () => this.#actions.open({ src, alt, sender: name, type, at: this.at }), img);
+    img.addEventListener('error', () => open.replaceWith(unreadable));
+    return open;
+  }
+}

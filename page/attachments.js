@@ -2,87 +2,93 @@
 //
 // The images that are about to be sent, in a strip above the field for a message.
 
-import { element } from './dom.js';
+import { readImage, writeImage } from './chat.js';
+import { button, element, icon, label } from './dom.js';
+import { emit } from './events.js';
 import { prepare } from './images.js';
+import { t } from './strings.js';
 import { bytesText } from './text.js';
 
-const IMAGES_MAX = 20; // in one go
+const FILES_MAX = 20; // in one go
+const TRAILER_MAX = 1024; // bytes kept free for what follows a file in its frame
 
 export class Attachments {
   /** Whether all files of the last take() are in the strip. While they are being prepared, it is pending. */
   ready = Promise.resolve(true);
 
-  #list;
-  #progress;
-  #actions;
-  #images = new Map(); // entry -> { bytes, url }
+  #list = Object.assign(element('ul'), { id: 'attached', hidden: true });
+  #progress = Object.assign(element('p'), { id: 'preparing' });
+  #files = new Map(); // entry -> { bytes, url }
 
-  /** `actions`: removed() by the user, and refuse(text) with the reason why a file can't be sent. */
-  constructor(list, progress, actions) {
-    [this.#list, this.#progress, this.#actions] = [list, progress, actions];
+  get elements() {
+    return [this.#list, this.#progress];
   }
 
   get isEmpty() {
-    return this.#images.size === 0;
+    return this.#files.size === 0;
   }
 
   get isPreparing() {
     return this.#progress.textContent !== '';
   }
 
-  /** Prepares files after those that are being prepared. `most`: bytes of an image. */
-  take(files, most) {
-    const before = this.ready;
-    this.#progress.textContent = 'Preparing…';
-    this.ready = before.then(() => this.#prepare(files, most)).finally(() => { this.#progress.textContent = ''; });
-    return this.ready;
+  /** Prepares files after those that are being prepared. `most`: bytes of a message. `refuse` gets the reason why a file can't be sent. */
+  take(files, most, refuse) {
+    this.#progress.textContent = t('preparing');
+    const ready = this.ready.then(() => this.#prepare(files, most - TRAILER_MAX, refuse)).finally(() => {
+      if (this.ready === ready) this.#progress.textContent = '';
+    });
+    this.ready = ready;
+    return ready;
   }
 
-  async #prepare(files, most) {
+  /** Adds the file of a frame that was not sent. */
+  addFrame(frame) {
+    this.#add({ bytes: readImage(frame).file });
+  }
+
+  /** Empties the strip. Returns a frame from this sender for each file. */
+  empty(sender = '') {
+    const files = [...this.#files];
+    for (const [entry] of files) this.#remove(entry);
+    return files.map(([, { bytes }]) => writeImage(sender, bytes));
+  }
+
+  async #prepare(files, most, refuse) {
     let isFine = true;
     for (const [at, file] of files.entries()) {
-      if (this.#images.size >= IMAGES_MAX) {
-        this.#actions.refuse(`${IMAGES_MAX} images can be sent in one go. Send these first.`);
+      if (this.#files.size >= FILES_MAX) {
+        refuse(t('tooManyFiles', FILES_MAX));
         return false;
       }
-      if (files.length > 1) this.#progress.textContent = `Preparing ${at + 1} of ${files.length}…`;
+      if (files.length > 1) this.#progress.textContent = t('preparingMany', at + 1, files.length);
       try {
-        this.add(await prepare(file, most));
+        this.#add({ bytes: await prepare(file, most) });
       } catch (error) {
-        this.#actions.refuse(error.message);
+        refuse(error.message);
         isFine = false;
       }
     }
     return isFine;
   }
 
-  /** Adds the bytes of an image that is prepared. */
-  add(bytes) {
-    const [entry, image, remove] = [element('li'), element('img'), element('button', 'quiet', 'Remove')];
+  #add({ bytes }) {
     const url = URL.createObjectURL(new Blob([bytes]));
-    Object.assign(image, { src: url, alt: 'Image to be sent' });
-    remove.type = 'button';
-    remove.addEventListener('click', () => {
+    const remove = button('round plain', () => {
       this.#remove(entry);
-      this.#actions.removed();
-    });
-    entry.append(image, element('span', '', bytesText(bytes.length)), remove);
-    this.#images.set(entry, { bytes, url });
+      emit('write', null);
+    }, icon('close'));
+    const picture = Object.assign(element('img'), { src: url, alt: t('image') });
+    const entry = element('li', '', picture, element('small', '', bytesText(bytes.length)), label(remove, t('remove')));
+    this.#files.set(entry, { bytes, url });
     this.#list.append(entry);
     this.#list.hidden = false;
   }
 
   #remove(entry) {
-    URL.revokeObjectURL(this.#images.get(entry).url);
-    this.#images.delete(entry);
+    URL.revokeObjectURL(this.#files.get(entry).url);
+    this.#files.delete(entry);
     entry.remove();
     this.#list.hidden = this.isEmpty;
-  }
-
-  /** Empties the strip. Returns the bytes of each image. */
-  empty() {
-    const images = [...this.#images];
-    for (const [entry] of images) this.#remove(entry);
-    return images.map(([, { bytes }]) => bytes);
   }
 }

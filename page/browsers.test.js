@@ -11,7 +11,7 @@ const LATER = { // the Safari that has it first
     'copying array methods (16)': /\.(toReversed|toSorted|toSpliced|with)\(/,
     'array grouping (17.4)': /\.groupBy\(|\.fromAsync\(/,
     'set methods (17)': /\.(union|intersection|difference|symmetricDifference|isSubsetOf|isSupersetOf|isDisjointFrom)\(/,
-    'iterator helpers (18.4)': /\.(keys|values|entries|matchAll)\([^()]*\)\.(map|filter|some|every|find|reduce|toArray|take|drop|flatMap|forEach)\(|\bIterator\./,
+    'iterator helpers (18.4)': /(?<!Object)\.(keys|values|entries|matchAll)\([^()]*\)\.(map|filter|some|every|find|reduce|toArray|take|drop|flatMap|forEach)\(|\bIterator\./,
     'well-formed strings (16.4)': /\.(isWellFormed|toWellFormed)\(/,
     'Promise.withResolvers and try (17.4)': /Promise\.(withResolvers|try)\(/,
     'lookbehind (16.4)': /\(\?<[=!]/,

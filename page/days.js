@@ -4,6 +4,7 @@
 // announce a text that changes on the next day, for each message.
 
 import { element } from './dom.js';
+import { t } from './strings.js';
 import { dayOf, dayText, timeText } from './text.js';
 
 export class Days {
@@ -44,7 +45,7 @@ export class Days {
     if (day > current) {
       const heading = this.#headings.get(day) ?? element('h2', 'day'); // one further down moves up
       heading.setAttribute('aria-live', 'off');
-      heading.replaceChildren(...['Today', 'Yesterday', dayText(day, this.#today)].map((text) => element('span', '', text)));
+      heading.replaceChildren(...[t('today'), t('yesterday'), dayText(day, this.#today)].map((text) => element('span', '', text)));
       this.#showHeading(day, heading);
       this.#headings.set(day, heading);
       (entry.previousElementSibling?.matches('.line') ? entry.previousElementSibling : entry).before(heading);

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// What the browser does for the page: it keeps values, and shows notifications. It may allow neither, and the page works
-// without them.
-
-const NOTIFY = 'mles.notify'; // in localStorage
-const TEXT_MAX = 200; // characters of a message in a notification
+// The browser's storage. The browser may forbid it, and the page works without it.
 
 /** A stored value, or null. `storage` is 'localStorage' or 'sessionStorage'. */
 export function load(storage, key) {
@@ -26,40 +22,11 @@ export function store(storage, key, value) {
   }
 }
 
-const isOn = () => load('localStorage', NOTIFY) === true && globalThis.Notification?.permission === 'granted';
+/** A stored value as a list. */
+export const loadList = (storage, key) => [load(storage, key) ?? []].flat();
 
-/** Shows a notification if the user wants them. `channel`: a later one replaces that of the same channel. */
-export function notify(title, text, channel) {
-  if (!isOn()) return;
-  try {
-    const notice = new Notification(title, { body: text.slice(0, TEXT_MAX), tag: channel, renotify: true, icon: 'icon.svg' });
-    notice.addEventListener('click', () => {
-      window.focus();
-      notice.close();
-    });
-  } catch { /* some phones have notifications only for installed pages; the bell has said so */ }
-}
-
-export function showBell(bell) {
-  bell.hidden = globalThis.Notification === undefined;
-  bell.setAttribute('aria-pressed', String(isOn()));
-  bell.title = isOn() ? 'Stop notifying me of new messages' : 'Notify me of new messages';
-}
-
-/** Switches notifications on or off. Returns what to tell the user. */
-export async function ring(bell) {
-  const wanted = !isOn();
-  if (wanted && await Notification.requestPermission() !== 'granted') {
-    return 'The browser blocks notifications of this page. Its settings for this site can allow them.';
-  }
-  store('localStorage', NOTIFY, wanted);
-  try {
-    if (wanted) new Notification('Mles', { body: 'You will be notified of new messages while you look elsewhere.', icon: 'icon.svg' });
-  } catch {
-    store('localStorage', NOTIFY, false);
-    return 'This browser cannot notify you of messages here.';
-  } finally {
-    showBell(bell);
-  }
-  return wanted ? 'You will be notified while you look elsewhere.' : 'No more notifications.';
+/** Earlier pages had separate items at `/mles/`. Adds such an item to the common one. */
+export function mergeOld(storage, key) {
+  const old = loadList(storage, `${key}/mles`);
+  if (old.length > 0 && store(storage, key, [...old, ...loadList(storage, key)])) store(storage, `${key}/mles`, null);
 }

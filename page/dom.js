@@ -2,7 +2,19 @@
 //
 // Helpers for elements. They take text as text, never as HTML.
 
+import { fingerprint } from './mles.js';
+import { LANGUAGE, t } from './strings.js';
 import { shortName } from './text.js';
+
+const TOAST_MS = 3000;
+const TOAST_LETTER_MS = 40;
+
+let toasting = 0;
+
+/** Whether the only keyboard may be one on the screen. */
+export const isTouch = () => matchMedia('(hover: none) and (pointer: coarse)').matches;
+
+export const isWebKit = () => navigator.vendor.startsWith('Apple'); // also where others use it
 
 export const $ = (id) => document.getElementById(id);
 
@@ -18,3 +30,58 @@ export function button(className, run, ...children) {
 }
 
 export const nameElement = (name) => element('bdi', '', shortName(name));
+
+/** Screen readers announce a text that is set again, even if it is the same. */
+export function setText(target, text) {
+  if (target.textContent !== text) target.textContent = text;
+}
+
+/** Names an element that has no text. */
+export function label(target, text) {
+  target.title = text;
+  target.setAttribute('aria-label', text);
+  return target;
+}
+
+/** An icon of index.html. Without a text, screen readers skip it. */
+export function icon(name, text) {
+  const made = element('span', 'glyph', $('icons').content.querySelector(`.${name}`).cloneNode(true));
+  made.setAttribute(...(text === undefined ? ['aria-hidden', 'true'] : ['role', 'img']));
+  return text === undefined ? made : label(made, text);
+}
+
+/** One of eight colours. A capital changes these bits of the fingerprint, and not the last ones. */
+export const hueOf = (name) => (name === null ? 'none' : fingerprint(name) >>> 29);
+
+/** The first letter of a name, on its colour. */
+export function face(className, name) {
+  const made = element('span', className, name === null ? '?' : [...shortName(name)][0] ?? '');
+  made.dataset.hue = hueOf(name);
+  made.setAttribute('aria-hidden', 'true');
+  return made;
+}
+
+export function onSubmit(form, run) {
+  form.addEventListener('submit', (event) => {
+    event.preventDefault();
+    run();
+  });
+}
+
+export function toast(text) {
+  clearTimeout(toasting);
+  $('toast').textContent = text;
+  toasting = setTimeout(() => { $('toast').textContent = ''; }, TOAST_MS + TOAST_LETTER_MS * text.length);
+}
+
+/** Fills index.html with its texts and icons. */
+export function showStrings() {
+  Object.assign(document.documentElement, { lang: LANGUAGE, dir: t('direction') });
+  for (const target of document.querySelectorAll('[data-text], [data-label], [data-icon]')) {
+    const { text, label: name, icon: glyph } = target.dataset;
+    if (glyph) target.prepend(icon(glyph));
+    if (text) target.append(element('span', '', t(text)));
+    if (name) label(target, t(name));
+    if (target.matches('input, textarea')) Object.assign(target, { placeholder: t(name), title: '' });
+  }
+}

@@ -3,6 +3,7 @@
 // Images: their size in pixels, and how files are prepared for sending.
 
 import { imageType } from './chat.js';
+import { t } from './strings.js';
 import { bytesText } from './text.js';
 
 const FILE_MAX = 64 * 1024 * 1024; // bytes of an image to be scaled down
@@ -143,16 +144,16 @@ function opaque(canvas) {
  * HEIC and AVIF, if this one can. Throws an Error with a sentence for the user.
  */
 export async function prepare(file, most) {
-  const tooLarge = (bytes) => new Error(`This image is too large: ${bytesText(bytes)} is the most that can be sent.`);
-  const damaged = new Error('This image is damaged: the browser cannot read it.');
-  const unknown = new Error('Only images can be sent: PNG, JPEG, GIF and WebP.');
+  const tooLarge = (bytes) => new Error(t('fileTooLarge', bytesText(bytes)));
+  const damaged = new Error(t('imageDamaged'));
+  const unknown = new Error(t('imageUnknown'));
   if (file.size > FILE_MAX) throw tooLarge(FILE_MAX);
   const data = new Uint8Array(await file.arrayBuffer());
   const type = imageType(data);
   const size = sizeOf(data);
   if (type !== null && size === null) throw damaged;
   const pixels = size === null ? 0 : size[0] * size[1];
-  const tooWide = new Error(`This image has ${Math.round(pixels / 1e6)} million pixels, too many for this browser. Make it smaller first.`);
+  const tooWide = new Error(t('imageTooWide', Math.round(pixels / 1e6)));
   if (pixels > SCALED_MAX) throw tooWide;
   const original = pixels > PIXELS_MAX ? null : bare(data); // what may be sent as it is
   if (original !== null && (type === 'image/gif' || original.length <= UNCHANGED_MAX)) {

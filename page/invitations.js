@@ -6,7 +6,8 @@
 // An invitation is { channel, key, name, isReadOnly, joinedAs }. `channel` is '' if the key is for many channels, `name` is ''
 // unless the key is bound to one, and `joinedAs` is the name of the last join.
 
-import { load, store } from './device.js';
+import { loadList, mergeOld, store } from './device.js';
+import { t } from './strings.js';
 
 const KEPT_MAX = 100;
 
@@ -21,10 +22,11 @@ export class Invitations {
   #offered; // that one, or the one whose channel the user has just left; or null
   #refused = new Set(); // channels and keys that the server has refused together
 
-  /** `path`: of the page, because a proxy may have several servers below one origin. */
+  /** `path`: of the server, because a proxy may have several below one origin. */
   constructor(path) {
     this.#item = `mles.invitations${path}`;
-    this.#offered = [load('sessionStorage', this.#item)].find(isInvitation) ?? null;
+    for (const storage of ['localStorage', 'sessionStorage']) mergeOld(storage, this.#item);
+    this.#offered = loadList('sessionStorage', this.#item).find(isInvitation) ?? null;
   }
 
   /** The channel of the latest invitation, or ''. */
@@ -32,9 +34,14 @@ export class Invitations {
     return (this.#offered ?? this.#kept[0])?.channel ?? '';
   }
 
+  /** The invitations with which a channel was joined, the latest first. */
+  get joined() {
+    return this.#kept.filter(({ channel }) => channel !== '');
+  }
+
   /** Other tabs change the list, too. */
   get #kept() {
-    return [load('localStorage', this.#item)].flat().filter(isInvitation);
+    return loadList('localStorage', this.#item).filter(isInvitation);
   }
 
   /** Takes the invitation of a link. It replaces no other one before the server has accepted it. */
@@ -55,12 +62,6 @@ export class Invitations {
       ...kept,
     ];
     return ranked.find(({ key }) => !this.#refused.has(`${channel}\n${key}`)) ?? ranked[0] ?? null;
-  }
-
-  /** The invitation with which a display joins without a person: it only reads, and somebody has pressed Join before. */
-  findDisplay(channel) {
-    const { key } = this.find(channel) ?? {};
-    return this.#kept.find((it) => it.key === key && it.channel === channel && it.isReadOnly) ?? null;
   }
 
   /** The server has let a client in with this invitation. */
@@ -98,40 +99,25 @@ export class Invitations {
   }
 }
 
-/** What stands in place of the field for a message, or above it. */
-export const RIGHTS = {
-  read: 'You can read here, but not write.',
-  write: 'You can write here, but you do not see the messages of others.',
+/** By the beginning of the close reason (A4.4, A6.1). `text` is a key of strings.js. */
+const REFUSALS = {
+  'this name belongs to another key': { text: 'nameOwned', field: 'name' },
+  'this key is for another name': { text: 'keyName', field: 'name' },
+  'this key is not for this channel': { text: 'keyChannel', field: 'channel' },
+  'this key has expired': { text: 'keyExpired' },
+  'this key was withdrawn': { text: 'keyWithdrawn', isUnknown: true },
+  'this key may only read': { text: 'keyReads' },
+  'this key may only write': { text: 'keyWrites' },
 };
-
-const ASK = 'Ask whoever runs the server for a new invitation.';
-
-/** By the beginning of the close reason (A4.4, A6.1). `it` is "invitation" or "key". */
-const refusalsOf = (it) => ({
-  'this name belongs to another key': { text: 'This name belongs to somebody else. Choose another name.', field: 'name' },
-  'this key is for another name': { text: `This ${it} is for another name. Type the name that it was made for.`, field: 'name' },
-  'this key is not for this channel': {
-    text: `This ${it} is not for this channel. Check the channel’s name, or ask for an invitation to it.`, field: 'channel',
-  },
-  'this key has expired': { text: `This ${it} has expired. ${ASK}` },
-  'this key was withdrawn': { text: `This ${it} was withdrawn. ${ASK}`, isUnknown: true },
-  'this key may only read': { text: `This ${it} no longer lets you write. Join again to go on reading.` },
-  'this key may only write': { text: `This ${it} no longer lets you read. Join again to go on writing.` },
-});
 
 /**
  * What 4001 means: { text, field, isUnknown }. `field` names the field of the form that can mend it, if one can. `isUnknown`: the
  * server does not know the key, and the host may ban who tries it again. `said` is the sentence of mles.js.
  */
 export function explainKey({ reason, said, key, isInvited, hasKeys }) {
-  const known = Object.entries(refusalsOf(isInvited ? 'invitation' : 'key')).find(([start]) => reason.startsWith(start));
-  if (known !== undefined) return known[1];
+  const worded = (refusal) => ({ ...refusal, text: t(refusal.text, t(isInvited ? 'invitation' : 'key'), t('askAgain')) });
+  for (const [start, refusal] of Object.entries(REFUSALS)) if (reason.startsWith(start)) return worded(refusal);
   if (/^this (key|name)/.test(reason)) return { text: said }; // A7.1
-  if (key !== '' && isInvited) {
-    return { text: `This invitation was withdrawn, or its link is incomplete. ${ASK}`, isUnknown: true };
-  }
-  const missing = hasKeys ? 'This channel needs an invitation or a key. Ask whoever runs the server for one.'
-    : 'This server asks for a key. Whoever runs it can tell you.';
-  const text = key === '' ? missing : 'This key is wrong. Whoever runs the server can tell you the right one.';
-  return { text, field: 'key', isUnknown: true };
+  if (key !== '' && isInvited) return worded({ text: 'keyUnknown', isUnknown: true });
+  return worded({ text: key !== '' ? 'keyWrong' : hasKeys ? 'needsInvitation' : 'needsKey', field: 'key', isUnknown: true });
 }

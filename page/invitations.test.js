@@ -4,6 +4,7 @@ import test from 'node:test';
 
 import { Invitations, explainKey, fragmentOf } from './invitations.js';
 import { parseLink } from './mles.js';
+import { Saved } from './saved.js';
 
 function storage() {
   const items = new Map();
@@ -71,15 +72,28 @@ test('a key that was refused on a channel is the last choice there', () => {
   assert.deepEqual(['shed', 'books'].map((channel) => invitations.find(channel).key), ['g', 'b']);
 });
 
-test('only a key that has joined and only reads joins without a person', () => {
+test('only a key that has joined opens its channel without a person', () => {
   const invitations = newBrowser();
-  join(invitations, 'garden', 'g');
   invitations.offer({ ...invitation('news', 'n'), isReadOnly: true });
-  assert.deepEqual([invitations.findDisplay('garden'), invitations.findDisplay('news')], [null, null]);
+  assert.deepEqual(new Saved('').load(invitations), []);
   join(invitations, 'news', undefined, 'read');
-  assert.equal(newTab().findDisplay('news').joinedAs, 'alice');
-  invitations.offer({ ...invitation('news', 'other'), isReadOnly: true });
-  assert.equal(invitations.findDisplay('news'), null);
+  invitations.offer(invitation('news', 'other'));
+  const [{ channel, name, key, invitation: { isReadOnly } }] = new Saved('').load(invitations);
+  assert.deepEqual([channel, name, key, isReadOnly], ['news', 'alice', 'n', true]);
+});
+
+test('the record of a tab wins over that of the browser, and rubbish is left out', () => {
+  const [invitations, saved] = [newBrowser(), new Saved('')];
+  window.localStorage.setItem('mles.channels', '[null, 7, {"channel": 1}, {"channel": "nameless"}]');
+  saved.keep('garden', 'alice', { bell: true, draft: 'x'.repeat(10_001) });
+  saved.keep('garden', 'alice-2', { shownAt: 1 });
+  saved.keepSession([{ channel: 'garden', name: 'bob', key: 'k' }]);
+  const summary = () => saved.load(invitations).map(({ channel, name, key, bell, draft }) => [channel, name, key, bell, draft]);
+  assert.deepEqual(summary(), [['garden', 'bob', 'k', true, '']]);
+  newTab();
+  assert.deepEqual(summary(), [['garden', 'alice', '', true, '']]);
+  for (let n = 0; n < 200; n += 1) saved.keep(`${n}`, 'alice', {});
+  assert.equal(summary().length, 100);
 });
 
 test('invitations work without storage, and with rubbish in it', () => {

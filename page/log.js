@@ -6,21 +6,25 @@ import { Days } from './days.js';
 import { element, nameElement } from './dom.js';
 import { Message, messageOf } from './message.js';
 import { ReplayMatcher, fingerprint } from './mles.js';
+import { parts, t } from './strings.js';
 import { dayOf, isProgram } from './text.js';
 
 const ENTRIES_MAX = 2000;
 const BYTES_MAX = 64 * 1024 * 1024; // of messages shown
 const READ_MAX = 500; // messages remembered as read
+const NAMES_MAX = 20; // in one line about who joined
 const END = 40; // px from the end that count as being there
 const ANCHORS = CSS.supports('overflow-anchor', 'auto'); // what is read stays in place when something above it changes
 
-/** `actions`: those of a Message, and scrolled() when following changes. */
+/** `actions`: those of a Message, and changed() when the messages, their counts or `following` have. */
 export class Log {
+  root = Object.assign(element('div', 'following'), { id: 'log', tabIndex: 0 }); // in the document only while it is shown
+  days = new Days(this.root);
   following = true; // shows the end, and stays there
   fresh = 0; // messages below what is seen
-  days;
+  unread = 0; // messages since the conversation was looked at
+  readBefore = null; // Unix time in ms up to which another window or an earlier page has read, or null
 
-  #root;
   #actions;
   #client = null;
   #own = new Map(); // own message -> its entry
@@ -32,17 +36,21 @@ export class Log {
   #read = new ReplayMatcher([]); // the same, to recognise it in the history
   #resumed = false; // something was
   #place = null; // fingerprint of the message that was at the top then, or null for the end
+  #newest = null; // the server's time of the newest message
+  #readUntil = null; // the same, when everything was read last
   #lineDue = true; // the next message of somebody else is the first new one
-  #line = element('p', 'line', 'New');
+  #revealDue = false; // the line was drawn where nobody has seen it
+  #line = element('p', 'line', t('new'));
   #quiet = new Set(); // names that joined and have not written since
 
-  constructor(root, actions) {
-    this.#root = root;
-    this.days = new Days(root);
+  constructor(actions) {
+    const { root } = this;
     this.#actions = actions;
+    root.setAttribute('role', 'log');
+    root.setAttribute('aria-label', t('conversation'));
     root.addEventListener('scroll', () => {
       const atEnd = root.scrollHeight - root.scrollTop - root.clientHeight < END;
-      if (atEnd || root.scrollTop < this.#top) this.follow(atEnd); // new entries do not count as scrolling up
+      if (atEnd !== this.following && (atEnd || root.scrollTop < this.#top)) this.follow(atEnd); // new entries do not count as scrolling up
       this.#top = root.scrollTop;
     });
     root.addEventListener('copy', (event) => {
@@ -55,30 +63,71 @@ export class Log {
   }
 
   get isEmpty() {
-    return this.#root.querySelector('.message') === null;
+    return this.root.querySelector('.message') === null;
   }
 
-  /** Begins a conversation. `read` is what save() gave before the page was reloaded. */
-  begin(client, read = null) {
-    [...this.#root.children].forEach((entry) => this.#remove(entry));
-    this.#own.clear();
-    this.#quiet.clear();
+  /** The last Message, or undefined. */
+  get latest() {
+    let entry = this.root.lastElementChild;
+    while (entry !== null && messageOf(entry) === undefined) entry = entry.previousElementSibling;
+    return messageOf(entry);
+  }
+
+  /** Unix time in ms up to which the messages were read. Null if the server tells no times. */
+  get readUntil() {
+    this.#noteRead();
+    return this.#readUntil;
+  }
+
+  /** Begins a conversation. `read` and `readUntil` are what an earlier page has saved. */
+  begin(client, read, readUntil) {
+    this.clear();
     this.#client = client;
-    this.#liveEntry = null;
     this.#before = read?.messages ?? [];
     this.#read = new ReplayMatcher(this.#before);
-    this.#resumed = this.#before.length > 0;
+    this.#resumed = this.#before.length > 0 || readUntil !== null;
     this.#place = read?.place ?? null;
+    this.readBefore = this.#readUntil = this.#newest = readUntil;
     this.#lineDue = true;
+    this.root.setAttribute('aria-live', 'off'); // screen readers do not read out the history
     this.follow(true);
+  }
+
+  clear() {
+    [...this.root.children].forEach((entry) => this.#remove(entry));
+    this.#quiet.clear();
+    this.#liveEntry = null;
+    this.unread = 0;
+  }
+
+  /** Puts the conversation into the document, at its first new message or where it was. */
+  show(parent) {
+    parent.prepend(this.root);
+    this.days.update();
+    if (this.following) this.toEnd();
+    else this.root.scrollTop = this.#top;
+    if (this.#client.live) this.#reveal();
+    this.seen();
+  }
+
+  /** Takes the conversation out of the document. */
+  hide() {
+    if (this.unread + this.fresh === 0) this.#removeLine();
+    this.root.remove();
+    this.unseen();
+  }
+
+  seen() {
+    if (!document.hidden) this.unread = 0;
   }
 
   /** What has been read, to be given to begin(). */
   save() {
-    const messages = [...this.#root.querySelectorAll('.message')].slice(-READ_MAX);
-    const top = this.#root.getBoundingClientRect().top;
-    const place = this.following ? undefined : messages.find((entry) => entry.getBoundingClientRect().bottom > top);
-    const unread = new Set(this.fresh === 0 ? [] : messages.filter((entry) => !entry.matches('.own')).slice(-this.fresh));
+    const messages = [...this.root.querySelectorAll('.message')].slice(-READ_MAX);
+    const top = this.root.getBoundingClientRect().top;
+    const place = this.following || !this.root.isConnected ? undefined : messages.find((entry) => entry.getBoundingClientRect().bottom > top);
+    const count = Math.max(this.fresh, this.unread);
+    const unread = new Set(count === 0 ? [] : messages.filter((entry) => !entry.matches('.own')).slice(-count));
     return {
       messages: messages.map((entry) => {
         const { key, at } = messageOf(entry);
@@ -93,68 +142,87 @@ export class Log {
   /** A new connection: its replay is inserted before what is not sent yet. */
   connecting() {
     this.#liveEntry = this.#own.get(this.#client.unsent[0]) ?? null;
-    this.#lineDue = true;
+    this.unseen();
   }
 
   /** The history is over. */
   live(returning) {
     const resumed = this.#resumed;
     this.#resumed = false;
-    if (returning || resumed) this.#lineDue = document.hidden; // the replay is read, or has the line
+    if (returning || resumed) this.#lineDue = !this.#isSeen && this.unread === 0; // the replay is read, or has the line
+    if (this.#client.hasEntries) this.#newest ??= 0;
+    if (this.root.isConnected) this.#reveal();
+    requestAnimationFrame(() => requestAnimationFrame(() => this.root.setAttribute('aria-live', 'polite'))); // after it is drawn
+  }
+
+  /** Scrolls to where the reader was before a reload, or to the first new message. */
+  #reveal() {
     const place = this.#place === null ? undefined
-      : [...this.#root.querySelectorAll('.message')].find((entry) => messageOf(entry).key === this.#place);
-    this.#place = null;
-    const first = place ?? (resumed || returning ? this.#line : null);
-    if (first?.parentNode !== this.#root || !this.following) return;
-    const top = first.offsetTop - this.#root.offsetTop;
-    if (place === undefined && this.#root.scrollHeight - top <= this.#root.clientHeight) return; // all new ones are seen
+      : [...this.root.querySelectorAll('.message')].find((entry) => messageOf(entry).key === this.#place);
+    const first = place ?? (this.#revealDue ? this.#line : null);
+    [this.#place, this.#revealDue] = [null, false];
+    if (first?.parentNode !== this.root || !this.following) return;
+    const top = first.offsetTop - this.root.offsetTop;
+    if (place === undefined && this.root.scrollHeight - top <= this.root.clientHeight) return; // all new ones are seen
+    this.fresh = this.root.querySelectorAll('.line ~ .message:not(.own)').length;
+    this.root.scrollTop = this.#top = top;
     this.follow(false);
-    this.#root.scrollTop = this.#top = top;
-    this.fresh = [...this.#root.querySelectorAll('.line ~ .message:not(.own)')].length;
-    this.#actions.scrolled();
+  }
+
+  get #isSeen() {
+    return this.root.isConnected && !document.hidden;
+  }
+
+  #noteRead() {
+    if (this.unread + this.fresh === 0) this.#readUntil = this.#newest;
   }
 
   /** Says above the first message what is missing there; '' for nothing. */
   above(text) {
     if (text === '' || this.isEmpty) return;
-    this.#root.prepend(element('p', 'above', text));
+    this.root.prepend(element('p', 'above', text));
     if (this.following) this.toEnd();
   }
 
   /** The history does not reach back to the lost connection (E2.2). */
   gap() {
     if (this.#lastBefore(this.#liveEntry)?.matches('.gap')) return;
-    this.#append(element('p', 'gap', 'Messages may be missing here.'), this.#liveEntry);
+    this.#append(element('p', 'gap', t('gap')), this.#liveEntry);
   }
 
   /** The page is not looked at: what comes next is new. */
   unseen() {
-    this.#lineDue = true;
+    if (this.unread === 0) this.#lineDue = true;
   }
 
-  /**
-   * A message of somebody else, or an own one of the history; `uid` and `time` are undefined without entries. Returns
-   * { name, text, isNew }; text is null for an image.
-   */
-  message(data, when, { uid, time }) {
+  /** Takes the event of a message of somebody else, or of an own one of the history. Returns { message, isNew }. */
+  message({ data, when, uid, time }) {
     const known = when === 'history' ? this.#read.take(fingerprint(data)) : null;
     const past = when !== 'live';
-    const { element: entry, name, text } = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid });
-    const own = entry.matches('.own');
-    const isRead = known !== null && !known.unread;
-    const isNew = !own && !isRead && (when !== 'history' || this.#resumed);
+    const message = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid });
+    const entry = message.element;
+    const isRead = known === null ? past && this.readBefore !== null && time <= this.readBefore : !known.unread;
+    const isNew = !message.isOwn && !isRead && (when !== 'history' || this.#resumed);
     if (isRead) { // what came before it is older
       this.#removeLine();
       this.#lineDue = true;
+      this.unread = 0;
     }
-    if (isNew && this.#lineDue) this.#drawLine(past ? this.#liveEntry : null);
+    if (isNew && this.#lineDue) {
+      this.#drawLine(past ? this.#liveEntry : null);
+      this.#revealDue = past || !this.root.isConnected;
+    }
     this.#append(entry, past ? this.#liveEntry : null);
-    if (time !== undefined) this.#headDay(entry, time);
+    this.#noteRead();
+    if (time !== undefined) {
+      this.#headDay(entry, time);
+      this.#newest = Math.max(this.#newest, time);
+    }
     if (!past) this.#liveEntry ??= entry;
     if (isNew && !this.following) this.fresh += 1;
-    this.#quiet.delete(name);
-    this.#actions.scrolled();
-    return { name, text, isNew };
+    if (isNew && !this.#isSeen) this.unread += 1;
+    this.#quiet.delete(message.name);
+    return { message, isNew };
   }
 
   /** A message that is being sent. */
@@ -175,11 +243,11 @@ export class Log {
       const key = fingerprint(message.data);
       return this.sending(message, this.#before.find((item) => item.key === key)?.at ?? null);
     }
-    if (entry?.parentNode !== this.#root) return;
+    if (entry?.parentNode !== this.root) return;
     if (moved) {
       const next = entry.nextElementSibling;
       const first = this.#own.get(this.#client.unsent[0]) ?? null;
-      this.#root.insertBefore(entry, moved === 'first' && first !== entry ? first : null);
+      this.root.insertBefore(entry, moved === 'first' && first !== entry ? first : null);
       if (moved === 'first' && this.#liveEntry === first) this.#liveEntry = entry; // the replay is older
       this.#regroup(next);
       this.#regroup(entry);
@@ -190,7 +258,7 @@ export class Log {
   /** The server has accepted an own message, and has mostly told when. */
   accepted(message) {
     const entry = this.#own.get(message);
-    if (entry?.parentNode !== this.#root) return;
+    if (entry?.parentNode !== this.root) return;
     messageOf(entry).showSending();
     if (message.time === undefined) return;
     messageOf(entry).setTime(message.time, this.days.time(message.time));
@@ -204,27 +272,28 @@ export class Log {
     if (name === this.#client.name || isProgram(name) || this.#quiet.has(name)) return;
     this.#quiet.add(name);
     const past = when !== 'live';
-    const before = past && this.#liveEntry?.parentNode === this.#root ? this.#liveEntry : null;
+    const before = past && this.#liveEntry?.parentNode === this.root ? this.#liveEntry : null;
     const last = this.#lastBefore(before);
     const day = time === undefined ? '' : String(dayOf(time));
     const fits = last?.matches('.note') && last.classList.contains('past') === past && last.dataset.day === day
-      && last.firstChild.childElementCount < 20;
+      && last.firstElementChild.childElementCount < NAMES_MAX;
     let entry = fits ? last : null;
     if (entry === null) {
       entry = element('p', past ? 'note past' : 'note');
-      entry.append(element('span'), ' joined');
+      entry.append(...parts('haveJoined', element('span')));
       entry.dataset.day = day;
       this.#append(entry, before);
       if (time !== undefined) this.#headDay(entry, time);
       if (!past) this.#liveEntry ??= entry;
     }
-    entry.firstChild.append(...(entry.firstChild.childElementCount > 0 ? [', '] : []), nameElement(name));
+    const names = entry.firstElementChild;
+    names.append(...(names.childElementCount > 0 ? [', '] : []), nameElement(name));
   }
 
   // Entries
 
   #lastBefore(entry) {
-    return entry?.parentNode === this.#root ? entry.previousElementSibling : this.#root.lastElementChild;
+    return entry?.parentNode === this.root ? entry.previousElementSibling : this.root.lastElementChild;
   }
 
   /** `at`: Unix time in ms, or null if it is not known. */
@@ -253,7 +322,7 @@ export class Log {
 
   #append(entry, before = null) {
     this.#bytes += messageOf(entry)?.bytes ?? 0;
-    this.#root.insertBefore(entry, before?.parentNode === this.#root ? before : null);
+    this.root.insertBefore(entry, before?.parentNode === this.root ? before : null);
     this.#regroup(entry);
     this.#trim();
     if (!this.following) return;
@@ -263,16 +332,16 @@ export class Log {
 
   /** Removes the oldest entries beyond what is kept. */
   #trim() {
-    const isFull = () => this.#root.childElementCount > ENTRIES_MAX || this.#bytes > BYTES_MAX;
+    const isFull = () => this.root.childElementCount > ENTRIES_MAX || this.#bytes > BYTES_MAX;
     if (!isFull()) return;
     const keepsPlace = this.following || ANCHORS;
-    const height = keepsPlace ? 0 : this.#root.scrollHeight;
+    const height = keepsPlace ? 0 : this.root.scrollHeight;
     while (isFull()) {
-      const { firstElementChild: first } = this.#root;
+      const { firstElementChild: first } = this.root;
       const second = first.nextElementSibling;
       this.#remove(first.matches('.day') && second?.matches(':not(.day)') ? second : first); // a heading stays with its day
     }
-    if (!keepsPlace) this.#root.scrollTop = this.#top -= height - this.#root.scrollHeight;
+    if (!keepsPlace) this.root.scrollTop = this.#top -= height - this.root.scrollHeight;
   }
 
   #remove(entry) {
@@ -294,14 +363,12 @@ export class Log {
         && before.dataset.name === it.dataset.name && before.dataset.via === it.dataset.via
         && before.matches('.own') === it.matches('.own');
       it.classList.toggle('more', more);
-      const time = (of) => of.querySelector('time')?.textContent;
-      before?.classList.toggle('continued', more && time(before) === time(it)); // one time for both
     }
   }
 
   /** A history has only the latest announcement of a name, which may follow what was written before. */
   #nameKnown(name) {
-    for (const entry of this.#root.querySelectorAll('.message[data-name=""]')) {
+    for (const entry of this.root.querySelectorAll('.message[data-name=""]')) {
       if (messageOf(entry).recognise(name)) this.#regroup(entry);
     }
   }
@@ -309,14 +376,14 @@ export class Log {
   // Scrolling
 
   toEnd() {
-    this.#root.scrollTop = this.#root.scrollHeight;
-    this.#top = this.#root.scrollTop;
+    this.root.scrollTop = this.root.scrollHeight;
+    this.#top = this.root.scrollTop;
   }
 
   follow(yes) {
     this.following = yes;
-    this.#root.classList.toggle('following', yes);
+    this.root.classList.toggle('following', yes);
     if (yes) this.fresh = 0;
-    this.#actions.scrolled();
+    this.#actions.changed();
   }
 }

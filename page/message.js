@@ -3,9 +3,10 @@
 // One message of a conversation, and its element.
 
 import { isSender, readImage, readText } from './chat.js';
-import { button, element, nameElement } from './dom.js';
+import { button, element, face, hueOf, label, nameElement } from './dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from './images.js';
 import { fingerprint } from './mles.js';
+import { parts, t } from './strings.js';
 import { bytesText, isEmoji, shortName, splitParts } from './text.js';
 
 const TEXT_MAX = 1024 * 1024; // characters shown of one message
@@ -33,8 +34,8 @@ function textElement(text) {
       made.append(Object.assign(link, { href: part.href, target: '_blank', rel: 'noopener noreferrer nofollow' }));
     }
   }
-  if (cut > 0) made.append(`… (${cut} more characters)`);
-  if (text === '') made.append('Empty message');
+  if (cut > 0) made.append(t('cut', cut));
+  if (text === '') made.append(t('emptyMessage'));
   if (text.length > LONG) made.tabIndex = 0; // it scrolls
   return made;
 }
@@ -53,9 +54,8 @@ export class Message {
   #uid;
   #frame = null; // a text whose sender is not known yet
   #urls = []; // of blobs
-  #avatar = element('span', 'avatar');
   #label = element('span', 'name');
-  #content = element('div', 'bubble');
+  #content = element('div', 'content');
   #footer = element('footer');
 
   /** `uid` is undefined without entries. `actions`: resend(outgoing), and open(image) with { src, alt, sender, type, at }. */
@@ -63,8 +63,8 @@ export class Message {
     [this.#client, this.#actions, this.#uid] = [client, actions, uid];
     Object.assign(this, { key: fingerprint(frame), bytes: frame.length, outgoing });
     messages.set(this.element, this);
-    this.#avatar.setAttribute('aria-hidden', 'true');
-    this.element.append(this.#avatar, this.#label, this.#content, this.#footer);
+    const body = element('div', 'body', this.#content, this.#footer);
+    this.element.append(element('span'), element('div', 'bubble', this.#label, body)); // the first one becomes the face
     this.element.classList.toggle('past', past);
     if (typeof frame === 'string') this.#readText(frame);
     else this.#readBinary(frame);
@@ -80,6 +80,11 @@ export class Message {
 
   get isOwn() {
     return this.element.matches('.own');
+  }
+
+  /** The text, or words for what is none. */
+  get summary() {
+    return this.text ?? (this.element.matches('.media') ? t('image') : this.#content.textContent);
   }
 
   /** The message as it is copied together with others. */
@@ -111,16 +116,12 @@ export class Message {
   /** Shows the state of an own message. */
   showSending() {
     const { state, size, accepted } = this.outgoing;
-    const texts = {
-      pending: 'Waiting to be sent', sent: '', checking: 'Checking whether it arrived',
-      doubt: 'May not have arrived', large: `Larger than this server takes (${bytesText(size)})`,
-    };
     const line = this.element.querySelector('.sending');
     this.element.dataset.sending = state;
-    line.textContent = texts[state];
+    line.textContent = state === 'sent' ? '' : t(state, bytesText(size));
     const waits = this.#client.hasEntries && (state === 'pending' || this.#client.unsure.includes(this.outgoing));
     this.#showMark(accepted ? 'arrived' : waits ? 'waits' : null);
-    if (state === 'doubt') line.append(' ', button('link', () => this.#actions.resend(this.outgoing), 'Send again'));
+    if (state === 'doubt') line.append(' ', button('link', () => this.#actions.resend(this.outgoing), t('sendAgain')));
   }
 
   /** Frees the memory of images and files. */
@@ -143,25 +144,24 @@ export class Message {
     const image = readImage(frame, this.#uid);
     this.name = image?.name ?? (isSender(this.#uid) ? this.#uid : null);
     this.#content.append(image !== null ? this.#imageElement(image)
-      : element('p', 'odd', `Binary message of ${bytesText(frame.length)}: encrypted, or not meant for people`));
+      : element('p', 'odd', t('binary', bytesText(frame.length))));
   }
 
   #showName() {
     const { name, element: { dataset } } = this;
     dataset.name = name === null ? '' : `.${name}`;
     dataset.via = this.#via ?? '';
-    dataset.hue = name === null ? 'none' : fingerprint(name) >>> 29; // a capital changes these bits, not the last ones
-    this.#avatar.textContent = name === null ? '?' : [...shortName(name)][0];
-    this.#label.replaceChildren(name === null ? 'Unknown sender' : nameElement(name));
-    if (this.#via !== null) this.#label.append(element('span', 'via', ' via ', nameElement(this.#via.slice('wss://'.length))));
+    dataset.hue = hueOf(name);
+    this.element.firstChild.replaceWith(face('avatar', name));
+    this.#label.replaceChildren(name === null ? t('unknownSender') : nameElement(name));
+    if (this.#via !== null) this.#label.append(element('span', 'via', ...parts('via', nameElement(this.#via.slice('wss://'.length)))));
   }
 
   /** `mark`: 'arrived', 'waits' or null. */
   #showMark(mark) {
     const tick = this.#footer.querySelector('.tick');
-    const label = mark === 'arrived' ? 'Arrived at the server' : 'Not confirmed yet';
-    Object.assign(tick, { hidden: mark === null, title: label });
-    tick.setAttribute('aria-label', label);
+    tick.hidden = mark === null;
+    label(tick, t(mark ?? 'waits'));
     tick.dataset.mark = mark ?? '';
   }
 
@@ -172,14 +172,18 @@ export class Message {
 
   #imageElement({ file, type, name }) {
     const size = sizeOf(file);
-    const unreadable = element('p', 'odd', 'An image that this browser cannot show');
+    const unreadable = element('p', 'odd', t('imageUnreadable'));
     if (size === null) return unreadable;
-    if (size[0] * size[1] > PIXELS_MAX) return element('p', 'odd', `Image of ${size[0]} × ${size[1]} pixels: too large to be shown`);
-    const [src, alt] = [this.#urlOf(file, type), name === null ? 'Image' : `Image from ${shortName(name)}`];
+    if (size[0] * size[1] > PIXELS_MAX) return element('p', 'odd', t('imageHuge', ...size));
+    const [src, alt] = [this.#urlOf(file, type), name === null ? t('image') : t('imageFrom', shortName(name))];
     const img = Object.assign(element('img'), { src, alt, decoding: 'async' });
     [img.width, img.height] = scaled(...size, PREVIEW);
     const open = button('picture', () => this.#actions.open({ src, alt, sender: name, type, at: this.at }), img);
-    img.addEventListener('error', () => open.replaceWith(unreadable));
+    img.addEventListener('error', () => {
+      open.replaceWith(unreadable);
+      this.element.classList.remove('media');
+    });
+    this.element.classList.add('media');
     return open;
   }
 }

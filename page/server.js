@@ -2,6 +2,8 @@
 //
 // What the server tells before a client joins: the response to `healthz`.
 
+import { t } from './strings.js';
+
 const WAIT_MS = 5000;
 const NEARLY_FULL = 0.75; // of the bytes of a history: the next photo may not fit
 
@@ -9,7 +11,7 @@ const NEARLY_FULL = 0.75; // of the bytes of a history: the next photo may not f
  * Returns null if nothing answers. Something else than the server may, such as a login page: then `isMles` is false. Older
  * servers do not tell the rest, and proxies may drop it: then `needsKey` is undefined, and no limit is known.
  */
-export async function askServer() {
+async function askServer() {
   const control = new AbortController();
   const timer = setTimeout(() => control.abort(), WAIT_MS);
   try {
@@ -19,7 +21,7 @@ export async function askServer() {
       status: answer.status,
       isMles: answer.ok && (await answer.text()).startsWith('ok\n'),
       needsKey: { required: true, none: false }[answer.headers.get('Mles-Key')],
-      hasKeys: answer.headers.get('Mles-Keys') === '1', // a key for each person, and perhaps open channels
+      hasKeys: answer.headers.get('Mles-Keys') === '1',
       messages: limit('Mles-History-Messages'),
       bytes: limit('Mles-History-Bytes'),
     };
@@ -30,12 +32,31 @@ export async function askServer() {
   }
 }
 
+/** What is known about the server. */
+export const server = {
+  hasTold: false, // whether it wants a key
+  needsKey: false, // it has one key for all channels
+  hasKeys: false, // it has a key for each person, and perhaps open channels
+  messages: Infinity, // limits of a history
+  bytes: Infinity,
+  asked: null, // pending while the server is asked
+
+  ask() {
+    this.asked = askServer().then((answer) => {
+      if (answer === null) return;
+      const { needsKey, hasKeys, messages, bytes } = answer;
+      Object.assign(this, { messages, bytes });
+      if (needsKey !== undefined) Object.assign(this, { hasTold: true, hasKeys, needsKey: needsKey && !hasKeys });
+    });
+    return this.asked;
+  },
+};
+
 /** Why no WebSocket opens, if the server or something in between answers. Null if nothing does. */
 export async function explainRefusal() {
-  const server = await askServer();
-  if (server === null || server.status >= 500) return null; // a proxy does not reach the server either
-  return server.isMles ? 'The server takes no more connections now, or a proxy does not pass WebSockets on.'
-    : 'Something else answers in place of the server. Load the page again: it may want you to log in.';
+  const answer = await askServer();
+  if (answer === null || answer.status >= 500) return null; // a proxy does not reach the server either
+  return t(answer.isMles ? 'noWebSocket' : 'notMles');
 }
 
 /** What a history of so many messages and bytes may lack, by the limits of the server; '' if it has room. */
@@ -43,7 +64,7 @@ export function missingText({ messages, bytes }, limits) {
   const isFull = messages >= limits.messages;
   const isHeavy = bytes > limits.bytes * NEARLY_FULL;
   return [
-    isFull ? 'Older messages are not kept.' : '',
-    isHeavy ? 'Older photos may be missing: this channel is nearly full.' : '',
+    isFull ? t('historyFull') : '',
+    isHeavy ? t('historyHeavy') : '',
   ].filter(Boolean).join(' ');
 }

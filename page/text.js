@@ -99,6 +99,10 @@ export function timeText(at, now, locale = undefined) {
   return new Date(at).toLocaleString(locale, today ? time : { month: 'short', day: 'numeric', ...time });
 }
 
+/** The time of day if it is today's, and otherwise the date. */
+export const shortTime = (at, now, locale = undefined) => (dayOf(at) === dayOf(now) ? timeText(at, now, locale)
+  : new Date(at).toLocaleDateString(locale, { month: 'short', day: 'numeric' }));
+
 /** The local midnight at which the day of a time begins, or a day so many days later. Both are in ms of Unix time. */
 export function dayOf(at, later = 0) {
   const date = new Date(at);

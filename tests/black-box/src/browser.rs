@@ -158,6 +158,17 @@ impl Tab {
         self.command("refresh", &json!({}));
     }
 
+    /// Gives the window a size in pixels, and waits until the page has drawn itself in it.
+    pub fn resize(&self, width: u32, height: u32) {
+        self.command("window/rect", &json!({ "width": width, "height": height }));
+        let script = format!(
+            "const done = arguments[0];
+             const check = () => requestAnimationFrame(innerWidth <= {width} ? () => done() : check);
+             check();"
+        );
+        self.command("execute/async", &json!({ "script": script, "args": [] }));
+    }
+
     /// Runs JavaScript, a function's body, and gives what it returns.
     pub fn run(&self, script: &str) -> Value {
         self.command("execute/sync", &json!({ "script": script, "args": [] }))

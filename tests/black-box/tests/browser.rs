@@ -1,6 +1,7 @@
 //! The page in a real browser: Chromium, or what `MLES_BROWSER` says. The tests of all topics are listed here, so that
 //! `browser::smol::` selects them all.
 
+mod channels;
 mod conversation;
 mod images;
 mod invitations;
@@ -10,7 +11,9 @@ mod proxy;
 mod reading;
 mod user;
 
-use self::{conversation::*, images::*, invitations::*, joining::*, outages::*, reading::*};
+use self::{
+    channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, reading::*,
+};
 
 black_box::suite! {
     #![ignore = "needs chromium-driver: run by .ci/run"]
@@ -40,4 +43,9 @@ black_box::suite! {
     a_reload,
     a_reload_in_the_middle,
     reading_in_the_middle,
+    two_channels,
+    the_list_on_a_phone,
+    what_an_earlier_page_has_stored,
+    a_key_for_all_channels,
+    another_window,
 }

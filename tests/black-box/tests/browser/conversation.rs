@@ -246,7 +246,7 @@ pub(super) fn notifications(binary: &Binary) {
     tab.wait_for("document.title.startsWith('(1) ')");
     let notices = tab.value("notices");
     assert_eq!(notices.as_array().unwrap().len(), 2, "{notices}");
-    assert_eq!(notices[1], "bob on example: <b>three</b>");
+    assert_eq!(notices[1], "example: bob: <b>three</b>");
     tab.run("document.getElementById('bell').click()");
     bob.send("bob: four");
     tab.wait_for("document.title.startsWith('(2) ')");

@@ -89,7 +89,7 @@ pub(super) fn a_screenshot(binary: &Binary) {
     tab.wait_for("!document.getElementById('attached').hidden");
     let sizes = tab.value(
         "(() => {
-           const [number, unit] = document.querySelector('#attached span').textContent.split(' ');
+           const [number, unit] = document.querySelector('#attached small').textContent.split(' ');
            return [Number(document.body.dataset.size), number * { KiB: 2 ** 10, MiB: 2 ** 20 }[unit]];
          })()",
     );

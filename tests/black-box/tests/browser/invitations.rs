@@ -2,7 +2,7 @@
 
 use black_box::{Binary, Browser, Server, Tab, TempDir};
 
-use super::user::{JOINED, assert_clean, has, say};
+use super::user::{JOINED, assert_clean, has, is_shown, leave, say};
 
 const GUEST: &str = "guest guestguestguestguestguest1 read+write example,shed\n";
 const OTHERS: &str = "owner ownerownerownerownerowner1 read+write * name=Alice M\n\
@@ -68,10 +68,6 @@ fn fill(tab: &Tab, id: &str, text: &str) {
     tab.type_into(&format!("#{id}"), text);
 }
 
-fn is_shown(id: &str) -> String {
-    format!("document.getElementById('{id}').checkVisibility()")
-}
-
 fn says(id: &str, text: &str) -> String {
     let has_text = format!("document.getElementById('{id}').textContent.includes({text:?})");
     format!("{has_text} && {}", is_shown(id))
@@ -104,14 +100,12 @@ pub(super) fn an_invited_friend(binary: &Binary) {
     tab.reload();
     tab.wait_for(&format!("{JOINED} && {}", has("bob", "one")));
     house.restart(&tab, "");
-    tab.wait_for(&says("join-title", "Join example"));
-    join_as(&tab, "");
     tab.wait_for(&format!("{JOINED} && {}", has("bob", "one")));
     // The key has a second channel.
-    tab.click("#leave");
+    leave(&tab);
     fill(&tab, "channel", "shed\u{e007}");
     tab.wait_for(JOINED);
-    tab.click("#leave");
+    leave(&tab);
     tab.expect(
         "JSON.stringify([localStorage, sessionStorage]).includes('guestguest')",
         false,
@@ -181,7 +175,7 @@ pub(super) fn an_invited_name_on_two_devices(binary: &Binary) {
     say(&phone, "on the phone");
     laptop.wait_for(&has("Alice M-2", "on the phone"));
     phone.reload();
-    phone.wait_for(&format!("{JOINED} && {}", says("status", "Alice M-2")));
+    phone.wait_for(&format!("{JOINED} && {}", says("members", "Alice M-2")));
     assert_clean(&phone, &[]);
 }
 
@@ -192,17 +186,20 @@ pub(super) fn an_invited_owner(binary: &Binary) {
     tab.expect("document.activeElement.id", "channel");
     fill(&tab, "channel", "attic\u{e007}");
     tab.wait_for(JOINED);
-    tab.click("#leave");
+    leave(&tab);
     house.join(&tab, AS_GUEST, "bob");
     house.restart(&tab, "#channel=cellar");
     join_as(&tab, "");
-    tab.wait_for(&format!("{JOINED} && {}", says("status", "Alice M")));
-    house.follow(&tab, "#channel=example");
-    join_as(&tab, "");
-    tab.wait_for(&format!("{JOINED} && {}", says("status", "bob")));
-    house.follow(&tab, "#channel=cellar");
+    tab.wait_for(&format!("{JOINED} && {}", says("members", "Alice M")));
+    tab.go(&format!("{}#channel=example", house.page));
+    tab.wait_for(&format!("{JOINED} && {}", says("members", "bob")));
+    // The channels that the key has opened go with it.
+    house.follow(&tab, "#channel=loft");
     tab.click("#forget");
-    tab.expect("JSON.stringify(localStorage).includes('ownerowner')", false);
+    tab.expect(
+        "/ownerowner|cellar/.test(JSON.stringify([localStorage, sessionStorage]))",
+        false,
+    );
     assert_clean(&tab, &[]);
 }
 

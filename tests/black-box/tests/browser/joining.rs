@@ -3,7 +3,7 @@
 use black_box::{Binary, Browser, Server};
 
 use super::proxy::Proxy;
-use super::user::{CONNECTION_REFUSED, JOINED, assert_clean, enter, follow, has, join, say};
+use super::user::{CONNECTION_REFUSED, JOINED, assert_clean, enter, follow, has, join, leave, say};
 
 /// The key is asked for before a join, and nothing is lost when it changes. The page never tries without one, and a wrong one
 /// only once: the host may ban those who guess.
@@ -81,7 +81,7 @@ pub(super) fn below_a_path(binary: &Binary) {
     tab.wait_for(&has("alice", "one"));
     assert_clean(&tab, &[]);
     // A proxy that passes on the page alone.
-    tab.click("#leave");
+    leave(&tab);
     tab.run(
         "window.WebSocket = class extends WebSocket {
            constructor(url, protocol) { super(url.replace('/chat/', '/'), protocol); }

@@ -119,12 +119,14 @@ pub(super) fn a_reload(binary: &Binary) {
     tab.type_into("#say", &"\u{e003}".repeat(3)); // backspace
     // What is half written is kept soon: a browser that crashes does not tell.
     tab.run(
-        "const later = window.setTimeout;
-         window.setTimeout = (run, ms) => (ms === 1000 ? run() : later(run, ms))",
+        "const { setItem } = Storage.prototype;
+         Storage.prototype.setItem = function (key, value) {
+           setItem.call(this, key, value);
+           if (key === 'mles.session') document.body.dataset.draft = JSON.parse(value)[0].draft;
+         }",
     );
     tab.type_into("#say", "half");
-    let kept = tab.value("JSON.parse(sessionStorage.getItem('mles.session')).draft");
-    assert_eq!(kept, "half");
+    tab.wait_for("document.body.dataset.draft === 'half'");
     tab.reload();
     tab.wait_for(&has("carol", "one"));
     tab.expect("document.getElementById('say').value", "half");

@@ -26,8 +26,7 @@ pub(super) const JOINED: &str =
 
 /// Follows a link to the channel and gives the name, and the key if the server has one.
 pub(super) fn enter(tab: &Tab, server: &Server, name: &str, key: &str) {
-    let port = server.address().port();
-    follow(tab, &format!("https://localhost:{port}/"));
+    follow(tab, &page_of(server));
     if !key.is_empty() {
         tab.wait_for("document.getElementById('key').checkVisibility()");
         tab.type_into("#key", key);
@@ -38,7 +37,7 @@ pub(super) fn enter(tab: &Tab, server: &Server, name: &str, key: &str) {
 /// Follows a link to the channel, which does not ask for that.
 pub(super) fn follow(tab: &Tab, page: &str) {
     tab.go(&format!("{page}#channel=example"));
-    tab.wait_for("document.querySelector('h2').innerText === 'Join example'");
+    tab.wait_for("document.getElementById('join-title').innerText === 'Join example'");
     tab.expect(
         "document.getElementById('channel').checkVisibility()",
         false,
@@ -58,6 +57,52 @@ pub(super) fn scroll_to(tab: &Tab, number: usize) {
 /// Types a message and the Enter key.
 pub(super) fn say(tab: &Tab, text: &str) {
     tab.type_into("#say", &format!("{text}\u{e007}"));
+}
+
+/// The list of channels: name, preview and count of each.
+pub(super) const ROWS: &str = "[...document.querySelectorAll('#list .row')].map((row) => \
+    [...row.querySelectorAll('.title, .preview, .count')].map((it) => it.textContent).join('|')).join('; ')";
+
+pub(super) fn page_of(server: &Server) -> String {
+    format!("https://localhost:{}/", server.address().port())
+}
+
+pub(super) fn is_shown(id: &str) -> String {
+    format!("document.getElementById('{id}').checkVisibility()")
+}
+
+fn wait_for_channel(tab: &Tab, channel: &str) {
+    tab.wait_for(&format!(
+        "document.title.endsWith('{channel} – Mles') && {JOINED}"
+    ));
+}
+
+/// Joins one more channel.
+pub(super) fn add(tab: &Tab, channel: &str) {
+    tab.click("#people-open");
+    tab.click("#join-more");
+    tab.type_into("#channel", &format!("{channel}\u{e007}"));
+    wait_for_channel(tab, channel);
+}
+
+/// Clicks on a channel in the list.
+pub(super) fn pick(tab: &Tab, channel: &str) {
+    tab.click(&format!("#list a[href='#channel={channel}']"));
+    wait_for_channel(tab, channel);
+}
+
+/// Closes the page, and opens it at a path as a browser does that was closed `meanwhile`.
+pub(super) fn next_day(tab: &Tab, server: &Server, path: &str, meanwhile: impl FnOnce()) {
+    tab.go(&format!("{}healthz", page_of(server)));
+    tab.run("sessionStorage.clear()");
+    meanwhile();
+    tab.go(&format!("{}{path}", page_of(server)));
+}
+
+/// Leaves the shown channel.
+pub(super) fn leave(tab: &Tab) {
+    tab.click("#people-open");
+    tab.click("#leave");
 }
 
 /// Whether the page shows exactly one such message.

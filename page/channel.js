@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
+
+import { HERE, PATH } from './address.js';
+import { Attachments } from './attachments.js';
+import { readText } from './chat.js';
+import { Connection, WindowLock } from './connection.js';
+import { load } from './device.js';
+import { emit } from './events.js';
+import { Invitations, explainKey, fragmentOf } from './invitations.js';
+import { Log } from './log.js';
+import { explainClose } from './mles.js';
+import { Saved } from './saved.js';
+import { explainRefusal, missingText, server } from './server.js';
+import { t, translate } from './strings.js';
+import { People, shortName } from './text.js';
+
+const SAVE_MS = 1000; // after a change, it is stored for a browser that crashes
+
+export const invitations = new Invitations(PATH);
+export const saved = new Saved(PATH);
+/** Name -> Channel. A channel is here from its first join until the user leaves it. */
+export const channels = new Map();
+
+let saving = 0;
+
+/** Stores what a reload would lose. Returns whether nothing is lost if the tab is closed now. */
+export function save() {
+  clearTimeout(saving);
+  saving = 0;
+  const all = [...channels.values()];
+  for (const channel of all) channel.keep();
+  const isStored = saved.keepSession(all.map((channel) => channel.session));
+  return all.every(({ attachments, client, draft }) => attachments.isEmpty && client.unsent.length === 0 && (isStored || draft === ''));
+}
+
+export function saveSoon() {
+  saving ||= setTimeout(save, SAVE_MS);
+}
+
+export class Channel {
+  name;
+  client = null;
+  invitation = null;
+  /** `status` is that of the client, or 'elsewhere'. Without a connection also: text, code, reason, retryAt, field, isUnknown. */
+  state = { status: 'idle' };
+  hasHistory = false; // the client has received one
+  isKept = false; // localStorage has a record
+  needsKey = false; // as far as is known
+  remembersKey = false;
+  bell = load('localStorage', 'mles.notify') === true || undefined; // earlier pages had one bell; undefined if it never rang
+  shownAt = 0; // Unix time in ms
+  draft = '';
+  attachments = new Attachments();
+  people = new People();
+  log = new Log({
+    resend: (message) => {
+      this.client.resend(message);
+      emit('write', this);
+    },
+    open: (image) => emit('image', this, image),
+    changed: () => emit('change', this),
+  });
+
+  #lock = null;
+  #isChosen = false; // the user has chosen name and key, and they are not stored yet
+  #read = null; // what had been read before the page was reloaded
+  #latestAt = Date.now(); // until a message tells
+
+  constructor(name) {
+    this.name = name;
+  }
+
+  /** Adds a channel from a record of Saved, unless that is damaged. It is not connected yet. */
+  static restore(record) {
+    const channel = new Channel(record.channel);
+    const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
+    Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
+    channel.#latestAt = Number(record.latestAt) || 0;
+    try {
+      channel.#begin(record, true);
+      channels.set(channel.name, channel);
+    } catch { /* the user can join it anew */ }
+  }
+
+  /** The Unix time in ms by which the list is ordered. */
+  get latestAt() {
+    return this.log.latest?.at ?? this.#latestAt;
+  }
+
+  get hasEnded() {
+    return this.state.status === 'refused' || this.state.status === 'closed';
+  }
+
+  /** The record for sessionStorage. */
+  get session() {
+    const texts = (messages) => messages.map(({ data }) => data).filter((data) => typeof data === 'string');
+    const { client: { name, channel, key, unsent, unsure }, invitation, needsKey, draft } = this;
+    const read = this.hasHistory ? this.log.save() : this.#read;
+    return { name, channel, key, invitation, needsKey, read, draft, unsent: texts(unsent), unsure: texts(unsure) };
+  }
+
+  /** Updates the record in localStorage, unless another window has the channel. */
+  keep(members = {}) {
+    if (!this.isKept || this.state.status === 'elsewhere') return;
+    const { needsKey, bell, latestAt, shownAt, draft, log: { readUntil } } = this;
+    const key = this.remembersKey && this.invitation === null ? this.client.key : '';
+    saved.keep(this.name, this.client.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, ...members });
+  }
+
+  /** Joins as the user has asked. Under the same name, the conversation goes on. */
+  join({ name, key, invitation, remembersKey }) {
+    const bound = invitation?.name ?? '';
+    Object.assign(this, { remembersKey, needsKey: false });
+    this.#isChosen = true;
+    if (this.client !== null && (this.invitation?.name ?? '') === bound && (bound !== '' || this.client.name === name)) {
+      this.client.key = key;
+      this.invitation = invitation;
+    } else {
+      if (this.client !== null) this.#takeBackUnsent();
+      this.#begin({ name, key, invitation }, false);
+    }
+    this.connect(true);
+  }
+
+  /** `steals`: takes the channel from another window. */
+  connect(steals) {
+    if (this.state.status !== 'elsewhere' || steals) this.#setState({ status: 'connecting' });
+    this.#lock.take(steals);
+  }
+
+  /** Closes the connection. What is not sent waits for connect(). */
+  disconnect() {
+    this.#lock?.release();
+    this.client?.close();
+  }
+
+  /** Takes the channel out of this window. */
+  remove() {
+    this.disconnect();
+    this.log.clear();
+    this.attachments.empty();
+    channels.delete(this.name);
+  }
+
+  /** Sends a frame, and shows it in the conversation. */
+  send(frame) {
+    this.people.note(this.client.name, 'wrote', Date.now());
+    this.log.sending(this.client.send(frame));
+  }
+
+  #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {
+    const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '' : fragmentOf(invitation));
+    const client = new Connection(link, { name, channel: this.name, key, marked: true, retryFirst });
+    this.disconnect();
+    Object.assign(this, { client, invitation, people: new People(), hasHistory: false });
+    this.#read = read;
+    this.#lock = new WindowLock(JSON.stringify([PATH, this.name, name]), { granted: () => this.#dial(), lost: () => this.#yield() });
+    this.log.begin(client, read, readUntil);
+    this.#listen(client);
+    for (const text of unsure) client.recover(text);
+    for (const text of unsent) this.log.sending(client.send(text));
+  }
+
+  #listen(client) {
+    const on = (type, run) => client.addEventListener(type, (event) => { if (this.client === client) run(event); });
+    const timeOf = ({ time, when }) => time ?? (when === 'live' ? Date.now() : null);
+    const history = { messages: 0, bytes: 0 };
+    on('status', (event) => this.#setState(event));
+    on('message', (event) => {
+      const { message, isNew } = this.log.message(event);
+      if (event.when === 'history') {
+        history.messages += 1;
+        history.bytes += new Blob([event.data]).size;
+      }
+      if (message.name !== null) this.people.note(message.name, 'wrote', timeOf(event));
+      if (isNew && event.when !== 'history') emit('message', this, message);
+      emit('change', this);
+    });
+    on('join', (event) => {
+      this.people.note(event.name, 'joined', timeOf(event));
+      this.log.joined(event.name, event.when, event.time);
+      emit('change', this);
+    });
+    on('gap', () => this.log.gap());
+    on('live', () => {
+      this.log.live(this.hasHistory);
+      if (!this.hasHistory) server.asked.then(() => this.client === client && this.log.above(missingText(history, server)));
+      this.hasHistory = true;
+      this.#remember();
+      emit('status', this);
+    });
+    on('sending', ({ message, moved }) => this.log.sent(message, moved));
+    on('accepted', ({ message }) => this.log.accepted(message));
+  }
+
+  /** The server has let the client in. */
+  #remember() {
+    const { client, invitation } = this;
+    const isNew = this.#isChosen || !this.isKept;
+    if (isNew && invitation !== null) invitations.keep(invitation, client);
+    this.#isChosen = false;
+    this.isKept = true;
+    this.needsKey = client.key !== '';
+    if (isNew) this.keep({ name: client.name });
+    saveSoon();
+    if (!server.needsKey || invitation !== null) return;
+    for (const other of channels.values()) { // the key of a server opens all its channels
+      if (other.client.key !== '' || other.state.code !== 4001) continue;
+      other.client.key = client.key;
+      other.remembersKey = this.remembersKey;
+      other.connect(false);
+    }
+  }
+
+  /** Connects, but not without a key to a server that wants one: its log would show somebody who tries to get in. */
+  async #dial() {
+    const { client } = this;
+    if (client.key === '') {
+      await server.asked;
+      if (this.client !== client || !this.#lock.isHeld) return;
+      const isNeeded = server.needsKey || (this.needsKey && (server.hasKeys || !server.hasTold));
+      if (isNeeded) return this.#setState({ status: 'refused', code: 4001 });
+    }
+    client.connect();
+  }
+
+  /** Another window has the channel. */
+  #yield() {
+    if (this.client.status === 'joined') this.client.interrupt(); // it notes what may not have arrived
+    this.client.close();
+    this.#setState({ status: 'elsewhere', text: t('elsewhere') });
+  }
+
+  /** What could not be sent under one name is there to be sent under the next one. */
+  #takeBackUnsent() {
+    const { name, unsent } = this.client;
+    const frames = unsent.map(({ data }) => data);
+    const texts = frames.filter((frame) => typeof frame === 'string').map((frame) => readText(frame, null, name).text);
+    this.draft = [...texts, this.draft].filter((text) => text !== '').join('\n');
+    for (const frame of frames) if (typeof frame !== 'string') this.attachments.addFrame(frame);
+  }
+
+  #setState({ status, code, reason = '', text = '', retryIn }) {
+    const state = { status, code, reason, retryAt: performance.now() + retryIn, ...this.#advise(code, reason, text) };
+    this.state = state;
+    if (status === 'connecting') this.log.connecting();
+    if (status === 'joined') channels.set(this.name, this);
+    if (code === 4001) this.#dropKey(state);
+    if (text === explainClose(1006, false).text) {
+      explainRefusal().then((cause) => {
+        if (cause === null || this.state !== state) return;
+        state.text = cause;
+        emit('status', this);
+      });
+    }
+    emit('status', this);
+  }
+
+  /** What a close means for the user: { text, field, isUnknown }, as in invitations.js. `said` is the sentence of mles.js. */
+  #advise(code, reason, said) {
+    const { client: { key, name }, invitation } = this;
+    if (code === 4000) return { text: t('nameRefused'), field: 'name' };
+    if (code === 4001) return explainKey({ reason, said, key, isInvited: invitation !== null, hasKeys: server.hasKeys });
+    if (code !== 4002 || invitation?.name) return { text: translate(said) };
+    return { text: t('nameTaken', shortName(name)), field: 'name' };
+  }
+
+  /** After 4001: the next try does not repeat the mistake, on this channel or another one. */
+  #dropKey(state) {
+    const { invitation, client: { key } } = this;
+    if (invitation !== null) {
+      if (state.isUnknown) invitations.forget(invitation);
+      else if (state.field !== 'name') invitations.refuse(invitation, this.name);
+      else if (invitation.name !== '') invitations.offer({ ...invitation, name: '' }); // the user may type the name
+    }
+    if (!state.isUnknown) return;
+    server.needsKey ||= !server.hasKeys;
+    const others = [...channels.values()].filter((other) => other !== this && key !== '' && other.client.key === key);
+    for (const channel of [this, ...others]) {
+      channel.client.key = '';
+      Object.assign(channel, { invitation: null, needsKey: true, state });
+    }
+    for (const other of others) other.disconnect();
+    for (const other of others) emit('status', other);
+    save(); // a reload does not try the key again
+  }
+}

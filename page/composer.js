@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// The field for a message. It edits the draft of the shown channel.
+
+import { saveSoon } from './channel.js';
+import { writeText } from './chat.js';
+import { $, isTouch, isWebKit, onSubmit } from './dom.js';
+import { on } from './events.js';
+import { t } from './strings.js';
+import { bytesText } from './text.js';
+
+const TEXT_MAX = 1024 * 1024; // bytes of a text that is sent
+const ROWS_MAX = 12;
+
+const say = $('say');
+const lastTexts = new WeakMap(); // Channel -> the last text that was sent there
+let channel = null;
+let isComposing = false; // an input method has not finished a word
+
+function hint(text) {
+  $('say-hint').textContent = text;
+}
+
+/** The field grows with its text, up to what the style sheet allows. */
+function grow() {
+  if (CSS.supports('field-sizing', 'content')) return;
+  say.rows = 1;
+  while (say.rows < ROWS_MAX && say.scrollHeight > say.clientHeight) say.rows += 1;
+}
+
+function showDraft() {
+  say.value = channel.draft;
+  grow();
+  saveSoon();
+}
+
+/** Edits the draft of this channel from now on, or of none. */
+export function edit(shown) {
+  channel = shown;
+  if (channel === null) return;
+  $('strip').replaceChildren(...channel.attachments.elements);
+  hint('');
+  showDraft();
+}
+
+/** On a touch screen, the keyboard would cover what is being read. */
+export function goOnWriting() {
+  if (!isTouch()) say.focus();
+}
+
+function submit() {
+  const isWriting = document.activeElement === say;
+  // Without the focus, an input method finishes its word. On iOS it always has to: the keyboard would put back the last Korean
+  // syllable.
+  if (isComposing || CSS.supports('-webkit-touch-callout', 'none')) say.blur();
+  channel.draft = say.value;
+  send(channel);
+  if (isWriting) say.focus();
+  else goOnWriting();
+}
+
+/** The user may look at another channel by the time that the files are prepared. */
+async function send(to) {
+  const { attachments } = to;
+  if (attachments.isPreparing && !await attachments.ready) return; // the hint says why
+  const { name, maxBytes } = to.client;
+  const text = to.draft.trimEnd();
+  if (text === '' && attachments.isEmpty) return;
+  const frame = writeText(name, text);
+  const most = Math.min(TEXT_MAX, maxBytes);
+  if (new TextEncoder().encode(frame).length > most) return hint(t('textTooLong', bytesText(most)));
+  for (const attached of attachments.empty(name)) to.send(attached);
+  if (text !== '') {
+    to.send(frame);
+    lastTexts.set(to, text);
+  }
+  to.draft = '';
+  hint('');
+  if (to === channel) showDraft();
+}
+
+const isImage = ({ type }) => type.startsWith('image/');
+
+/** The image of the clipboard, in a list, if there is one. In WebKitGTK the event does not have it. */
+async function readClipboard() {
+  try {
+    const items = await navigator.clipboard.read();
+    const found = items.flatMap((item) => item.types.map((type) => ({ item, type }))).find(isImage);
+    return found === undefined ? [] : [await found.item.getType(found.type)];
+  } catch {
+    return []; // the user does not allow it
+  }
+}
+
+async function attach(files) {
+  if (channel === null || channel.client.rights === 'read') return;
+  hint('');
+  if (files.length > 0 && await channel.attachments.take([...files], channel.client.maxBytes, hint)) goOnWriting();
+}
+
+on('write', goOnWriting);
+onSubmit($('say-form'), submit);
+say.addEventListener('input', (event) => {
+  if (!event.isComposing) grow(); // Safari drops a word whose field changes its size
+  if (channel !== null) channel.draft = say.value;
+  saveSoon();
+});
+say.addEventListener('compositionstart', () => { isComposing = true; });
+say.addEventListener('compositionend', () => {
+  isComposing = false;
+  grow();
+});
+addEventListener('resize', grow);
+say.addEventListener('keydown', (event) => {
+  const pages = { PageUp: -1, PageDown: 1 }[event.key];
+  if (pages !== undefined && say.scrollHeight <= say.clientHeight) { // there is nothing to scroll in the field
+    event.preventDefault();
+    channel.log.root.scrollBy(0, pages * channel.log.root.clientHeight * 0.9);
+  }
+  if (event.key === 'ArrowUp' && say.value === '') {
+    event.preventDefault(); // the cursor stays at the end
+    channel.draft = lastTexts.get(channel) ?? '';
+    showDraft();
+  }
+  // Enter may choose a word of an input method. Safari has ended the composition by then, and tells only by the code 229.
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing || event.keyCode === 229) return;
+  if (isTouch() && !event.ctrlKey && !event.metaKey) return; // a new line, for which there is no other key
+  event.preventDefault();
+  submit();
+});
+say.addEventListener('paste', async (event) => {
+  const { files, types } = event.clipboardData;
+  if (types.includes('text/plain') && types.includes('text/html')) return; // office programs add a picture of the text
+  const images = [...files].filter(isImage);
+  if (images.length === 0 && (types.length > 0 || !isWebKit())) return;
+  event.preventDefault();
+  attach(images.length > 0 ? images : await readClipboard());
+});
+for (const name of ['dragover', 'drop']) {
+  addEventListener(name, (event) => {
+    if (!event.dataTransfer.types.includes('Files')) return;
+    event.preventDefault(); // the browser would leave the page to show the file
+    if (name === 'drop') attach(event.dataTransfer.files);
+  });
+}
+$('send').addEventListener('mousedown', (event) => event.preventDefault()); // else the keyboard on the screen goes
+$('attach').addEventListener('click', () => $('file').click());
+$('file').addEventListener('change', () => {
+  attach($('file').files);
+  $('file').value = '';
+});
+if (isTouch()) say.enterKeyHint = 'enter';

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// The form to join a channel. Who comes by a link is only asked for a name, and for a key if the server wants one.
+
+import { isHere } from './address.js';
+import { Channel, channels, invitations } from './channel.js';
+import { nameFault } from './chat.js';
+import { load, store } from './device.js';
+import { $, nameElement, onSubmit } from './dom.js';
+import { emit, on } from './events.js';
+import { faultOf } from './mles.js';
+import { CHANNELS_MAX } from './saved.js';
+import { server } from './server.js';
+import { parts, t, translate } from './strings.js';
+import { nextName, parseHash, tidy } from './text.js';
+
+const LOBBY = 'lobby'; // the channel if none is named
+const NAME = 'mles.name'; // in localStorage
+
+const fields = { name: $('name'), channel: $('channel'), key: $('key') };
+let target = null; // the Channel that is being joined, or was refused
+
+const chosenChannel = () => tidy(fields.channel.value) || LOBBY;
+const lastName = () => load('localStorage', NAME) || '';
+
+function setTarget(channel) {
+  if (target !== channel && target !== null && channels.get(target.name) !== target) target.disconnect();
+  target = channel;
+  const status = channel?.state.status ?? 'idle';
+  document.body.dataset.status = status;
+  $('enter').disabled = status === 'connecting';
+  $('enter').textContent = t(status === 'connecting' ? 'joining' : 'join');
+}
+
+/** The form asks for a key unless there is an invitation, and for a name unless the invitation has one. */
+export function showFields() {
+  const invited = invitations.find(chosenChannel());
+  $('key-field').hidden = invited !== null || !(server.needsKey || server.hasKeys);
+  $('key-label').textContent = t(server.hasKeys ? 'keyOptional' : 'keyOfServer');
+  $('forget').hidden = invited === null;
+  if (invited?.name || fields.name.readOnly) fields.name.value = invited?.name || lastName();
+  fields.name.readOnly = Boolean(invited?.name);
+  const lead = invited === null ? 'leadAny' : 'leadInvited';
+  $('join-lead').textContent = t(!$('channel-field').hidden ? lead : fields.name.readOnly ? 'leadBound' : 'leadName');
+  if (server.needsKey && invited === null && document.activeElement === $('enter')) fields.key.focus();
+}
+
+function show(fault, field, asksChannel = !$('channel-field').hidden) {
+  $('join-hint').textContent = fault;
+  $('channel-field').hidden = !asksChannel;
+  $('elsewhere').hidden = asksChannel;
+  $('other-name').hidden = true;
+  $('join-title').replaceChildren(...parts(asksChannel ? 'joinAny' : 'joinNamed', nameElement(fields.channel.value)));
+  showFields();
+  field.focus();
+}
+
+/** Fills in the form from a link, whose members may be ''. */
+export function showLink({ channel: named, key, name }) {
+  const channel = named || (key === '' && channels.size > 0 ? '' : invitations.channel);
+  setTarget(null);
+  fields.channel.value = channel;
+  showFields();
+  if (!fields.name.readOnly) fields.name.value = (key === '' && name) || fields.name.value || lastName();
+  const known = [...channels.values()].find(({ client, invitation }) => invitation === null && client.key !== '');
+  if (known !== undefined) [fields.key.value, $('remember').checked] = [known.client.key, known.remembersKey];
+  show('', fields.name.value === '' ? fields.name : channel === '' ? fields.channel : $('enter'), channel === '');
+}
+
+/** Asks for a channel. `suggestion` stands in its field. */
+export function showBlank(suggestion = '') {
+  showLink({ channel: suggestion, key: '', name: '' });
+  show('', fields.channel, true);
+  fields.channel.select();
+}
+
+/** Shows what the server has said, and goes to the field that can mend it. */
+export function showRefusal(channel) {
+  const { state: { text, code, field }, client } = channel;
+  if (target !== channel) {
+    [fields.name.value, fields.channel.value] = [client.name, channel.name];
+    $('channel-field').hidden = true;
+  }
+  setTarget(channel);
+  const wrong = fields[field] ?? $('enter');
+  show(text, wrong, wrong === fields.channel || !$('channel-field').hidden);
+  $('other-name').hidden = code !== 4002 || wrong !== fields.name;
+  $('other-name').replaceChildren(...parts('joinAs', nameElement(nextName(client.name))));
+  wrong.select?.();
+}
+
+export const closeForm = () => setTarget(null);
+
+/** An installed page has no address bar, so the field for the channel takes a link. Returns whether the text is one. */
+function followLink(text) {
+  const { channel, key } = parseHash(text);
+  if (!/^https?:\/\/[\w[]/.test(text) || channel + key === '') return false;
+  const url = Object.assign(document.createElement('a'), { href: text }); // `new URL` would throw
+  if (isHere(url)) emit('link', null, url.hash);
+  else show(t('otherServer'), fields.channel);
+  return true;
+}
+
+async function join() {
+  if (followLink(fields.channel.value.trim())) return;
+  const channel = chosenChannel();
+  const invitation = invitations.find(channel);
+  const bound = invitation?.name ?? '';
+  const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
+  const fault = (bound === '' && nameFault(name)) || faultOf({ name, channel, key });
+  if (fault !== '') return show(translate(fault), fields.name);
+  if (channels.size >= CHANNELS_MAX && !channels.has(channel)) return show(t('tooManyChannels', CHANNELS_MAX), $('enter'));
+  if (key === '' && server.needsKey) server.ask(); // the host may have removed it
+  if (bound === '') store('localStorage', NAME, name);
+  setTarget(channels.get(channel) ?? (target?.name === channel ? target : new Channel(channel)));
+  target.join({ name, key, invitation, remembersKey: $('remember').checked });
+}
+
+on('status', (channel) => {
+  if (channel !== target) return;
+  setTarget(channel);
+  if (channel.state.status === 'joined') emit('open', channel);
+  else if (channel.hasEnded) showRefusal(channel);
+  else if (channel.state.status !== 'connecting') $('join-hint').textContent = channel.state.text;
+});
+onSubmit($('join-form'), join);
+fields.channel.addEventListener('input', showFields);
+fields.channel.addEventListener('paste', (event) => {
+  if (followLink(event.clipboardData.getData('text/plain').trim())) event.preventDefault();
+});
+$('elsewhere').addEventListener('click', () => showBlank(fields.channel.value));
+$('other-name').addEventListener('click', () => {
+  fields.name.value = nextName(target.client.name);
+  join();
+});
+$('forget').addEventListener('click', () => {
+  const invited = invitations.find(chosenChannel());
+  if (invited !== null) invitations.forget(invited); // another tab may have done it
+  for (const channel of [...channels.values()]) if (channel.client.key === invited?.key) emit('leave', channel);
+  show('', fields.name);
+});

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// What stands around the conversation of the shown channel: the header, the state of the connection, and the dialogs.
+
+import { HERE } from './address.js';
+import { channels } from './channel.js';
+import { $, element, face, label, nameElement, setText, toast } from './dom.js';
+import { emit, on } from './events.js';
+import { rings, toggleBell } from './notifications.js';
+import { server } from './server.js';
+import { t } from './strings.js';
+import { hashOf, isProgram, shortName, timeText } from './text.js';
+
+const PEOPLE_SHOWN = 50;
+const MEMBERS_SHOWN = 8; // below the title
+const TICK_MS = 250;
+
+let channel = null;
+let ticking = 0; // the timer of the countdown
+
+const others = () => channel.people.list().filter(({ name }) => name !== channel.client.name);
+
+/** Shows the title, the people and what is new. */
+export function showHeader(shown) {
+  channel = shown;
+  const { client, log } = channel;
+  const names = others().filter(({ name }) => !isProgram(name)).slice(0, MEMBERS_SHOWN).map(({ name }) => name);
+  const isolated = (name) => `\u2068${shortName(name)}\u2069`;
+  setText($('title'), shortName(channel.name));
+  setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
+  $('bell').setAttribute('aria-pressed', String(rings(channel)));
+  $('empty').hidden = !channel.hasHistory || !log.isEmpty;
+  $('jump').hidden = log.following;
+  setText($('jump-count'), t(['latest', 'oneNew'][log.fresh] ?? 'manyNew', log.fresh));
+  const hasNews = [...channels.values()].some((other) => other !== channel && other.log.unread > 0);
+  $('back').classList.toggle('news', hasNews);
+  label($('back'), t(hasNews ? 'channelsWithNews' : 'channels'));
+}
+
+/** Shows the state of the connection. `isSwitch`: another channel was shown before. */
+export function showStatus(isSwitch) {
+  const { state: { status, code, reason, text, field, isUnknown, retryAt }, client, invitation, hasEnded } = channel;
+  const banner = $('banner');
+  document.body.dataset.status = status;
+  document.body.dataset.rights = client.rights;
+  clearInterval(ticking);
+  setText($('status'), status === 'joined' || status === 'idle' ? '' : t(status === 'connecting' ? 'connecting' : 'disconnected'));
+  banner.hidden = status === 'idle' || status === 'joined' || (status === 'connecting' && (banner.hidden || isSwitch));
+  $('countdown').textContent = status === 'connecting' ? t('connecting') : '';
+  if (status !== 'connecting') {
+    setText($('why'), text ?? '');
+    banner.title = code === undefined ? '' : [t('closeCode', code), reason].filter(Boolean).join(': ');
+  }
+  $('retry').hidden = code === 4001 && Boolean(isUnknown || field); // the same would be refused again
+  setText($('retry'), t(status === 'elsewhere' ? 'useHere' : code === 4001 ? 'joinAgain' : hasEnded ? 'tryAgain' : 'tryNow'));
+  $('change').hidden = !(hasEnded || status === 'elsewhere') || (invitation !== null && field === undefined);
+  setText($('rights'), hasEnded || client.rights === 'read+write' ? '' : t(client.rights === 'read' ? 'onlyRead' : 'onlyWrite'));
+  if (status === 'waiting') {
+    const tick = () => setText($('countdown'), t('countdown', Math.max(0, Math.ceil((retryAt - performance.now()) / 1000))));
+    tick();
+    ticking = setInterval(tick, TICK_MS);
+  }
+  const isLoading = status === 'joined' ? !client.live : status === 'connecting' && !channel.hasHistory;
+  $('loading').hidden = !isLoading;
+  if (isLoading) channel.log.root.setAttribute('aria-busy', 'true');
+  else channel.log.root.removeAttribute('aria-busy');
+}
+
+function showPeople() {
+  const item = (name, note) => element('li', '', face('avatar', name), nameElement(name), element('small', '', note));
+  const list = others();
+  const items = list.slice(0, PEOPLE_SHOWN).map(({ name, did, at }) => item(name, t(did, at === null ? t('earlier') : timeText(at, Date.now()))));
+  if (list.length > PEOPLE_SHOWN) items.push(element('li', '', element('small', '', t('andMore', list.length - PEOPLE_SHOWN))));
+  $('people-list').replaceChildren(item(channel.client.name, t('you')), ...items);
+  $('people').showModal();
+}
+
+/** Copies a text, and then says `done`. */
+export async function copy(text, done) {
+  try {
+    await navigator.clipboard.writeText(text);
+    toast(done);
+  } catch {
+    toast(t('copyRefused'));
+  }
+}
+
+function copyLink() {
+  const isClosed = (server.hasKeys || channel.invitation !== null) && channel.needsKey;
+  copy(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
+}
+
+on('image', (_, { src, alt, sender, type, at }) => {
+  Object.assign($('large-image'), { src, alt });
+  const date = new Date(at ?? Date.now());
+  const stamp = new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16).replace(/\D/g, '-');
+  const from = (sender ?? 'image').replace(/[^\p{L}\p{N}._-]+/gu, '-').replace(/^[.-]+/, '') || 'image';
+  Object.assign($('save'), { href: src, download: `${from}-${stamp}.${type.split('/')[1]}` });
+  $('large').showModal();
+  $('large').querySelector('button').focus();
+});
+$('large').addEventListener('click', ({ target }) => target.id !== 'save' && $('large').close());
+for (const dialog of document.querySelectorAll('dialog')) {
+  dialog.addEventListener('click', ({ target }) => target === dialog && dialog.close()); // beside its content
+}
+for (const id of ['link', 'empty-link']) $(id).addEventListener('click', copyLink);
+$('bell').addEventListener('click', () => toggleBell(channel));
+$('people-open').addEventListener('click', showPeople);
+$('leave').addEventListener('click', () => {
+  $('people').close();
+  emit('leave', channel);
+});
+$('retry').addEventListener('click', () => {
+  channel.connect(true);
+  emit('write', channel);
+});
+$('jump').addEventListener('click', () => {
+  channel.log.follow(true);
+  channel.log.toEnd();
+  emit('write', channel);
+});

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// What the browser keeps of the channels. Needs no document.
+//
+// localStorage has a record for each channel, for all tabs and the next day:
+//   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft }
+// sessionStorage has one for this tab, which wins after a reload:
+//   { channel, name, key, needsKey, invitation, read, draft, unsent, unsure }
+
+import { loadList, mergeOld, store } from './device.js';
+
+export const CHANNELS_MAX = 100;
+const DRAFT_MAX = 10_000; // characters of a draft that outlasts the tab
+
+const isRecord = (value) => typeof value?.channel === 'string' && typeof value.name === 'string';
+
+export class Saved {
+  item; // in localStorage
+  #session;
+
+  /** `path`: of the server, because a proxy may have several below one origin. */
+  constructor(path) {
+    [this.item, this.#session] = [`mles.channels${path}`, `mles.session${path}`];
+    mergeOld('sessionStorage', this.#session);
+  }
+
+  /** The records in localStorage. Other tabs change them, too. */
+  get lasting() {
+    return loadList('localStorage', this.item).filter(isRecord);
+  }
+
+  /** One record for each channel, with its invitation. A kept invitation without a record is a channel, too. */
+  load(invitations) {
+    const records = new Map();
+    const add = (record) => records.set(record.channel, { key: '', ...records.get(record.channel), ...record });
+    for (const { channel, joinedAs: name } of invitations.joined) add({ channel, name });
+    for (const record of this.lasting) add({ ...record, isKept: true, remembersKey: Boolean(record.key) });
+    for (const record of loadList('sessionStorage', this.#session).filter(isRecord)) add(record);
+    return [...records.values()].filter(isRecord).slice(0, CHANNELS_MAX).map((record) => {
+      const kept = record.key === '' ? invitations.joined.find(({ channel }) => channel === record.channel) : undefined;
+      return kept === undefined ? record : { ...record, key: kept.key, invitation: kept };
+    });
+  }
+
+  /** Changes members of a record in localStorage. A new record gets `name`. */
+  keep(channel, name, members) {
+    const records = new Map(this.lasting.map((record) => [record.channel, record]));
+    const draft = members.draft?.length <= DRAFT_MAX ? members.draft : '';
+    records.set(channel, { channel, name, ...records.get(channel), ...members, draft });
+    store('localStorage', this.item, [...records.values()]);
+  }
+
+  remove(channel) {
+    const rest = this.lasting.filter((record) => record.channel !== channel);
+    store('localStorage', this.item, rest.length === 0 ? null : rest);
+  }
+
+  /** Replaces the records of this tab. Returns false if their texts do not fit. */
+  keepSession(records) {
+    if (store('sessionStorage', this.#session, records.length === 0 ? null : records)) return true;
+    store('sessionStorage', this.#session, records.map(({ draft, unsent, unsure, read, ...rest }) => rest));
+    return false;
+  }
+}

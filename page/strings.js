@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// All texts of the page. To add a language, add its code to LANGUAGES and its text to the end of each row. {0} and {1} stand for
+// values. Needs no document.
+
+export const LANGUAGES = ['en', 'de'];
+
+export const STRINGS = {
+  direction: ['ltr', 'ltr'], // or 'rtl'
+
+  // The form
+  joinAny: ['Join a channel', 'Einem Kanal beitreten'],
+  joinNamed: ['Join {0}', '{0} beitreten'],
+  leadAny: ['Chat with everybody who has the same channel name.', 'Schreib mit allen, die denselben Kanalnamen haben.'],
+  leadInvited: ['You are invited. Choose a channel.', 'Du bist eingeladen. Wähle einen Kanal.'],
+  leadBound: ['Your invitation is for this name.', 'Deine Einladung gilt für diesen Namen.'],
+  leadName: ['Choose the name that others see.', 'Wähle den Namen, den andere sehen.'],
+  yourName: ['Your name', 'Dein Name'],
+  channel: ['Channel, or a link to one', 'Kanal oder Link dorthin'],
+  keyOptional: ['Key, if you have one', 'Schlüssel, falls du einen hast'],
+  keyOfServer: ['Key of this server', 'Schlüssel dieses Servers'],
+  remember: ['Remember the key on this device', 'Schlüssel auf diesem Gerät merken'],
+  join: ['Join', 'Beitreten'],
+  joining: ['Joining…', 'Beitreten…'],
+  joinAs: ['Join as {0}', 'Als {0} beitreten'],
+  joinOther: ['Join another channel', 'Anderem Kanal beitreten'],
+  forget: ['Forget this invitation', 'Diese Einladung vergessen'],
+  otherServer: ['This link is for another server. Open it in the browser.', 'Dieser Link gilt für einen anderen Server. Öffne ihn im Browser.'],
+  tooManyChannels: ['You have {0} channels. Leave one first.', 'Du hast {0} Kanäle. Verlasse zuerst einen.'],
+
+  // Refusals. In those with {0}, that is `invitation` or `key`.
+  invitation: ['This invitation', 'Diese Einladung'],
+  key: ['This key', 'Dieser Schlüssel'],
+  askAgain: ['Ask whoever runs the server for a new invitation.', 'Bitte den Betreiber des Servers um eine neue Einladung.'],
+  nameOwned: ['This name belongs to somebody else. Choose another name.', 'Dieser Name gehört jemand anderem. Wähle einen anderen Namen.'],
+  keyName: ['{0} is for another name. Type the name that it was made for.', '{0} gilt für einen anderen Namen. Gib diesen Namen ein.'],
+  keyChannel: ['{0} is not for this channel. Check the channel’s name, or ask for an invitation to it.', '{0} gilt nicht für diesen Kanal. Prüfe seinen Namen oder bitte um eine Einladung.'],
+  keyExpired: ['{0} has expired. {1}', '{0} ist abgelaufen. {1}'],
+  keyWithdrawn: ['{0} was withdrawn. {1}', '{0} wurde zurückgezogen. {1}'],
+  keyUnknown: ['{0} was withdrawn, or its link is incomplete. {1}', '{0} wurde zurückgezogen, oder der Link ist unvollständig. {1}'],
+  keyReads: ['{0} no longer lets you write. Join again to go on reading.', '{0} erlaubt kein Schreiben mehr. Tritt erneut bei, um weiter zu lesen.'],
+  keyWrites: ['{0} no longer lets you read. Join again to go on writing.', '{0} erlaubt kein Lesen mehr. Tritt erneut bei, um weiter zu schreiben.'],
+  needsInvitation: ['This channel needs an invitation or a key. Ask whoever runs the server for one.', 'Dieser Kanal braucht eine Einladung oder einen Schlüssel. Frag den Betreiber des Servers.'],
+  needsKey: ['This server asks for a key. Whoever runs it can tell you.', 'Dieser Server braucht einen Schlüssel. Frag den Betreiber des Servers.'],
+  keyWrong: ['This key is wrong. Whoever runs the server can tell you the right one.', 'Dieser Schlüssel ist falsch. Frag den Betreiber des Servers.'],
+  nameRefused: ['The server does not accept this name or channel. Correct it and join again.', 'Der Server nimmt diesen Namen oder Kanal nicht an. Ändere ihn und tritt erneut bei.'],
+  nameTaken: ['Somebody on this channel is called {0}. Choose another name, or close the other window.', 'Jemand in diesem Kanal heißt {0}. Wähle einen anderen Namen oder schließe das andere Fenster.'],
+  noWebSocket: ['The server takes no more connections now, or a proxy does not pass WebSockets on.', 'Der Server nimmt gerade keine Verbindungen an, oder ein Proxy reicht WebSockets nicht weiter.'],
+  notMles: ['Something else answers in place of the server. Load the page again: it may want you to log in.', 'Statt des Servers antwortet etwas anderes. Lade die Seite neu: Vielleicht musst du dich anmelden.'],
+
+  // The connection
+  connecting: ['Connecting…', 'Verbinden…'],
+  disconnected: ['Disconnected', 'Nicht verbunden'],
+  countdown: ['Disconnected, trying again in {0} s.', 'Nicht verbunden, neuer Versuch in {0} s.'],
+  elsewhere: ['Open in another window', 'In einem anderen Fenster geöffnet'],
+  useHere: ['Use here', 'Hier öffnen'],
+  closeCode: ['Close code {0}', 'Code {0}'],
+  joinAgain: ['Join again', 'Erneut beitreten'],
+  tryAgain: ['Try again', 'Erneut versuchen'],
+  tryNow: ['Try now', 'Jetzt versuchen'],
+  change: ['Change name or key', 'Namen oder Schlüssel ändern'],
+  onlyRead: ['You can read here, but not write.', 'Du kannst hier lesen, aber nicht schreiben.'],
+  onlyWrite: ['You can write here, but you do not see the messages of others.', 'Du kannst hier schreiben, siehst aber die Nachrichten der anderen nicht.'],
+
+  // The list and the header
+  channels: ['Channels', 'Kanäle'],
+  channelsWithNews: ['Channels, with new messages', 'Kanäle, mit neuen Nachrichten'],
+  you: ['You', 'Du'],
+  nameAndYou: ['{0} (you)', '{0} (du)'],
+  draft: ['Draft', 'Entwurf'],
+  people: ['Here lately', 'Zuletzt hier'],
+  peopleLead: ['Who joined or wrote. Mles does not tell who has left.', 'Wer beigetreten ist oder geschrieben hat. Wer gegangen ist, sagt Mles nicht.'],
+  wrote: ['wrote {0}', 'schrieb {0}'],
+  joined: ['joined {0}', 'kam {0}'],
+  earlier: ['earlier', 'früher'],
+  andMore: ['and {0} more', 'und {0} weitere'],
+  leave: ['Leave this channel', 'Diesen Kanal verlassen'],
+  close: ['Close', 'Schließen'],
+  copyLink: ['Copy link', 'Link kopieren'],
+  linkOpen: ['Link copied. Whoever opens it can join.', 'Link kopiert. Wer ihn öffnet, kann beitreten.'],
+  linkClosed: ['Link copied, without your key. Others need an invitation of their own from whoever runs the server.', 'Link kopiert, ohne deinen Schlüssel. Andere brauchen eine eigene Einladung vom Betreiber des Servers.'],
+  copyRefused: ['The browser does not let this page copy.', 'Der Browser lässt diese Seite nicht kopieren.'],
+
+  // Notifications
+  notifyMe: ['Notify me', 'Benachrichtigen'],
+  bellOpen: ['You will be notified while this page is open.', 'Du wirst benachrichtigt, solange diese Seite geöffnet ist.'],
+  bellOff: ['No more notifications from this channel.', 'Keine Benachrichtigungen mehr aus diesem Kanal.'],
+  bellBlocked: ['The browser blocks notifications of this page. Its settings for this site can allow them.', 'Der Browser blockiert Benachrichtigungen dieser Seite. Du kannst sie in seinen Einstellungen erlauben.'],
+  bellImpossible: ['This browser cannot notify you of messages here.', 'Dieser Browser kann dich hier nicht benachrichtigen.'],
+
+  // The conversation
+  conversation: ['Conversation', 'Unterhaltung'],
+  loading: ['Loading earlier messages…', 'Frühere Nachrichten werden geladen…'],
+  empty: ['There are no messages here.', 'Hier gibt es keine Nachrichten.'],
+  emptyLead: ['Write one, or bring others here.', 'Schreib eine oder hol andere dazu.'],
+  today: ['Today', 'Heute'],
+  yesterday: ['Yesterday', 'Gestern'],
+  new: ['New', 'Neu'],
+  latest: ['Latest', 'Neueste'],
+  oneNew: ['1 new message', '1 neue Nachricht'],
+  manyNew: ['{0} new messages', '{0} neue Nachrichten'],
+  haveJoined: ['{0} joined', 'Dazugekommen: {0}'],
+  gap: ['Messages may be missing here.', 'Hier fehlen vielleicht Nachrichten.'],
+  historyFull: ['Older messages are not kept.', 'Ältere Nachrichten werden nicht aufbewahrt.'],
+  historyHeavy: ['Older photos may be missing: this channel is nearly full.', 'Ältere Fotos fehlen vielleicht: Dieser Kanal ist fast voll.'],
+  unknownSender: ['Unknown sender', 'Unbekannter Absender'],
+  via: [' via {0}', ' über {0}'],
+  cut: ['… ({0} more characters)', '… ({0} weitere Zeichen)'],
+  emptyMessage: ['Empty message', 'Leere Nachricht'],
+  binary: ['Binary message of {0}: encrypted, or not meant for people', 'Binäre Nachricht von {0}: verschlüsselt oder nicht für Menschen gedacht'],
+  image: ['Image', 'Bild'],
+  imageFrom: ['Image from {0}', 'Bild von {0}'],
+  imageUnreadable: ['An image that this browser cannot show', 'Ein Bild, das dieser Browser nicht zeigen kann'],
+  imageHuge: ['Image of {0} × {1} pixels: too large to be shown', 'Bild mit {0} × {1} Pixeln: zu groß zum Zeigen'],
+  download: ['Download', 'Speichern'],
+  arrived: ['Arrived at the server', 'Beim Server angekommen'],
+  waits: ['Not confirmed yet', 'Noch nicht bestätigt'],
+  pending: ['Waiting to be sent', 'Wartet auf das Senden'],
+  checking: ['Checking whether it arrived', 'Ankunft wird geprüft'],
+  doubt: ['May not have arrived', 'Vielleicht nicht angekommen'],
+  large: ['Larger than this server takes ({0})', 'Zu groß für diesen Server ({0})'],
+  sendAgain: ['Send again', 'Erneut senden'],
+
+  // Writing
+  message: ['Message', 'Nachricht'],
+  send: ['Send', 'Senden'],
+  attach: ['Add images', 'Bilder hinzufügen'],
+  remove: ['Remove', 'Entfernen'],
+  preparing: ['Preparing…', 'Wird vorbereitet…'],
+  preparingMany: ['Preparing {0} of {1}…', '{0} von {1} wird vorbereitet…'],
+  textTooLong: ['This text is too long: {0} is the most that can be sent.', 'Dieser Text ist zu lang: Es können höchstens {0} gesendet werden.'],
+  tooManyFiles: ['{0} files can be sent in one go. Send these first.', 'Es können {0} Dateien auf einmal gesendet werden. Sende zuerst diese.'],
+  fileTooLarge: ['This file is too large: {0} is the most that can be sent.', 'Diese Datei ist zu groß: Es können höchstens {0} gesendet werden.'],
+  imageDamaged: ['This image is damaged: the browser cannot read it.', 'Dieses Bild ist beschädigt: Der Browser kann es nicht lesen.'],
+  imageUnknown: ['Only images can be sent: PNG, JPEG, GIF and WebP.', 'Es können nur Bilder gesendet werden: PNG, JPEG, GIF und WebP.'],
+  imageTooWide: ['This image has {0} million pixels, too many for this browser. Make it smaller first.', 'Dieses Bild hat {0} Millionen Pixel, zu viele für diesen Browser. Verkleinere es zuerst.'],
+
+  // Sentences of mles.js and chat.js. translate() finds them by their English text.
+  noName: ['The name is missing.', 'Der Name fehlt.'],
+  longName: ['The name or the channel is too long.', 'Der Name oder der Kanal ist zu lang.'],
+  colon: ['A name cannot contain a colon followed by a space.', 'Ein Name darf keinen Doppelpunkt mit Leerzeichen enthalten.'],
+  character: ['There is a character that cannot be sent.', 'Ein Zeichen kann nicht gesendet werden.'],
+  unreachable: ['The server cannot be reached.', 'Der Server ist nicht erreichbar.'],
+  ended: ['The server ended the connection.', 'Der Server hat die Verbindung beendet.'],
+  away: ['The server went away.', 'Der Server ist nicht mehr da.'],
+  lost: ['The connection was lost.', 'Die Verbindung ist abgerissen.'],
+  oversized: ['A message was larger than this server takes.', 'Eine Nachricht war zu groß für diesen Server.'],
+  restarting: ['The server is restarting.', 'Der Server startet neu.'],
+  full: ['The server is full at the moment.', 'Der Server ist gerade voll.'],
+  stale: ['The server still has the connection that was lost.', 'Der Server hat die abgerissene Verbindung noch.'],
+  silent: ['The server heard nothing from this client for too long.', 'Der Server hat zu lange nichts von dieser Seite gehört.'],
+};
+
+/** The first of the wanted languages that the table has, such as `de` for `de-AT`; else English. */
+export const chooseLanguage = (wanted) => wanted.map((tag) => tag?.split('-')[0]).find((code) => LANGUAGES.includes(code)) ?? 'en';
+
+/** By `?lang=` in the address, or by the browser's settings. */
+export const LANGUAGE = chooseLanguage(globalThis.location ? [new URLSearchParams(location.search).get('lang'), ...navigator.languages] : []);
+
+const ofRow = (row) => row[LANGUAGES.indexOf(LANGUAGE)] ?? row[0];
+
+/** A text as a list of strings and values, which may be elements. */
+export const parts = (key, ...values) => ofRow(STRINGS[key]).split(/\{(\d)\}/).map((part, at) => (at % 2 === 0 ? part : values[part]));
+
+export const t = (key, ...values) => parts(key, ...values).join('');
+
+/** An English sentence of the library in the page's language. Those about faults in the protocol stay English. */
+export const translate = (sentence) => ofRow(Object.values(STRINGS).find(([english]) => english === sentence) ?? [sentence]);

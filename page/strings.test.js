@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { readFileSync, readdirSync } from 'node:fs';
+import test from 'node:test';
+
+import { LANGUAGES, STRINGS, chooseLanguage, parts, t, translate } from './strings.js';
+
+const here = new URL('.', import.meta.url);
+const read = (name) => readFileSync(new URL(name, here), 'utf8');
+const isLibrary = (name) => name === 'mles.js' || name === 'chat.js';
+const names = readdirSync(here).filter((name) => /\.(js|html)$/.test(name) && !/\.test\.js$|^strings/.test(name));
+const [page, library] = [false, true].map((wanted) => names.filter((name) => isLibrary(name) === wanted).map(read).join('\n'));
+
+test('each text is there in each language, with the same values', () => {
+  for (const [key, row] of Object.entries(STRINGS)) {
+    assert.equal(row.length, LANGUAGES.length, key);
+    assert.equal(new Set(row.map((text) => String(text.match(/\{\d\}/g)?.sort()))).size, 1, key);
+  }
+});
+
+test('each text that the page names is in the table, and each row is used', () => {
+  for (const [, key] of page.matchAll(/(?:\bt\('|\bparts\('|data-text="|data-label=")(\w+)/g)) assert.ok(key in STRINGS, key);
+  for (const [key, [english]] of Object.entries(STRINGS)) {
+    const isState = ['pending', 'checking', 'large'].includes(key); // the library names it
+    assert.ok(isState || new RegExp(`['"]${key}['"]`).test(page) || library.includes(`'${english}'`), key);
+  }
+});
+
+test('the language is the first wanted one that the table has', () => {
+  assert.deepEqual([[null, 'fi', 'de-AT', 'en'], ['en-GB', 'de'], ['fi'], []].map(chooseLanguage), ['de', 'en', 'en', 'en']);
+});
+
+test('values are never taken for a text of the table', () => {
+  assert.equal(t('keyExpired', '{1}', '$&'), '{1} has expired. $&');
+  assert.deepEqual(parts('joinNamed', STRINGS), ['Join ', STRINGS, '']);
+  assert.equal(translate('Something new.'), 'Something new.');
+});

@@ -145,6 +145,10 @@ export class Client extends EventTarget {
   readonly channel: string;
   /** May be changed before connect(). */
   key: string;
+  /** The member `push` of the header, for Web Push. It counts from the next connect() on. */
+  push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none' };
+  /** False if the header has no room for `push`, and lacks it. */
+  readonly fitsPush: boolean;
   readonly status: Status;
   /** What the session may do: by the link at first, and by the answer of a server with entries from `live` on at the latest. */
   readonly rights: 'read' | 'write' | 'read+write';

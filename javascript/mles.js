@@ -71,9 +71,9 @@ export function authOf(name, channel, key = '') {
 }
 
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
-export function headerOf({ name, channel, key = '', live, entries, since, sent }) {
+export function headerOf({ name, channel, key = '', live, entries, since, sent, push }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent });
+  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, push });
 }
 
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
@@ -330,6 +330,7 @@ export class Client extends EventTarget {
   rights; // 'read', 'write' or 'read+write': by the link, until a server with entries tells (A5.3)
   names = new Set(); // announced on the channel or named by an envelope, and the own one
   maxBytes = MESSAGE_MAX; // of a message, as far as is known
+  push; // the member `push` of the next header, if any
 
   #marked; // the server marks the end of the history (J2.8)
   #proven; // that is certain
@@ -392,6 +393,13 @@ export class Client extends EventTarget {
   get unsure() {
     const unproven = this.#link?.mode === 'plain' ? unprovenOn(this.#link) : [];
     return [...this.#guesser.doubtful, ...this.#outgoing.unconfirmed, ...unproven].filter(isUnaccepted);
+  }
+
+  /** Whether `push` leaves room in a header for the names and for entries (H2.1). If not, the header lacks it. */
+  get fitsPush() {
+    const { name, channel, key, push } = this;
+    const [live, sent] = ['0'.repeat(32), Number.MAX_SAFE_INTEGER];
+    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '' })).length <= HEADER_MAX;
   }
 
   // Connecting
@@ -535,7 +543,7 @@ export class Client extends EventTarget {
     link.timers.connect();
     link.opened = link.heard = this.#clock.now();
     const { name, channel, key } = this;
-    const header = { name, channel, key, live: link.mark };
+    const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined };
     const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
     link.token = members.entries ?? null;
     link.socket.send(headerOf({ ...header, ...members }));

@@ -1286,6 +1286,16 @@ test('E4.5, H2.1: a full header leaves out the servers that were silent for the 
   assert.deepEqual(Object.keys(long.header()), ['uid', 'channel', 'live']);
 });
 
+test('H2.1: the header has `push` if there is room, and `since` makes way for it', () => {
+  const w = withEntries(...Array.from({ length: 400 }, (_, n) => entry(`${String(n).padStart(12, '0')}.1`, '')));
+  for (const [length, fits] of [[3000, true], [4000, false]]) {
+    w.client.push = { endpoint: 'e'.repeat(length), for: 'none' };
+    lose(w);
+    assert.deepEqual([w.client.fitsPush, w.header().push], [fits, fits ? w.client.push : undefined]);
+    assert.ok(w.sockets.at(-1).sent[0].length <= 4096 && w.header().since !== '');
+  }
+});
+
 test("E1.2: with the package 'ws', the client asks only a server that has entries", () => {
   for (const field of ['1', undefined]) {
     const w = world();

@@ -12,3 +12,6 @@ export const PATH = pathOf(HERE);
 
 /** Whether an address is one of this page. */
 export const isHere = (url) => url.origin === HERE.origin && pathOf(url) === PATH;
+
+/** The folder of the worker and the manifest, also if the page was opened at `/`. */
+export const FOLDER = new URL(`${HERE.origin}${PATH}/mles/`);

@@ -2,15 +2,15 @@
 //
 // The page of a Mles server: which channel and which screen are shown, by the address. README.md says what is where.
 
-import { isHere } from './address.js';
+import { FOLDER, isHere } from './address.js';
 import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
-import { $, isTouch, isWebKit, setText, showStrings } from './dom.js';
+import { $, element, isTouch, isWebKit, setText, showStrings } from './dom.js';
 import { on } from './events.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
 import { byLatest, focusList, showList } from './list.js';
-import { isAway } from './notifications.js';
+import { closeNotifications, isAway } from './notifications.js';
 import { server } from './server.js';
 import { hashOf, parseHash, shortName } from './text.js';
 
@@ -54,6 +54,7 @@ function show(channel, opensList = false) {
     wasVisible?.log.hide();
     edit(visible);
     visible?.log.show($('scroll'));
+    seen();
   }
   refresh();
 }
@@ -151,6 +152,7 @@ function seen() {
   if (document.hidden) return;
   missed = 0;
   visible?.log.seen();
+  if (visible !== null) closeNotifications(visible);
   refresh();
 }
 
@@ -201,7 +203,8 @@ document.addEventListener('visibilitychange', () => {
   for (const channel of channels.values()) {
     if (document.hidden) channel.log.unseen();
     else channel.log.days.update();
-    if (channel.state.status === 'elsewhere' && claims(channel)) channel.connect(true);
+    const { status } = channel.state;
+    if (status === 'idle' ? !document.hidden : status === 'elsewhere' && claims(channel)) channel.connect(claims(channel));
   }
   seen();
 });
@@ -227,6 +230,7 @@ visualViewport.addEventListener('resize', () => {
 
 showStrings();
 $('server').textContent = location.host;
+document.head.append(Object.assign(element('link'), { rel: 'manifest', href: `${FOLDER}manifest.json` }));
 $('unstarted').remove();
 if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', interactive-widget=resizes-content'; // WebKit would warn
 server.ask().then(showFields);

@@ -136,6 +136,17 @@ export class Channel {
     this.client?.close();
   }
 
+  /** Leaves while the page is hidden, after all is sent. The status is 'idle' then. */
+  async suspend() {
+    const { client } = this;
+    const isOn = () => channels.get(this.name)?.client === client && ['connecting', 'joined', 'waiting'].includes(this.state.status);
+    if (isOn() && client.unsent.length + client.unsure.length > 0) await client.finish().catch(() => {}); // the messages show what has failed
+    if (!isOn()) return;
+    this.disconnect();
+    this.#setState({ status: 'idle' });
+    if (!document.hidden) this.connect(true);
+  }
+
   /** Takes the channel out of this window. */
   remove() {
     this.disconnect();
@@ -148,6 +159,7 @@ export class Channel {
   send(frame) {
     this.people.note(this.client.name, 'wrote', Date.now());
     this.log.sending(this.client.send(frame));
+    emit('sent', this);
   }
 
   #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {

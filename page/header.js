@@ -6,7 +6,7 @@ import { HERE } from './address.js';
 import { channels } from './channel.js';
 import { $, element, face, label, nameElement, setText, toast } from './dom.js';
 import { emit, on } from './events.js';
-import { rings, toggleBell } from './notifications.js';
+import { offersBell, rings, toggleBell } from './notifications.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';
@@ -43,6 +43,7 @@ export function showStatus(isSwitch) {
   const banner = $('banner');
   document.body.dataset.status = status;
   document.body.dataset.rights = client.rights;
+  if (isSwitch) $('offer').hidden = true;
   clearInterval(ticking);
   setText($('status'), status === 'joined' || status === 'idle' ? '' : t(status === 'connecting' ? 'connecting' : 'disconnected'));
   banner.hidden = status === 'idle' || status === 'joined' || (status === 'connecting' && (banner.hidden || isSwitch));
@@ -104,7 +105,16 @@ for (const dialog of document.querySelectorAll('dialog')) {
   dialog.addEventListener('click', ({ target }) => target === dialog && dialog.close()); // beside its content
 }
 for (const id of ['link', 'empty-link']) $(id).addEventListener('click', copyLink);
-$('bell').addEventListener('click', () => toggleBell(channel));
+on('sent', (to) => {
+  if (to === channel && to.client.rights !== 'write' && offersBell()) $('offer').hidden = false;
+});
+for (const id of ['bell', 'offer-yes', 'offer-no']) {
+  $(id).addEventListener('click', () => {
+    $('offer').hidden = true;
+    if (id !== 'offer-no') toggleBell(channel);
+    if (id !== 'bell') emit('write', channel);
+  });
+}
 $('people-open').addEventListener('click', showPeople);
 $('leave').addEventListener('click', () => {
   $('people').close();

@@ -1,50 +1,137 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// The bell of each channel, and the notifications that the open page shows.
+// The bell of each channel. The open page shows notifications itself; while it is closed, the server pushes them.
 
-import { save } from './channel.js';
-import { toast } from './dom.js';
+import { FOLDER } from './address.js';
+import { channels, save } from './channel.js';
+import { load, store } from './device.js';
+import { isTouch, toast } from './dom.js';
 import { emit, on } from './events.js';
+import { Client } from './mles.js';
+import { Push } from './push.js';
 import { t } from './strings.js';
 import { shortName } from './text.js';
 
 const TEXT_MAX = 200; // characters of a message in a notification
+const ASKED = 'mles.asked'; // in localStorage: the page has offered notifications
+
+const push = new Push(FOLDER);
+const notices = new WeakMap(); // Channel -> its Notification
 
 export const rings = (channel) => channel.bell === true && globalThis.Notification?.permission === 'granted';
 
 export const isAway = () => document.hidden || !document.hasFocus();
 
+/** Whether the server notifies of this channel when the page has left it. */
+const isPushed = ({ client }) => client.push?.for === 'all' && client.fitsPush;
+
+/** Whether to offer notifications now. It is true once. */
+export const offersBell = () => globalThis.Notification?.permission === 'default' && load('localStorage', ASKED) === null
+  && store('localStorage', ASKED, true);
+
+// --- While the page is open ---
+
 /** Shows a notification, which replaces the one of the same channel. Returns whether the browser can. */
-function notify(channel, body) {
+async function notify(channel, body) {
+  const [title, options] = [shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: true, icon: 'icon-192.png' }];
   try {
-    const notice = new Notification(shortName(channel.name), { body, tag: channel.name, renotify: true, icon: 'icon.svg' });
+    const notice = new Notification(title, options);
     notice.addEventListener('click', () => {
       window.focus();
       emit('open', channel);
-      notice.close();
     });
+    notices.set(channel, notice);
     return true;
-  } catch {
-    return false;
+  } catch { // phones have notifications only through a worker
+    return (await push.registration())?.showNotification(title, options).then(() => true, () => false) ?? false;
   }
 }
 
-/** Switches the bell on. Returns the key of the text for the user. */
+/** The user looks at the channel. */
+export async function closeNotifications(channel) {
+  notices.get(channel)?.close();
+  if (!rings(channel)) return;
+  for (const notice of await (await push.registration())?.getNotifications?.({ tag: channel.name }) ?? []) notice.close();
+}
+
+// --- While it is closed ---
+
+/** The member `push` of a channel's header. */
+const memberOf = (channel) => {
+  const { subscription } = push;
+  if (subscription === null) return undefined;
+  return rings(channel) ? { ...subscription, for: 'all' } : { endpoint: subscription.endpoint, for: 'none' };
+};
+
+/** Joins anew where the server has to learn of a change. */
+function tellServer() {
+  for (const channel of channels.values()) {
+    const { client } = channel;
+    const [old, member] = [client.push, memberOf(channel)];
+    client.push = member;
+    const isNews = JSON.stringify(old) !== JSON.stringify(member) && [old?.for, member?.for].includes('all');
+    if (isNews && ['connecting', 'joined'].includes(client.status)) client.connect();
+  }
+}
+
+async function renewSubscription() {
+  if ([...channels.values()].some(rings)) await push.update();
+  tellServer();
+}
+
+/** Ends the subscription on a channel that the user has left. If the server can't be told, the device gets another address. */
+function unsubscribe({ client: { url, name, channel, key, status } }) {
+  const replace = () => push.end().then(renewSubscription);
+  if (status !== 'joined') return replace();
+  const client = new Client(url, { name, channel, key, marked: true, retryFirst: false });
+  client.push = { endpoint: push.subscription.endpoint, for: 'none' };
+  client.addEventListener('status', (event) => {
+    if (event.status === 'connecting') return;
+    client.close();
+    if (event.status !== 'joined') replace();
+  });
+  client.connect();
+}
+
+// --- The bell ---
+
+/** Returns the key of the text for the user. */
 async function switchOn(channel) {
-  if (globalThis.Notification === undefined) return 'bellImpossible';
+  if (globalThis.Notification === undefined) return navigator.standalone === false ? 'bellInstall' : 'bellImpossible'; // iOS
   if (await Notification.requestPermission() !== 'granted') return 'bellBlocked';
-  channel.bell = notify(channel, t('bellOpen'));
-  return channel.bell ? 'bellOpen' : 'bellImpossible';
+  channel.bell = true;
+  emit('change', channel);
+  await renewSubscription();
+  if (push.subscription !== null && channel.client.fitsPush) return 'bellClosed';
+  channel.bell &&= await notify(channel, t('bellOpen'));
+  return !channel.bell ? 'bellImpossible' : push.subscription === null ? 'bellOpen' : 'bellTooLong';
 }
 
 export async function toggleBell(channel) {
   const wasOn = rings(channel);
   if (wasOn) channel.bell = false;
   toast(t(wasOn ? 'bellOff' : await switchOn(channel)));
+  tellServer();
   save();
   emit('change', channel);
 }
 
+on('status', (channel) => {
+  if (channel.state.status === 'connecting') channel.client.push = memberOf(channel);
+  else if (channel.state.status === 'joined' && rings(channel) && !push.isChecked) renewSubscription();
+});
 on('message', (channel, { name, summary }) => {
   if (rings(channel) && isAway()) notify(channel, `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
 });
+on('leave', (channel) => channel.bell !== undefined && push.subscription !== null && unsubscribe(channel));
+addEventListener('storage', () => {
+  const { subscription } = push;
+  push.reload();
+  if (subscription?.endpoint !== push.subscription?.endpoint) tellServer();
+});
+// The session of a locked phone looks alive for a while, and the server pushes only to devices without one.
+document.addEventListener('visibilitychange', () => {
+  if (!document.hidden || !isTouch()) return;
+  for (const channel of channels.values()) if (isPushed(channel)) channel.suspend();
+});
+navigator.serviceWorker?.addEventListener('message', ({ data }) => emit('link', null, data.hash));

@@ -84,6 +84,12 @@ export const STRINGS = {
   // Notifications
   notifyMe: ['Notify me', 'Benachrichtigen'],
   bellOpen: ['You will be notified while this page is open.', 'Du wirst benachrichtigt, solange diese Seite geöffnet ist.'],
+  bellClosed: ['You will be notified, also while this page is closed.', 'Du wirst benachrichtigt, auch wenn diese Seite geschlossen ist.'],
+  bellTooLong: ['You will be notified only while this page is open: the name or the channel is too long.', 'Du wirst nur benachrichtigt, solange diese Seite geöffnet ist: Der Name oder der Kanal ist zu lang.'],
+  bellInstall: ['For notifications, tap Share, then Add to Home Screen. Open Mles there, and paste your link.', 'Tippe für Benachrichtigungen auf Teilen, dann auf Zum Home-Bildschirm. Öffne Mles dort und füge deinen Link ein.'],
+  offer: ['Notify you when somebody answers?', 'Benachrichtigen, wenn jemand antwortet?'],
+  notNow: ['Not now', 'Nicht jetzt'],
+  aMessage: ['A new message', 'Eine neue Nachricht'],
   bellOff: ['No more notifications from this channel.', 'Keine Benachrichtigungen mehr aus diesem Kanal.'],
   bellBlocked: ['The browser blocks notifications of this page. Its settings for this site can allow them.', 'Der Browser blockiert Benachrichtigungen dieser Seite. Du kannst sie in seinen Einstellungen erlauben.'],
   bellImpossible: ['This browser cannot notify you of messages here.', 'Dieser Browser kann dich hier nicht benachrichtigen.'],

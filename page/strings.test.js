@@ -26,6 +26,13 @@ test('each text that the page names is in the table, and each row is used', () =
   }
 });
 
+test('the files that the page names exist, and index.html preloads each module', () => {
+  const named = [...`${page}${read('manifest.json')}`.matchAll(/(?:from '\.\/|(?:href|src)(?:=|": )"|icon: ')([\w-]+\.\w+)/g)].map(([, name]) => name);
+  for (const name of named) read(name);
+  const preloaded = [...page.matchAll(/"modulepreload" href="(.*)"/g)].map(([, name]) => name);
+  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html'].includes(name)).sort());
+});
+
 test('the language is the first wanted one that the table has', () => {
   assert.deepEqual([[null, 'fi', 'de-AT', 'en'], ['en-GB', 'de'], ['fi'], []].map(chooseLanguage), ['de', 'en', 'en', 'en']);
 });

@@ -228,6 +228,18 @@ impl Tab {
         format!("element/{}", id.as_str().expect("an element"))
     }
 
+    /// Whether the browser has [`devtools`](Self::devtools).
+    #[must_use]
+    pub fn is_chromium(&self) -> bool {
+        self.process.is_some()
+    }
+
+    /// Sends a command of Chromium's developer protocol, and gives its result.
+    pub fn devtools(&self, name: &str, parameters: &Value) -> Value {
+        let body = json!({ "cmd": name, "params": parameters });
+        self.command("goog/cdp/execute", &body)
+    }
+
     /// What the page and the browser have written to the console since this was asked last.
     #[must_use]
     pub fn console(&self) -> Vec<String> {

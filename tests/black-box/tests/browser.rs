@@ -7,12 +7,14 @@ mod images;
 mod invitations;
 mod joining;
 mod outages;
+mod phone;
 mod proxy;
 mod reading;
 mod user;
 
 use self::{
-    channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, reading::*,
+    channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, phone::*,
+    reading::*,
 };
 
 black_box::suite! {
@@ -48,4 +50,5 @@ black_box::suite! {
     what_an_earlier_page_has_stored,
     a_key_for_all_channels,
     another_window,
+    a_phone_that_sleeps,
 }

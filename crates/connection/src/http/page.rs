@@ -10,8 +10,8 @@ const HEADERS: &str = "Cache-Control: no-cache\r\n\
     X-Content-Type-Options: nosniff\r\n\
     Referrer-Policy: no-referrer\r\n\
     Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; \
-    img-src 'self' blob:; connect-src 'self' ws: wss:; base-uri 'none'; form-action 'none'; \
-    frame-ancestors 'none'\r\n\
+    img-src 'self' blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
+    base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
     Cross-Origin-Opener-Policy: same-origin\r\n";
 
 /// Pairs each name with the content of that file in `page/`.
@@ -38,24 +38,31 @@ const FILES: &[(&str, &[u8])] = files![
     "events.js",
     "form.js",
     "header.js",
+    "icon-192.png",
+    "icon-512.png",
     "icon.svg",
     "images.js",
     "invitations.js",
     "list.js",
     "log.js",
+    "manifest.json",
     "message.js",
     "mles.js",
     "notifications.js",
+    "push.js",
     "saved.js",
     "server.js",
     "strings.js",
     "style.css",
     "text.js",
+    "worker.js",
 ];
 
 fn media_type(name: &str) -> &'static str {
     match name.rsplit('.').next() {
         Some("css") => "text/css; charset=utf-8",
+        Some("json") => "application/manifest+json",
+        Some("png") => "image/png",
         Some("svg") => "image/svg+xml; charset=utf-8",
         _ => "text/javascript; charset=utf-8",
     }

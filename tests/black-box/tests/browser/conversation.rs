@@ -227,6 +227,7 @@ pub(super) fn notifications(binary: &Binary) {
     tab.run(
         "window.notices = [];
          window.Notification = class extends EventTarget {
+           close() {}
            static permission = 'default';
            static requestPermission = async () => Notification.permission = 'granted';
            constructor(title, { body, tag, renotify }) {
@@ -237,8 +238,12 @@ pub(super) fn notifications(binary: &Binary) {
     let mut bob = server.join("bob", "example");
     bob.send("bob: one");
     tab.wait_for(&has("bob", "one"));
+    tab.run("window.fetch = async () => new Response('', { status: 404 })"); // a server without push
     tab.run("document.getElementById('bell').click()");
-    tab.wait_for("document.getElementById('bell').ariaPressed === 'true'");
+    tab.wait_for(
+        "document.getElementById('toast').textContent.includes('while this page is open')",
+    );
+    tab.expect("document.getElementById('bell').ariaPressed", "true");
     bob.send("bob: two");
     tab.wait_for(&has("bob", "two"));
     tab.run("document.hasFocus = () => false");

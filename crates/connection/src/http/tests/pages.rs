@@ -12,8 +12,8 @@ fn serves_the_page() {
          X-Content-Type-Options: nosniff\r\n\
          Referrer-Policy: no-referrer\r\n\
          Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; \
-         img-src 'self' blob:; connect-src 'self' ws: wss:; base-uri 'none'; form-action 'none'; \
-         frame-ancestors 'none'\r\n\
+         img-src 'self' blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
+         base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
          Cross-Origin-Opener-Policy: same-origin\r\n\
          Content-Type: text/html; charset=utf-8\r\n\
          Content-Length: {}\r\n\
@@ -33,50 +33,32 @@ fn serves_the_page() {
     assert_eq!(text(full), whole);
 }
 
+/// Each file of the folder is served as it is, except tests and what is for developers.
 #[test]
-fn serves_what_the_page_needs() {
-    let scripts = "app attachments chat device images log mles server text".split(' ');
-    let mut files: Vec<_> = scripts
-        .map(|name| (format!("{name}.js"), "text/javascript"))
-        .collect();
-    files.push(("style.css".to_owned(), "text/css"));
-    files.push(("icon.svg".to_owned(), "image/svg+xml"));
-    for (name, media_type) in files {
-        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
-        let file = std::fs::read_to_string(format!("{page}/{name}")).unwrap();
-        let request = format!("GET /{name}?v=1 HTTP/1.1\r\nHost: a\r\n\r\n");
-        let text = text(answer(&request));
-        assert!(text.starts_with("HTTP/1.1 200 OK\r\n"));
-        let end = format!(
-            "\r\nContent-Type: {media_type}; charset=utf-8\r\nContent-Length: {}\r\n\r\n{file}",
-            file.len()
-        );
-        assert!(text.ends_with(&end), "{text}");
-    }
-}
-
-/// Every module that the page imports is served.
-#[test]
-fn serves_whatever_the_page_imports() {
-    let mut paths = vec!["/".to_owned()];
-    let mut next = 0;
-    while let Some(path) = paths.get(next) {
-        let served = text(answer(&format!("GET {path} HTTP/1.1\r\nHost: a\r\n\r\n")));
-        assert!(served.starts_with("HTTP/1.1 200 OK\r\n"), "{path}");
-        let references = [" from './", " href=\"", " src=\""].map(|start| {
-            let found = served.split(start).skip(1);
-            found.filter_map(|rest| rest.split(['\'', '"']).next())
-        });
-        let found: Vec<_> = references.into_iter().flatten().collect();
-        for file in found.into_iter().filter(|file| !file.contains(':')) {
-            let path = format!("/{file}");
-            if !paths.contains(&path) {
-                paths.push(path);
-            }
+fn serves_the_files_of_the_page() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.file_name().unwrap().to_str().unwrap();
+        let media_type = match name.split_once('.') {
+            Some(("package", _)) => None,
+            Some((_, "js")) => Some("text/javascript; charset=utf-8"),
+            Some((_, "css")) => Some("text/css; charset=utf-8"),
+            Some((_, "svg")) => Some("image/svg+xml; charset=utf-8"),
+            Some((_, "png")) => Some("image/png"),
+            Some((_, "json")) => Some("application/manifest+json"),
+            _ => None,
+        };
+        let served = page::file(&format!("/{name}"));
+        assert_eq!(served.is_some(), media_type.is_some(), "{name}");
+        if let (Some(served), Some(media_type)) = (served, media_type) {
+            let line = format!("\r\nContent-Type: {media_type}\r\n");
+            assert!(served.lines.ends_with(line.as_bytes()), "{name}");
+            assert_eq!(served.body, std::fs::read(&path).unwrap(), "{name}");
         }
-        next += 1;
     }
-    assert!(paths.len() > 8, "{paths:?}");
+    let served = text(answer("GET /mles/app.js?v=1 HTTP/1.1\r\nHost: a\r\n\r\n"));
+    assert!(served.ends_with(include_str!("../../../../../page/app.js")));
 }
 
 #[test]

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import test from 'node:test';
+import { runInNewContext } from 'node:vm';
+
+import { Push } from './push.js';
+
+const FOLDER = new URL('https://example.org/chat/mles/');
+const keyOf = (byte) => Buffer.alloc(65, byte).toString('base64url');
+
+/** A browser with a push service, and a server whose answer is `world.answer`. */
+function browser() {
+  const items = new Map();
+  const world = { answer: () => new Response(`${keyOf(0xfb)}\n`), subscription: null, made: 0, urls: [] };
+  const pushManager = {
+    getSubscription: async () => world.subscription,
+    async subscribe(options) {
+      assert.equal(world.subscription, null);
+      const endpoint = `https://push.example/${world.made += 1}`;
+      world.subscription = { options, toJSON: () => ({ endpoint, keys: { p256dh: 'p', auth: 'a' } }), unsubscribe() { world.subscription = null; } };
+      return world.subscription;
+    },
+  };
+  const registration = { active: {}, pushManager };
+  const serviceWorker = { register: async (url) => world.urls.push(url) && registration, getRegistration: async () => registration };
+  Object.defineProperty(globalThis, 'navigator', { value: { serviceWorker }, configurable: true });
+  globalThis.window = { localStorage: { getItem: (key) => items.get(key) ?? null, setItem: (...pair) => items.set(...pair), removeItem: (key) => items.delete(key) } };
+  globalThis.fetch = async (url) => world.urls.push(url.href) && world.answer();
+  /** Starts the page. Returns the number of its subscription. */
+  world.start = async () => {
+    await new Push(FOLDER).update();
+    return new Push(FOLDER).subscription?.endpoint.at(-1);
+  };
+  return world;
+}
+
+test('the device subscribes anew after the browser has dropped its subscription, or the server has another key', async () => {
+  const world = browser();
+  assert.deepEqual([await world.start(), await world.start()], ['1', '1']);
+  assert.deepEqual(world.urls.slice(0, 2), [`${FOLDER}worker.js?text=A+new+message`, `${FOLDER}push-key`]);
+  assert.deepEqual(world.subscription.options.applicationServerKey, new Uint8Array(65).fill(0xfb));
+  world.subscription = null;
+  assert.equal(await world.start(), '2');
+  world.answer = () => new Response(keyOf(4));
+  assert.equal(await world.start(), '3');
+  await new Push(FOLDER).end();
+  assert.deepEqual([world.subscription, new Push(FOLDER).subscription], [null, null]);
+});
+
+test('any other answer than a key means no push, but a network that is away changes nothing', async () => {
+  for (const [body, status] of [[keyOf(4), 404], ['', 303], ['<p>Log in</p>', 200], [keyOf(4).slice(1), 200]]) {
+    const world = browser();
+    await world.start();
+    world.answer = () => { throw new TypeError('offline'); };
+    assert.equal(await world.start(), '1');
+    world.answer = () => new Response(body, { status });
+    assert.equal(await world.start(), undefined, body);
+  }
+});
+
+/** Gives the worker an event while these windows are open. Returns what it does. */
+async function tell(type, event, urls = []) {
+  const [listeners, done] = [{}, []];
+  const windows = urls.map((url) => ({ url, postMessage: ({ hash }) => done.push(hash), focus: () => done.push(url) }));
+  const self = {
+    location: { search: '?text=News' },
+    registration: { scope: FOLDER.href, showNotification: (title, { body, tag }) => done.push(title, body, tag) },
+    clients: { matchAll: async () => windows, openWindow: (url) => done.push(`new ${url}`) },
+    addEventListener(name, run) { listeners[name] = run; },
+  };
+  runInNewContext(readFileSync(new URL('worker.js', import.meta.url), 'utf8'), { self, URLSearchParams });
+  await new Promise((waitUntil) => { listeners[type]({ ...event, waitUntil }); });
+  return done;
+}
+
+test('every push shows a notification', async () => {
+  const shown = (members) => tell('push', { data: { json: () => ({ channel: 'garden', uid: 'bob', count: 1, ...members }) } });
+  assert.deepEqual(await shown({ text: 'bob: <b>hi</b>', count: 3 }), ['garden (3)', 'bob: <b>hi</b>', 'garden']);
+  assert.deepEqual(await shown({ text: 'alice: hi' }), ['garden', 'bob: alice: hi', 'garden']);
+  assert.deepEqual(await shown({}), ['garden', 'bob: News', 'garden']);
+  for (const data of [null, { json: () => null }, { json: () => JSON.parse('{') }]) assert.deepEqual(await tell('push', { data }), ['Mles', 'News', 'Mles']);
+});
+
+test('a click opens the channel in the page, and not in a web site of the same server', async () => {
+  const click = (...urls) => tell('notificationclick', { notification: { data: 'a&b', close() {} } }, urls);
+  const site = ['https://example.org/chat/', 'https://example.org/#channel=other', `${FOLDER}healthz`];
+  assert.deepEqual(await click(...site), [`new ${FOLDER}#channel=a%26b`]);
+  for (const page of [FOLDER.href, 'https://example.org/chat/?lang=de#channel=x']) assert.deepEqual(await click(...site, page), ['#channel=a%26b', page]);
+});

@@ -1,0 +1,146 @@
+//! A phone that is notified while it sleeps. The browser's push service is a script here.
+
+use black_box::{Binary, Browser, Server, Tab};
+use serde_json::{Value, json};
+
+use super::proxy::Proxy;
+use super::user::{JOINED, ORDER, ROWS, add, assert_clean, follow, has, leave, pick, say};
+
+/// Gives the page a touch screen and a push service. `data-pushes` of the body has the `push.for` of the last header for
+/// each channel.
+const PHONE: &str = r#"
+    window.matchMedia = () => ({ matches: true });
+    let subscription = null;
+    const toJSON = () => ({ endpoint: 'https://push.invalid/1', keys: { p256dh: 'p', auth: 'a' } });
+    Object.defineProperty(ServiceWorkerRegistration.prototype, 'pushManager', { value: {
+      getSubscription: async () => subscription,
+      subscribe: async (options) => subscription = { options, toJSON },
+    } });
+    const pushes = {};
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (frame) {
+      send.call(this, frame);
+      if (!frame.startsWith('{')) return;
+      const { channel, push } = JSON.parse(frame);
+      pushes[channel] = push?.endpoint === toJSON().endpoint ? push.for : '-';
+      document.body.dataset.pushes = Object.values(pushes).join();
+    };
+    window.look = (hidden) => {
+      Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
+      document.dispatchEvent(new Event('visibilitychange'));
+    };"#;
+
+fn wait_for_pushes(tab: &Tab, pushes: &str) {
+    tab.wait_for(&format!(
+        "document.body.dataset.pushes === '{pushes}' && {JOINED}"
+    ));
+}
+
+/// The user allows notifications when the page asks.
+fn allow_notifications(tab: &Tab) {
+    if tab.is_chromium() {
+        let granted = json!({ "permissions": ["notifications"] });
+        tab.devtools("Browser.grantPermissions", &granted);
+    }
+    tab.run(
+        "window.Notification = class extends EventTarget {
+           static permission = 'default';
+           static requestPermission = async () => Notification.permission = 'granted';
+           close() {}
+         }",
+    );
+}
+
+/// Chromium delivers the push to the worker, whose notification is then clicked. Other browsers can't be made to, and get
+/// what the worker tells the page after a click.
+fn push_and_click(tab: &Tab, push: &Value, shown: &str) {
+    if !tab.is_chromium() {
+        let channel = push["channel"].as_str().unwrap();
+        tab.run(&format!(
+            "navigator.serviceWorker.dispatchEvent(new MessageEvent('message', {{ data: {{ hash: '#channel={channel}' }} }}))"
+        ));
+        return;
+    }
+    tab.devtools("ServiceWorker.enable", &json!({}));
+    let scope = json!({ "scopeURL": tab.value("new URL('mles/', location).href") });
+    tab.devtools("ServiceWorker.startWorker", &scope);
+    let targets = tab.devtools("Target.getTargets", &json!({}));
+    let mut targets = targets["targetInfos"].as_array().unwrap().iter();
+    let worker = targets.find(|it| it["url"].as_str().unwrap().contains("/mles/worker.js"));
+    let target = json!({ "targetId": worker.expect("a worker")["targetId"] });
+    let session = tab.devtools("Target.attachToTarget", &target);
+    // The worker tells the page what it has shown, and when it is ready to.
+    let expression = "const original = registration.showNotification.bind(registration);
+        const test = new BroadcastChannel('test');
+        registration.showNotification = async (...values) => {
+          await original(...values);
+          const [notification] = await registration.getNotifications();
+          test.postMessage(`${notification.title} | ${notification.body}`);
+          dispatchEvent(new NotificationEvent('notificationclick', { notification }));
+        };
+        test.postMessage('ready')";
+    tab.run("window.test = new BroadcastChannel('test'); test.onmessage = ({ data }) => { document.body.dataset.worker = data; }");
+    let message =
+        json!({ "id": 1, "method": "Runtime.evaluate", "params": { "expression": expression } });
+    let message = json!({ "sessionId": session["sessionId"], "message": message.to_string() });
+    tab.devtools("Target.sendMessageToTarget", &message);
+    tab.wait_for("document.body.dataset.worker === 'ready'");
+    // A new profile counts its registrations from 0.
+    let origin = tab.value("location.origin");
+    let push = json!({ "origin": origin, "registrationId": "0", "data": push.to_string() });
+    tab.devtools("ServiceWorker.deliverPushMessage", &push);
+    tab.wait_for(&format!("document.body.dataset.worker === {shown:?}"));
+}
+
+/// Three people, two channels, a phone that sleeps for an hour, and a notification that opens the right channel.
+pub(super) fn a_phone_that_sleeps(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
+    follow(&phone, &proxy.url());
+    phone.run(PHONE);
+    allow_notifications(&phone);
+    phone.type_into("#name", "alice\u{e007}");
+    phone.wait_for(JOINED);
+    let manifest = format!("{}mles/manifest.json", proxy.url());
+    phone.expect("document.querySelector('[rel=manifest]').href", manifest);
+    // The page offers notifications after the first message.
+    phone.type_into("#say", "one");
+    phone.click("#send");
+    phone.wait_for("document.querySelector('[data-mark=arrived]')");
+    phone.click("#offer-yes");
+    wait_for_pushes(&phone, "all");
+    phone.wait_for("document.getElementById('toast').textContent.includes('is closed')");
+    add(&phone, "shed");
+    wait_for_pushes(&phone, "all,none");
+    phone.click("#bell");
+    wait_for_pushes(&phone, "all,all");
+
+    // The phone leaves when it is locked, after it has sent what it has.
+    say(&phone, "two");
+    phone.run("document.getElementById('send').click(); look(true)");
+    server.wait_for_number("sessions", 0, "while the phone sleeps");
+    let (mut bob, mut carol) = (server.join("bob", "example"), server.join("carol", "shed"));
+    carol.recv_until("alice: two");
+    carol.send_and_settle("carol: three");
+    bob.send("bob: four");
+    bob.send_and_settle("bob: five");
+    phone.run("const { Date } = window; const { now } = Date; Date.now = () => now() + 3_600_000");
+    let push = json!({ "channel": "example", "uid": "bob", "text": "bob: five", "count": 2 });
+    push_and_click(&phone, &push, "example (2) | bob: five");
+    phone.wait_for("location.hash === '#channel=example'");
+    phone.run("look(false)");
+    phone.wait_for(&format!("{JOINED} && {}", has("bob", "five")));
+    phone.expect(ORDER, ["one", "New", "four", "five"]);
+    phone.wait_for(&format!(
+        "{ROWS} === 'example|bob: five; shed|carol: three|1'"
+    ));
+
+    // The bell ends the subscription, and so does leaving.
+    phone.click("#bell");
+    wait_for_pushes(&phone, "none,all");
+    pick(&phone, "shed");
+    leave(&phone);
+    wait_for_pushes(&phone, "none,none");
+    server.wait_for_number("sessions", 3, "after she left");
+    assert_clean(&phone, &[]);
+}

@@ -12,5 +12,9 @@ export function readText(frame: string, names: Set<string>, uid?: string): { nam
 export function writeImage(name: string, file: Uint8Array): Uint8Array;
 /** Who sent an image: `uid` if that is a sender, otherwise the name in the frame. Null if the frame is not one. */
 export function readImage(frame: Uint8Array, uid?: string): { name: string | null; type: string; file: Uint8Array } | null;
+/** The frame in which somebody sends any other file. */
+export function writeFile(name: string, fileName: string, file: Uint8Array): Uint8Array;
+/** Who sent a file, and its name without folders and control characters. Null if the frame is not one. Ask this before readImage(). */
+export function readFile(frame: Uint8Array, uid?: string): { name: string | null; fileName: string; file: Uint8Array } | null;
 /** The media type of a PNG, JPEG, GIF or WebP file, or null. */
 export function imageType(bytes: Uint8Array): string | null;

@@ -3,7 +3,8 @@
 // How chat clients write who speaks: spec/chat.md. The server looks into no message. Without entries, anybody can write any name.
 
 const NAME_MAX = 64; // UTF-16 code units
-const END = new TextEncoder().encode('\0mles');
+const FILE_NAME_MAX = 255; // the same
+const [IMAGE_END, FILE_END] = ['mles', 'file'];
 
 /** What is wrong with a name for a chat, as a sentence; '' if nothing is. */
 export function nameFault(name) {
@@ -32,33 +33,59 @@ export function readText(frame, names, uid) {
   return name !== null && names.has(name) ? { name, text: frame.slice(at + 2) } : { name: null, text: frame };
 }
 
+/** A file, followed by texts with a zero byte before each. */
+function withTrailer(file, ...texts) {
+  const trailer = new TextEncoder().encode(`\0${texts.join('\0')}`);
+  const frame = new Uint8Array(file.length + trailer.length);
+  frame.set(file);
+  frame.set(trailer, file.length);
+  return frame;
+}
+
+/** Splits bytes at their last zero byte: [bytes, text]. Null if the text is not UTF-8, or has more than `most` code units. */
+function splitLast(bytes, most) {
+  const at = bytes.lastIndexOf(0);
+  if (at === -1 || bytes.length - at > 3 * most + 1) return null;
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes.subarray(at + 1));
+    return text.length <= most ? [bytes.subarray(0, at), text] : null;
+  } catch {
+    return null;
+  }
+}
+
+/** What stands before the sender's name in a frame with this end, and the name. Null if the frame has no such trailer. */
+function splitSender(frame, end) {
+  const [rest, last] = splitLast(frame, end.length) ?? [];
+  return last === end ? splitLast(rest, NAME_MAX) : null;
+}
+
 /** The binary frame in which somebody sends an image file (a Uint8Array). */
 export function writeImage(name, file) {
-  const tail = [0, ...new TextEncoder().encode(name), ...END];
-  const frame = new Uint8Array(file.length + tail.length);
-  frame.set(file);
-  frame.set(tail, file.length);
-  return frame;
+  return withTrailer(file, name, IMAGE_END);
 }
 
 /** Who sent an image, its media type and its file: { name, type, file }. Null for any other binary frame. */
 export function readImage(frame, uid) {
-  const image = splitImage(frame);
-  return image !== null && isSender(uid) ? { ...image, name: uid } : image;
-}
-
-function splitImage(frame) {
   const type = imageType(frame);
   if (type === null) return null;
-  const end = frame.length - END.length;
-  const from = END.every((byte, at) => frame[end + at] === byte) ? frame.lastIndexOf(0, end - 1) : -1;
-  if (from >= 0) {
-    try {
-      const name = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(frame.subarray(from + 1, end));
-      if (name !== '' && name.length <= NAME_MAX) return { name, type, file: frame.subarray(0, from) };
-    } catch { /* not UTF-8: nobody's name */ }
-  }
-  return { name: null, type, file: frame };
+  const [file, name] = splitSender(frame, IMAGE_END) ?? [];
+  return { name: isSender(uid) ? uid : name || null, type, file: name ? file : frame };
+}
+
+/** The name of a file without what could mislead: folders, control characters, and those that change the direction of text. */
+const plainFileName = (name) => name.replace(/[\p{Cc}/\\\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '_') || '_';
+
+/** The binary frame in which somebody sends any other file. A long name of the file loses its beginning. */
+export function writeFile(name, fileName, file) {
+  return withTrailer(file, plainFileName(fileName).slice(-FILE_NAME_MAX), name.length <= NAME_MAX ? name : '', FILE_END);
+}
+
+/** Who sent a file, its name and its bytes: { name, fileName, file }. Null for any other binary frame. */
+export function readFile(frame, uid) {
+  const [rest, name] = splitSender(frame, FILE_END) ?? [];
+  const [file, fileName] = (rest && splitLast(rest, FILE_NAME_MAX)) ?? [];
+  return file === undefined ? null : { name: isSender(uid) ? uid : name || null, fileName: plainFileName(fileName), file };
 }
 
 /** The media type of an image file by its first bytes; null for what is not shown. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 
-import { imageType, nameFault, readImage, readText, writeImage, writeText } from './chat.js';
+import { imageType, nameFault, readFile, readImage, readText, writeFile, writeImage, writeText } from './chat.js';
 
 const cases = JSON.parse(readFileSync(new URL('../spec/vectors/chat.json', import.meta.url)));
 
@@ -33,6 +33,18 @@ test('with entries the sender is the uid, except over a bridge', () => {
   const file = Uint8Array.from(Buffer.from('GIF89a;'));
   for (const [uid, name] of [['mallory', 'mallory'], ['wss://a:443', 'alice']]) {
     assert.deepEqual(readImage(writeImage('alice', file), uid), { name, type: 'image/gif', file });
+  }
+});
+
+test('a file has a name, which cannot mislead', () => {
+  const bytes = (text) => Uint8Array.from(Buffer.from(text, 'latin1'));
+  const file = bytes('%PDF\0\xff');
+  assert.deepEqual(writeFile('bob', 'plan.pdf', file), bytes('%PDF\0\xff\0plan.pdf\0bob\0file'));
+  assert.deepEqual(readFile(writeFile('Zoë', 'Plän.pdf', file)), { name: 'Zoë', fileName: 'Plän.pdf', file });
+  assert.deepEqual(readFile(bytes('\0../a\xe2\x80\xaefdp.exe\0bob\0file'), 'eve'), { name: 'eve', fileName: '.._a_fdp.exe', file: bytes('') });
+  assert.deepEqual(readFile(writeFile('x'.repeat(65), `${'€'.repeat(300)}.txt`, file)), { name: null, fileName: `${'€'.repeat(251)}.txt`, file });
+  for (const text of ['', 'file', '\0file', 'a\0bob\0file', '\0\xff\0bob\0file', `\0${'a'.repeat(256)}\0bob\0file`, '\0a\0bob\0mles']) {
+    assert.equal(readFile(bytes(text)), null, text);
   }
 });
 

@@ -179,6 +179,8 @@ export class Client extends EventTarget {
   interrupt(): void;
   /** Sends now, or when there is a connection. */
   send(data: string | ArrayBuffer | ArrayBufferView): Message;
+  /** How many bytes of a message have left this machine, as far as the WebSocket tells. */
+  progressOf(message: Message): number;
   /** Sends a message again whose state is `doubt`. */
   resend(message: Message): void;
   /** Before connect(): a message of an earlier client that may not have arrived. It is sent again if the history lacks it; if that can't tell, its state becomes `doubt`. */

@@ -897,6 +897,14 @@ export class Client extends EventTarget {
     return message;
   }
 
+  /** How many bytes of a message have left this machine, as far as the WebSocket tells. */
+  progressOf(message) {
+    const sent = this.#link?.sent.map((it) => it.message) ?? [];
+    if (!sent.includes(message)) return message.state === 'sent' ? message.size : 0;
+    const later = sent.slice(sent.indexOf(message) + 1).reduce((sum, { size }) => sum + size, 0);
+    return Math.max(0, message.size - Math.max(0, this.#link.socket.bufferedAmount - later));
+  }
+
   /** Sends a message again whose state is `doubt`. */
   resend(message) {
     this.#requeue([message], 'last');

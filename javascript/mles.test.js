@@ -1208,6 +1208,17 @@ test('finish() sends again what a server has lost that crashed before it answere
   assert.deepEqual([w.end, w.accepted], ['done', [`one ${A}.1`]]);
 });
 
+test('the progress of a message counts what the WebSocket has not sent yet', () => {
+  const w = withEntries();
+  const messages = [100, 50, 10].map((size) => w.client.send(new Uint8Array(size)));
+  const progress = () => messages.map((message) => w.client.progressOf(message));
+  w.sockets[0].bufferedAmount = 40;
+  assert.deepEqual(progress(), [100, 20, 0]);
+  w.get(receipt(`${A}.1`, 1));
+  w.close(1006);
+  assert.deepEqual(progress(), [100, 0, 0]);
+});
+
 test('E4.3: a receipt from another server that is ahead skips no message', () => {
   const w = withEntries();
   w.client.send('one');

@@ -1,16 +1,25 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// The images that are about to be sent, in a strip above the field for a message.
+// The photos and files that are about to be sent, in a strip above the field for a message.
 
-import { readImage, writeImage } from './chat.js';
+import { readFile, readImage, writeFile, writeImage } from './chat.js';
 import { button, element, icon, label } from './dom.js';
 import { emit } from './events.js';
-import { prepare } from './images.js';
+import { isPhoto, prepare } from './images.js';
+import { server } from './server.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
 
 const FILES_MAX = 20; // in one go
 const TRAILER_MAX = 1024; // bytes kept free for what follows a file in its frame
+
+/** What is sent of a File. Throws an Error with a sentence for the user. */
+async function read(file, most) {
+  const head = new Uint8Array(await file.slice(0, 12).arrayBuffer());
+  if (isPhoto(head, file.type)) return { file: await prepare(file, most) };
+  if (file.size > most) throw new Error(t('fileTooLarge', bytesText(most)));
+  return { file: new Uint8Array(await file.arrayBuffer()), fileName: file.name };
+}
 
 export class Attachments {
   /** Whether all files of the last take() are in the strip. While they are being prepared, it is pending. */
@@ -18,7 +27,7 @@ export class Attachments {
 
   #list = Object.assign(element('ul'), { id: 'attached', hidden: true });
   #progress = Object.assign(element('p'), { id: 'preparing' });
-  #files = new Map(); // entry -> { bytes, url }
+  #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url }
 
   get elements() {
     return [this.#list, this.#progress];
@@ -44,14 +53,14 @@ export class Attachments {
 
   /** Adds the file of a frame that was not sent. */
   addFrame(frame) {
-    this.#add({ bytes: readImage(frame).file });
+    this.#add(readFile(frame) ?? readImage(frame));
   }
 
   /** Empties the strip. Returns a frame from this sender for each file. */
   empty(sender = '') {
     const files = [...this.#files];
     for (const [entry] of files) this.#remove(entry);
-    return files.map(([, { bytes }]) => writeImage(sender, bytes));
+    return files.map(([, { file, fileName }]) => (fileName === undefined ? writeImage(sender, file) : writeFile(sender, fileName, file)));
   }
 
   async #prepare(files, most, refuse) {
@@ -63,24 +72,26 @@ export class Attachments {
       }
       if (files.length > 1) this.#progress.textContent = t('preparingMany', at + 1, files.length);
       try {
-        this.#add({ bytes: await prepare(file, most) });
+        this.#add(await read(file, most));
       } catch (error) {
-        refuse(error.message);
+        refuse(error instanceof DOMException ? t('fileUnreadable') : error.message);
         isFine = false;
       }
     }
     return isFine;
   }
 
-  #add({ bytes }) {
-    const url = URL.createObjectURL(new Blob([bytes]));
+  #add({ file, fileName }) {
+    const url = fileName === undefined ? URL.createObjectURL(new Blob([file])) : '';
     const remove = button('round plain', () => {
       this.#remove(entry);
       emit('write', null);
     }, icon('close'));
-    const picture = Object.assign(element('img'), { src: url, alt: t('image') });
-    const entry = element('li', '', picture, element('small', '', bytesText(bytes.length)), label(remove, t('remove')));
-    this.#files.set(entry, { bytes, url });
+    const picture = url === '' ? icon('paper') : Object.assign(element('img'), { src: url, alt: t('image') });
+    const words = element('div', 'words', element('b', '', fileName ?? ''), element('small', '', bytesText(file.length)));
+    if (file.length > server.bytes) words.append(element('small', 'hint', t('fileNotKept')));
+    const entry = element('li', 'file', picture, words, label(remove, t('remove')));
+    this.#files.set(entry, { file, fileName, url });
     this.#list.append(entry);
     this.#list.hidden = false;
   }

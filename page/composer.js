@@ -131,10 +131,9 @@ say.addEventListener('keydown', (event) => {
 say.addEventListener('paste', async (event) => {
   const { files, types } = event.clipboardData;
   if (types.includes('text/plain') && types.includes('text/html')) return; // office programs add a picture of the text
-  const images = [...files].filter(isImage);
-  if (images.length === 0 && (types.length > 0 || !isWebKit())) return;
+  if (files.length === 0 && (types.length > 0 || !isWebKit())) return;
   event.preventDefault();
-  attach(images.length > 0 ? images : await readClipboard());
+  attach(files.length > 0 ? files : await readClipboard());
 });
 for (const name of ['dragover', 'drop']) {
   addEventListener(name, (event) => {

@@ -12,6 +12,13 @@ const EDGE_MAX = 2048; // pixels of an image that is sent
 const SCALED_MAX = 128_000_000; // pixels of an own image that is scaled down: a phone's panorama has 64 million
 export const PIXELS_MAX = 50_000_000; // of an image of others that is decoded
 
+/** The first bytes of HEIC, AVIF, TIFF, JPEG XL and the raw formats of cameras. */
+const PHOTO = /^(?:[^]{4}ftyp(?:hei|hev|mif1|msf1|avi[fs]|crx )|II(?:[*U]\0|R[OS])|MM\0\*|\xff\x0a|\0{3}\x0cJXL |FUJIFILM)/;
+
+/** Whether a file may tell where it was taken. `head`: its first 12 bytes; `type`: what the browser takes it for. */
+export const isPhoto = (head, type) => imageType(head) !== null || PHOTO.test(String.fromCharCode(...head))
+  || (type.startsWith('image/') && type !== 'image/svg+xml');
+
 /** The size of an image file in pixels, [width, height], by its first bytes; null if it is damaged. */
 export function sizeOf(bytes) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -2,8 +2,8 @@
 //
 // One message of a conversation, and its element.
 
-import { isSender, readImage, readText } from './chat.js';
-import { button, element, face, hueOf, label, nameElement } from './dom.js';
+import { isSender, readFile, readImage, readText } from './chat.js';
+import { button, element, face, hueOf, icon, label, nameElement } from './dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from './images.js';
 import { fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
@@ -12,6 +12,11 @@ import { bytesText, isEmoji, shortName, splitParts } from './text.js';
 const TEXT_MAX = 1024 * 1024; // characters shown of one message
 const LONG = 5000; // characters of a text that scrolls by itself
 const PREVIEW = 384; // pixels of an image
+const PROGRESS_MS = 250;
+/** What the browser may play, by the end of the file's name. A player runs no scripts, whatever the file has in it. */
+const PLAYABLE = new Map(Object.entries({
+  mp3: 'audio/mpeg', m4a: 'audio/mp4', ogg: 'audio/ogg', opus: 'audio/ogg', wav: 'audio/wav', mp4: 'video/mp4', mov: 'video/mp4', webm: 'video/webm',
+}));
 
 const messages = new WeakMap();
 
@@ -54,6 +59,8 @@ export class Message {
   #uid;
   #frame = null; // a text whose sender is not known yet
   #urls = []; // of blobs
+  #fileName = null;
+  #ticking = 0; // the timer of the progress
   #label = element('span', 'name');
   #content = element('div', 'content');
   #footer = element('footer');
@@ -84,12 +91,12 @@ export class Message {
 
   /** The text, or words for what is none. */
   get summary() {
-    return this.text ?? (this.element.matches('.media') ? t('image') : this.#content.textContent);
+    return this.text ?? this.#fileName ?? (this.element.matches('.media') ? t('image') : this.#content.textContent);
   }
 
   /** The message as it is copied together with others. */
   get plainText() {
-    return `${this.#label.textContent}: ${this.#content.querySelector('img')?.alt ?? this.#content.textContent}`;
+    return `${this.#label.textContent}: ${this.#content.querySelector('img')?.alt ?? this.summary}`;
   }
 
   /** The address of the bridged server from which the message has come, or null. */
@@ -122,10 +129,13 @@ export class Message {
     const waits = this.#client.hasEntries && (state === 'pending' || this.#client.unsure.includes(this.outgoing));
     this.#showMark(accepted ? 'arrived' : waits ? 'waits' : null);
     if (state === 'doubt') line.append(' ', button('link', () => this.#actions.resend(this.outgoing), t('sendAgain')));
+    clearInterval(this.#ticking);
+    if (this.text === null && state === 'sent' && !accepted) this.#showProgress(line);
   }
 
   /** Frees the memory of images and files. */
   release() {
+    clearInterval(this.#ticking);
     for (const url of this.#urls.splice(0)) URL.revokeObjectURL(url);
   }
 
@@ -141,10 +151,11 @@ export class Message {
   }
 
   #readBinary(frame) {
+    const file = readFile(frame, this.#uid);
     const image = readImage(frame, this.#uid);
-    this.name = image?.name ?? (isSender(this.#uid) ? this.#uid : null);
-    this.#content.append(image !== null ? this.#imageElement(image)
-      : element('p', 'odd', t('binary', bytesText(frame.length))));
+    this.name = (file ?? image)?.name ?? (isSender(this.#uid) ? this.#uid : null);
+    if (file !== null) this.#showFile(file);
+    else this.#content.append(image !== null ? this.#imageElement(image) : element('p', 'odd', t('binary', bytesText(frame.length))));
   }
 
   #showName() {
@@ -165,9 +176,39 @@ export class Message {
     tick.dataset.mark = mark ?? '';
   }
 
-  #urlOf(bytes, type) {
-    this.#urls.push(URL.createObjectURL(new Blob([bytes], { type })));
+  /** Until the receipt comes. Without entries, until the message has left the browser. */
+  #showProgress(line) {
+    const { size } = this.outgoing;
+    const [bar, words] = [Object.assign(element('progress'), { max: size }), element('span')];
+    words.setAttribute('aria-hidden', 'true');
+    const tick = () => {
+      const bytes = this.#client.progressOf(this.outgoing);
+      if (bytes > 0) [bar.value, words.textContent] = [bytes, t('progress', bytesText(bytes), bytesText(size))];
+      if (bytes < size || this.#client.hasEntries) return;
+      clearInterval(this.#ticking);
+      line.replaceChildren();
+    };
+    line.append(label(bar, t('waits')), words);
+    this.#ticking = setInterval(tick, PROGRESS_MS);
+  }
+
+  #urlOf(blob, type) {
+    this.#urls.push(URL.createObjectURL(blob.slice(0, blob.size, type)));
     return this.#urls.at(-1);
+  }
+
+  /** A blob has the origin of the page. With this type, no browser opens it as a page. */
+  #showFile({ file, fileName }) {
+    const blob = new Blob([file]);
+    const words = element('span', 'words', element('b', '', element('bdi', '', fileName)), element('small', '', bytesText(file.length)));
+    const link = element('a', 'file', icon('paper'), words, icon('save', t('download')));
+    this.#fileName = fileName;
+    this.#content.append(Object.assign(link, { href: this.#urlOf(blob, 'application/octet-stream'), download: fileName }));
+    const type = PLAYABLE.get(/\.(\w+)$/.exec(fileName)?.[1].toLowerCase());
+    if (type === undefined) return;
+    const player = Object.assign(element(type.split('/')[0]), { controls: true, preload: 'none', src: this.#urlOf(blob, type) });
+    player.addEventListener('error', () => player.remove());
+    this.#content.prepend(player);
   }
 
   #imageElement({ file, type, name }) {
@@ -175,7 +216,7 @@ export class Message {
     const unreadable = element('p', 'odd', t('imageUnreadable'));
     if (size === null) return unreadable;
     if (size[0] * size[1] > PIXELS_MAX) return element('p', 'odd', t('imageHuge', ...size));
-    const [src, alt] = [this.#urlOf(file, type), name === null ? t('image') : t('imageFrom', shortName(name))];
+    const [src, alt] = [this.#urlOf(new Blob([file]), type), name === null ? t('image') : t('imageFrom', shortName(name))];
     const img = Object.assign(element('img'), { src, alt, decoding: 'async' });
     [img.width, img.height] = scaled(...size, PREVIEW);
     const open = button('picture', () => this.#actions.open({ src, alt, sender: name, type, at: this.at }), img);

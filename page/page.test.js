@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 
 import { imageType } from './chat.js';
-import { bare, scaled, sizeOf } from './images.js';
+import { bare, isPhoto, scaled, sizeOf } from './images.js';
 import { missingText } from './server.js';
 import {
   People, bytesText, dayOf, dayText, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
@@ -30,6 +30,13 @@ test('the size of an image', () => {
   for (const bytes of [[], [0xff, 0xd8, 0xff], [0xff, 0xd8, 0xff, 0xff, 0xff, 0xff], IMAGES.png.with(19, 0).with(18, 0), Buffer.from('RIFF....WEBPVP8?'.padEnd(40))]) {
     assert.equal(sizeOf(Uint8Array.from(bytes)), null);
   }
+});
+
+test('a photo is known by its first bytes, whatever its name says', () => {
+  const is = (text, type = '') => isPhoto(Buffer.from(text, 'latin1'), type);
+  for (const text of ['\xff\xd8\xff', '\0\0\0\x18ftypheic', '\0\0\0\x1cftypavif', 'II*\0', 'MM\0*', 'IIRO', '\xff\x0a', 'FUJIFILMCCD']) assert.ok(is(text), text);
+  for (const text of ['', '%PDF-1.7', '\0\0\0\x18ftypmp42', 'III. Chapter', 'PK\x03\x04']) assert.ok(!is(text), text);
+  assert.deepEqual([is('BM', 'image/bmp'), is('<svg', 'image/svg+xml')], [true, false]);
 });
 
 test('images are scaled down, never up', () => {

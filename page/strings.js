@@ -130,7 +130,7 @@ export const STRINGS = {
   // Writing
   message: ['Message', 'Nachricht'],
   send: ['Send', 'Senden'],
-  attach: ['Add images', 'Bilder hinzufügen'],
+  attach: ['Add photos or files', 'Fotos oder Dateien hinzufügen'],
   remove: ['Remove', 'Entfernen'],
   preparing: ['Preparing…', 'Wird vorbereitet…'],
   preparingMany: ['Preparing {0} of {1}…', '{0} von {1} wird vorbereitet…'],
@@ -138,7 +138,10 @@ export const STRINGS = {
   tooManyFiles: ['{0} files can be sent in one go. Send these first.', 'Es können {0} Dateien auf einmal gesendet werden. Sende zuerst diese.'],
   fileTooLarge: ['This file is too large: {0} is the most that can be sent.', 'Diese Datei ist zu groß: Es können höchstens {0} gesendet werden.'],
   imageDamaged: ['This image is damaged: the browser cannot read it.', 'Dieses Bild ist beschädigt: Der Browser kann es nicht lesen.'],
-  imageUnknown: ['Only images can be sent: PNG, JPEG, GIF and WebP.', 'Es können nur Bilder gesendet werden: PNG, JPEG, GIF und WebP.'],
+  fileUnreadable: ['The browser cannot read this file. Pack a folder into a ZIP file first.', 'Der Browser kann diese Datei nicht lesen. Packe einen Ordner zuerst in eine ZIP-Datei.'],
+  fileNotKept: ['Too large for the history: only who is here now gets it', 'Zu groß für den Verlauf: Nur wer jetzt da ist, bekommt sie'],
+  progress: ['{0} of {1}', '{0} von {1}'],
+  imageUnknown: ['This browser cannot remove the place from this kind of photo. Save it as JPEG first.', 'Dieser Browser kann den Ort aus dieser Art Foto nicht entfernen. Speichere es zuerst als JPEG.'],
   imageTooWide: ['This image has {0} million pixels, too many for this browser. Make it smaller first.', 'Dieses Bild hat {0} Millionen Pixel, zu viele für diesen Browser. Verkleinere es zuerst.'],
 
   // Sentences of mles.js and chat.js. translate() finds them by their English text.

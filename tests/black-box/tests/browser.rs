@@ -26,6 +26,7 @@ black_box::suite! {
     notifications,
     a_photo,
     a_screenshot,
+    files,
     a_key_that_is_asked_for,
     one_name_on_two_devices,
     an_invited_friend,

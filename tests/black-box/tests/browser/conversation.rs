@@ -46,10 +46,10 @@ pub(super) fn two_pages_talk(binary: &Binary) {
     );
     alice.run("document.querySelector('#large button').click()");
     alice.wait_for("!document.getElementById('large').open");
-    // A file that is none is refused.
-    let svg = "<svg xmlns='http://www.w3.org/2000/svg'/>";
-    bob.type_into("#file", &server.home().file("image.svg", svg));
-    bob.wait_for("document.getElementById('say-hint').textContent.includes('Only images')");
+    // A photo whose place the page can't remove is refused.
+    let photo = b"\0\0\0\x18ftypheicA SECRET PLACE";
+    bob.type_into("#file", &server.home().file("photo.bin", photo));
+    bob.wait_for("document.getElementById('say-hint').textContent.includes('remove the place')");
 
     // What others see of it, and what is seen of others.
     let mut terminal = server.join("terminal", "example");

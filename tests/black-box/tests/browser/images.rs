@@ -1,4 +1,4 @@
-//! Images that are sent from the page.
+//! Images and other files that are sent from the page.
 
 use black_box::{Binary, Message};
 
@@ -96,5 +96,57 @@ pub(super) fn a_screenshot(binary: &Binary) {
     let [drawn, sent] = [0, 1].map(|at| sizes[at].as_f64().unwrap());
     assert!(sent < drawn / 2.0, "{sizes}");
     tab.expect("document.body.dataset.isText", "true");
+    assert_clean(&tab, &[]);
+}
+
+/// Any file can be chosen, dropped or pasted. It is never opened as a page.
+pub(super) fn files(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    let mut terminal = server.join("terminal", "example");
+    terminal.expect([ALICE_JOINED]);
+    let svg = "<svg xmlns='http://www.w3.org/2000/svg'><script>alert(1)</script></svg>";
+    tab.type_into("#file", &server.home().file("plan.svg", svg));
+    tab.run(
+        "const give = (type, member, file) => document.getElementById('say').dispatchEvent(
+           Object.assign(new Event(type, { bubbles: true }), { [member]: { types: ['Files'], files: [file] } }));
+         give('drop', 'dataTransfer', new File(['tune'], '<b>song</b>.MP3'));
+         give('paste', 'clipboardData', new File([], 'empty'));
+         give('drop', 'dataTransfer', new File([new Uint8Array(17 * 2 ** 20)], 'film'))",
+    );
+    tab.wait_for(
+        "document.getElementById('say-hint').textContent.includes('16.0 MiB is the most')",
+    );
+    tab.wait_for("document.getElementById('preparing').textContent === ''");
+    tab.run(
+        "const { createObjectURL } = URL;
+         window.types = [];
+         URL.createObjectURL = (blob) => types.push(blob.type) && createObjectURL(blob)",
+    );
+    let has_progress = "document.getElementById('send').click(); return document.querySelectorAll('.own progress').length";
+    assert_eq!(tab.run(has_progress), 3);
+    let frames = [
+        format!("{svg}\0plan.svg\0alice\0file"),
+        "tune\0<b>song<_b>.MP3\0alice\0file".to_owned(),
+        "\0empty\0alice\0file".to_owned(),
+    ];
+    terminal.expect(frames.map(|frame| Message::binary(frame.into_bytes())));
+    tab.wait_for("document.querySelector('progress') === null");
+    terminal.send(Message::binary(
+        "<script>\0a\u{202e}fdp.html\0alice\0file".as_bytes(),
+    ));
+    tab.wait_for("document.querySelectorAll('.message').length === 4");
+    let shown = "[...document.querySelectorAll('.message')].map((it) => \
+        `${it.querySelector('.name').textContent} ${it.querySelector('a').download} ${it.querySelector('small').textContent}`)";
+    tab.expect(
+        shown,
+        [
+            "alice plan.svg 71 bytes",
+            "alice <b>song<_b>.MP3 4 bytes",
+            "alice empty 0 bytes",
+            "terminal a_fdp.html 8 bytes",
+        ],
+    );
+    let saved = "application/octet-stream";
+    tab.expect("types", [saved, saved, "audio/mpeg", saved, saved]);
     assert_clean(&tab, &[]);
 }

@@ -12,7 +12,7 @@ fn serves_the_page() {
          X-Content-Type-Options: nosniff\r\n\
          Referrer-Policy: no-referrer\r\n\
          Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; \
-         img-src 'self' blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
+         img-src 'self' blob:; media-src blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
          Cross-Origin-Opener-Policy: same-origin\r\n\
          Content-Type: text/html; charset=utf-8\r\n\

@@ -8,6 +8,12 @@ export function writeText(name: string, text: string): string;
 export function isSender(uid: string | undefined): boolean;
 /** Who said it, and what. The name is `uid` if that is a sender; otherwise one of `names` that the text begins with, or null. */
 export function readText(frame: string, names: Set<string>, uid?: string): { name: string | null; text: string };
+/** A reply to the entry `id`, its correction, or its taking back. `quote` is the entry in words, for a reply. */
+export interface Reference { kind: 'reply' | 'correction' | 'takeBack'; id: string; text?: string; quote?: string }
+/** The text for writeText(). */
+export function writeReference(reference: Reference): string;
+/** The reference in a text of readText(), or null. A correction or taking back counts only from the sender of the entry `id`. */
+export function readReference(text: string): Required<Reference> | null;
 /** The frame in which somebody sends an image file. */
 export function writeImage(name: string, file: Uint8Array): Uint8Array;
 /** Who sent an image: `uid` if that is a sender, otherwise the name in the frame. Null if the frame is not one. */

@@ -33,6 +33,31 @@ export function readText(frame, names, uid) {
   return name !== null && names.has(name) ? { name, text: frame.slice(at + 2) } : { name: null, text: frame };
 }
 
+const VERBS = { reply: 'replies to', correction: 'corrects', takeBack: 'takes back' };
+const REFERENCE = /(?:^| )\((replies to|corrects|takes back) ([0-9a-f]{12}\.\d{1,16})\)$/;
+const QUOTE_MAX = 80; // characters
+
+/** A text that refers to the entry `id`. `kind`: 'reply', 'correction' or 'takeBack'. `quote`: the entry in words, for a reply. */
+export function writeReference({ kind, id, text = '', quote = '' }) {
+  const letters = [...quote.slice(0, 4 * QUOTE_MAX).replace(/\s+/g, ' ')];
+  const line = kind === 'reply' ? `> ${letters.slice(0, QUOTE_MAX).join('')}${letters.length > QUOTE_MAX ? '…' : ''}\n` : '';
+  return `${line}${text}${text === '' ? '' : ' '}(${VERBS[kind]} ${id})`;
+}
+
+/**
+ * The reference in a text of readText(): { kind, id, text, quote }, or null. A correction or taking back counts only if it has
+ * the same sender as the entry `id`, which the caller has to check.
+ */
+export function readReference(whole) {
+  const [end, verb, id] = REFERENCE.exec(whole.slice(-64)) ?? [];
+  const kind = Object.keys(VERBS).find((key) => VERBS[key] === verb);
+  if (kind === undefined) return null;
+  const rest = whole.slice(0, -end.length);
+  const [line = '', quote = ''] = (kind === 'reply' && /^> ([^\n]*)\n/.exec(rest)) || [];
+  const text = rest.slice(line.length);
+  return (text === '') === (kind === 'takeBack') ? { kind, id, text, quote } : null;
+}
+
 /** A file, followed by texts with a zero byte before each. */
 function withTrailer(file, ...texts) {
   const trailer = new TextEncoder().encode(`\0${texts.join('\0')}`);

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 
-import { imageType, nameFault, readFile, readImage, readText, writeFile, writeImage, writeText } from './chat.js';
+import {
+  imageType, nameFault, readFile, readImage, readReference, readText, writeFile, writeImage, writeReference, writeText,
+} from './chat.js';
 
 const cases = JSON.parse(readFileSync(new URL('../spec/vectors/chat.json', import.meta.url)));
 
@@ -33,6 +35,22 @@ test('with entries the sender is the uid, except over a bridge', () => {
   const file = Uint8Array.from(Buffer.from('GIF89a;'));
   for (const [uid, name] of [['mallory', 'mallory'], ['wss://a:443', 'alice']]) {
     assert.deepEqual(readImage(writeImage('alice', file), uid), { name, type: 'image/gif', file });
+  }
+});
+
+test('replies, corrections and taking back are readable text', () => {
+  const id = '4f1c09ab77e2.813';
+  for (const [whole, kind, text, quote = ''] of [
+    [`> bob: Is it open?\nYes.\n> Really. (replies to ${id})`, 'reply', 'Yes.\n> Really.', 'bob: Is it open?'],
+    [`> At five (corrects ${id}) (corrects ${id})`, 'correction', `> At five (corrects ${id})`],
+    [`(takes back ${id})`, 'takeBack', ''],
+  ]) {
+    assert.equal(writeReference({ kind, id, text, quote }), whole);
+    assert.deepEqual(readReference(whole), { kind, id, text, quote });
+  }
+  assert.equal(readReference(writeReference({ kind: 'reply', id, text: 'a', quote: `b\n${'🦊'.repeat(500)}` })).quote, `b ${'🦊'.repeat(78)}…`);
+  for (const text of ['', `(corrects ${id})`, `a (takes back ${id})`, `a(corrects ${id})`, `a (corrects ${id}) `, `a (corrects ${id})\n`, 'a (corrects 1.2)']) {
+    assert.equal(readReference(text), null, text);
   }
 });
 

@@ -9,8 +9,11 @@ import { $, element, isTouch, isWebKit, setText, showStrings } from './dom.js';
 import { on } from './events.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
+import './keyboard.js';
 import { byLatest, focusList, showList } from './list.js';
+import './menu.js';
 import { closeNotifications, isAway } from './notifications.js';
+import './search.js';
 import { server } from './server.js';
 import { hashOf, parseHash, shortName } from './text.js';
 
@@ -141,7 +144,7 @@ function followStorage() {
       channel.bell = record.bell;
       channel.log.readBefore = record.readUntil ?? null;
       if (record.readUntil >= channel.latestAt) channel.log.unread = 0;
-      if (channel !== visible) channel.draft = record.draft ?? '';
+      if (channel !== visible) Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });
     }
   }
   for (const channel of restore()) channel.connect(false);
@@ -193,6 +196,13 @@ addEventListener('click', (event) => { // links to channels of this server stay 
   if (!link || !isHere(link) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   follow(link.hash);
+});
+addEventListener('keydown', (event) => {
+  if (event.key !== 'k' || !(event.ctrlKey || event.metaKey) || channels.size === 0) return;
+  event.preventDefault();
+  openList();
+  $('search').focus();
+  $('search').select();
 });
 addEventListener('hashchange', () => route());
 NARROW.addEventListener('change', () => show(current, isListOpen));

@@ -4,7 +4,7 @@
 
 import { HERE, PATH } from './address.js';
 import { Attachments } from './attachments.js';
-import { readText } from './chat.js';
+import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { load } from './device.js';
 import { emit } from './events.js';
@@ -52,6 +52,7 @@ export class Channel {
   bell = load('localStorage', 'mles.notify') === true || undefined; // earlier pages had one bell; undefined if it never rang
   shownAt = 0; // Unix time in ms
   draft = '';
+  context = null; // what the draft replies to or corrects: { kind, id, name, summary, draft: the one before }
   attachments = new Attachments();
   people = new People();
   log = new Log({
@@ -60,6 +61,7 @@ export class Channel {
       emit('write', this);
     },
     open: (image) => emit('image', this, image),
+    menu: (message) => emit('menu', this, message),
     changed: () => emit('change', this),
   });
 
@@ -77,6 +79,7 @@ export class Channel {
     const channel = new Channel(record.channel);
     const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
     Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
+    channel.context = typeof record.context?.summary === 'string' ? record.context : null;
     channel.#latestAt = Number(record.latestAt) || 0;
     try {
       channel.#begin(record, true);
@@ -96,17 +99,17 @@ export class Channel {
   /** The record for sessionStorage. */
   get session() {
     const texts = (messages) => messages.map(({ data }) => data).filter((data) => typeof data === 'string');
-    const { client: { name, channel, key, unsent, unsure }, invitation, needsKey, draft } = this;
+    const { client: { name, channel, key, unsent, unsure }, invitation, needsKey, draft, context } = this;
     const read = this.hasHistory ? this.log.save() : this.#read;
-    return { name, channel, key, invitation, needsKey, read, draft, unsent: texts(unsent), unsure: texts(unsure) };
+    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure) };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
   keep(members = {}) {
     if (!this.isKept || this.state.status === 'elsewhere') return;
-    const { needsKey, bell, latestAt, shownAt, draft, log: { readUntil } } = this;
+    const { needsKey, bell, latestAt, shownAt, draft, context, log: { readUntil } } = this;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, this.client.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, ...members });
+    saved.keep(this.name, this.client.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...members });
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */
@@ -250,7 +253,7 @@ export class Channel {
     const { name, unsent } = this.client;
     const frames = unsent.map(({ data }) => data);
     const texts = frames.filter((frame) => typeof frame === 'string').map((frame) => readText(frame, null, name).text);
-    this.draft = [...texts, this.draft].filter((text) => text !== '').join('\n');
+    this.draft = [...texts.map((text) => readReference(text)?.text ?? text), this.draft].filter((text) => text !== '').join('\n');
     for (const frame of frames) if (typeof frame !== 'string') this.attachments.addFrame(frame);
   }
 

@@ -3,14 +3,16 @@
 // The field for a message. It edits the draft of the shown channel.
 
 import { saveSoon } from './channel.js';
-import { writeText } from './chat.js';
+import { readReference, writeReference, writeText } from './chat.js';
 import { $, isTouch, isWebKit, onSubmit } from './dom.js';
 import { on } from './events.js';
+import { quoteParts } from './message.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
 
 const TEXT_MAX = 1024 * 1024; // bytes of a text that is sent
 const ROWS_MAX = 12;
+const SUMMARY_MAX = 200; // characters kept of the message that the draft refers to
 
 const say = $('say');
 const lastTexts = new WeakMap(); // Channel -> the last text that was sent there
@@ -29,7 +31,10 @@ function grow() {
 }
 
 function showDraft() {
-  say.value = channel.draft;
+  const { draft, context } = channel;
+  $('context').hidden = context === null;
+  $('context-quote').replaceChildren(...(context === null ? [] : quoteParts(context.kind === 'reply' ? context.name : t('correct'), context.summary)));
+  say.value = draft;
   grow();
   saveSoon();
 }
@@ -41,6 +46,36 @@ export function edit(shown) {
   $('strip').replaceChildren(...channel.attachments.elements);
   hint('');
   showDraft();
+}
+
+/** Ends a reply or a correction. After a correction, the draft from before it is back. */
+function endContext(of) {
+  if (of.context?.kind === 'correction') of.draft = of.context.draft;
+  of.context = null;
+}
+
+/** Makes the draft a 'reply' to a Message, or its 'correction'. */
+export function referTo(kind, { id, firstId, name, summary }) {
+  endContext(channel);
+  channel.context = { kind, id, name, summary: summary.slice(0, SUMMARY_MAX) };
+  if (kind === 'correction') {
+    Object.assign(channel.context, { id: firstId, draft: channel.draft });
+    channel.draft = summary;
+  }
+  showDraft();
+  say.focus();
+}
+
+function cancel() {
+  endContext(channel);
+  showDraft();
+  goOnWriting();
+}
+
+/** The text as it is sent. An ordinary one never passes for a reference (spec/chat.md). */
+function withContext(text, context) {
+  if (context === null) return readReference(text) === null ? text : `${text} `;
+  return writeReference({ ...context, text, quote: context.name === null ? context.summary : writeText(context.name, context.summary) });
 }
 
 /** On a touch screen, the keyboard would cover what is being read. */
@@ -66,7 +101,7 @@ async function send(to) {
   const { name, maxBytes } = to.client;
   const text = to.draft.trimEnd();
   if (text === '' && attachments.isEmpty) return;
-  const frame = writeText(name, text);
+  const frame = writeText(name, withContext(text, to.context));
   const most = Math.min(TEXT_MAX, maxBytes);
   if (new TextEncoder().encode(frame).length > most) return hint(t('textTooLong', bytesText(most)));
   for (const attached of attachments.empty(name)) to.send(attached);
@@ -75,6 +110,7 @@ async function send(to) {
     lastTexts.set(to, text);
   }
   to.draft = '';
+  endContext(to);
   hint('');
   if (to === channel) showDraft();
 }
@@ -117,6 +153,7 @@ say.addEventListener('keydown', (event) => {
     event.preventDefault();
     channel.log.root.scrollBy(0, pages * channel.log.root.clientHeight * 0.9);
   }
+  if (event.key === 'Escape' && !event.isComposing && channel.context !== null) cancel();
   if (event.key === 'ArrowUp' && say.value === '') {
     event.preventDefault(); // the cursor stays at the end
     channel.draft = lastTexts.get(channel) ?? '';
@@ -143,6 +180,7 @@ for (const name of ['dragover', 'drop']) {
   });
 }
 $('send').addEventListener('mousedown', (event) => event.preventDefault()); // else the keyboard on the screen goes
+$('cancel').addEventListener('click', cancel);
 $('attach').addEventListener('click', () => $('file').click());
 $('file').addEventListener('change', () => {
   attach($('file').files);

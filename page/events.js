@@ -4,7 +4,7 @@
 //
 // status    its connection has changed            change    its messages, draft or bell have
 // message   a new Message has come                image     the user opens an image
-// sent      the user has sent a message
+// sent      the user has sent a message           menu      the user asks what can be done with a Message
 // open      the user wants to see it              leave     the user leaves it
 // write     the user goes on writing              link      the user follows a fragment; the Channel is null
 

@@ -16,6 +16,8 @@ const NAMES_MAX = 20; // in one line about who joined
 const END = 40; // px from the end that count as being there
 const ANCHORS = CSS.supports('overflow-anchor', 'auto'); // what is read stays in place when something above it changes
 
+const isAtEnd = (root) => root.scrollHeight - root.scrollTop - root.clientHeight < END;
+
 /** `actions`: those of a Message, and changed() when the messages, their counts or `following` have. */
 export class Log {
   root = Object.assign(element('div', 'following'), { id: 'log', tabIndex: 0 }); // in the document only while it is shown
@@ -45,11 +47,11 @@ export class Log {
 
   constructor(actions) {
     const { root } = this;
-    this.#actions = actions;
+    this.#actions = { ...actions, goTo: (message) => this.goTo(message) };
     root.setAttribute('role', 'log');
     root.setAttribute('aria-label', t('conversation'));
     root.addEventListener('scroll', () => {
-      const atEnd = root.scrollHeight - root.scrollTop - root.clientHeight < END;
+      const atEnd = isAtEnd(root);
       if (atEnd !== this.following && (atEnd || root.scrollTop < this.#top)) this.follow(atEnd); // new entries do not count as scrolling up
       this.#top = root.scrollTop;
     });
@@ -64,6 +66,10 @@ export class Log {
 
   get isEmpty() {
     return this.root.querySelector('.message') === null;
+  }
+
+  get messages() {
+    return [...this.root.children].map(messageOf).filter(Boolean);
   }
 
   /** The last Message, or undefined. */
@@ -196,11 +202,12 @@ export class Log {
   }
 
   /** Takes the event of a message of somebody else, or of an own one of the history. Returns { message, isNew }. */
-  message({ data, when, uid, time }) {
+  message({ data, when, uid, time, id }) {
     const known = when === 'history' ? this.#read.take(fingerprint(data)) : null;
     const past = when !== 'live';
-    const message = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid });
+    const message = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid, id });
     const entry = message.element;
+    if (this.#amend(message)) return { message, isNew: false };
     const isRead = known === null ? past && this.readBefore !== null && time <= this.readBefore : !known.unread;
     const isNew = !message.isOwn && !isRead && (when !== 'history' || this.#resumed);
     if (isRead) { // what came before it is older
@@ -227,10 +234,11 @@ export class Log {
 
   /** A message that is being sent. */
   sending(message, at = Date.now()) {
-    const entry = this.#newMessage(message.data, at, { outgoing: message }).element;
+    const { element: entry, isAmendment } = this.#newMessage(message.data, at, { outgoing: message });
     this.#own.set(message, entry);
     this.#append(entry);
     this.#liveEntry ??= entry;
+    if (isAmendment) return; // the reader stays at the message that it changes
     this.#lineDue = false;
     this.follow(true);
     this.toEnd();
@@ -260,10 +268,17 @@ export class Log {
     const entry = this.#own.get(message);
     if (entry?.parentNode !== this.root) return;
     messageOf(entry).showSending();
-    if (message.time === undefined) return;
-    messageOf(entry).setTime(message.time, this.days.time(message.time));
-    this.#headDay(entry, message.time);
+    if (this.#amend(messageOf(entry))) { // it stood at the end while it was under way
+      const next = entry.nextElementSibling;
+      if (this.#liveEntry === entry) this.#liveEntry = next;
+      this.#remove(entry);
+      this.#regroup(next);
+    } else if (message.time !== undefined) {
+      messageOf(entry).setTime(message.time, this.days.time(message.time));
+      this.#headDay(entry, message.time);
+    }
     if (this.following) this.toEnd();
+    this.#actions.changed();
   }
 
   /** Somebody joined: told once until they write. Programs come and go, and are seen when they write. */
@@ -300,7 +315,25 @@ export class Log {
   #newMessage(frame, at, about) {
     const message = new Message(frame, { client: this.#client, actions: this.#actions, ...about });
     if (at !== null) message.setTime(at, this.days.time(at));
+    if (message.reference?.kind === 'reply') message.showQuote(this.messages.find(({ id }) => id === message.reference.id));
     return message;
+  }
+
+  /** Applies a correction or a taking back to its message. Returns whether it did; if not, it is a message itself. */
+  #amend(amendment) {
+    if (!amendment.isAmendment) return false;
+    const { sender, reference: { id } } = amendment;
+    const others = this.messages.filter((other) => other !== amendment);
+    const standsIn = (other) => other.firstId === id && other.sender === sender && (other.outgoing?.accepted ?? true);
+    const target = others.find((other) => other.id === id) ?? others.find(standsIn);
+    if (target === undefined) return false;
+    if (!target.amend(amendment)) {
+      amendment.showWhole();
+      return false;
+    }
+    for (const other of others) if (other.reference?.kind === 'reply' && other.reference.id === target.id) other.showQuote(target);
+    if (this.following) this.toEnd();
+    return true;
   }
 
   #headDay(entry, at) {
@@ -374,6 +407,17 @@ export class Log {
   }
 
   // Scrolling
+
+  /** Scrolls to a message, which gets the focus and a ring. */
+  goTo({ element: entry }) {
+    if (!entry.isConnected) return;
+    const { root } = this;
+    root.scrollTop = entry.offsetTop - Math.max(0, root.clientHeight - entry.offsetHeight) / 2;
+    this.#top = root.scrollTop;
+    this.follow(isAtEnd(root));
+    entry.classList.add('found');
+    entry.focus({ preventScroll: true });
+  }
 
   toEnd() {
     this.root.scrollTop = this.root.scrollHeight;

@@ -2,8 +2,8 @@
 //
 // One message of a conversation, and its element.
 
-import { isSender, readFile, readImage, readText } from './chat.js';
-import { button, element, face, hueOf, icon, label, nameElement } from './dom.js';
+import { isSender, readFile, readImage, readReference, readText } from './chat.js';
+import { button, element, face, hueOf, icon, isTouch, label, nameElement } from './dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from './images.js';
 import { fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
@@ -12,6 +12,7 @@ import { bytesText, isEmoji, shortName, splitParts } from './text.js';
 const TEXT_MAX = 1024 * 1024; // characters shown of one message
 const LONG = 5000; // characters of a text that scrolls by itself
 const PREVIEW = 384; // pixels of an image
+const QUOTE_MAX = 200; // characters
 const PROGRESS_MS = 250;
 /** What the browser may play, by the end of the file's name. A player runs no scripts, whatever the file has in it. */
 const PLAYABLE = new Map(Object.entries({
@@ -22,6 +23,11 @@ const messages = new WeakMap();
 
 /** The Message of an element of the conversation, or undefined. */
 export const messageOf = (entry) => messages.get(entry);
+
+/** The content of an element with the class `quote`. `name` may be null. */
+export const quoteParts = (name, text) => [
+  ...(name === null ? [] : [element('b', '', nameElement(name))]), element('bdi', '', text.slice(0, QUOTE_MAX)),
+];
 
 function textElement(text) {
   const cut = text.length - TEXT_MAX;
@@ -50,6 +56,8 @@ export class Message {
   name = null; // of the sender
   text = null; // null for a binary message
   at = null; // Unix time in ms
+  reference = null; // of readReference()
+  isTakenBack = false;
   key; // fingerprint of the frame
   bytes;
   outgoing; // what Client.send() has returned, or null
@@ -57,6 +65,8 @@ export class Message {
   #client;
   #actions;
   #uid;
+  #id;
+  #whole = null; // the text with its reference
   #frame = null; // a text whose sender is not known yet
   #urls = []; // of blobs
   #fileName = null;
@@ -65,13 +75,23 @@ export class Message {
   #content = element('div', 'content');
   #footer = element('footer');
 
-  /** `uid` is undefined without entries. `actions`: resend(outgoing), and open(image) with { src, alt, sender, type, at }. */
-  constructor(frame, { client, actions, uid, past = false, outgoing = null }) {
-    [this.#client, this.#actions, this.#uid] = [client, actions, uid];
+  /**
+   * `uid` and `id` are undefined without entries. `actions`: resend(outgoing), menu(message), goTo(message), and open(image)
+   * with { src, alt, sender, type, at }.
+   */
+  constructor(frame, { client, actions, uid, id, past = false, outgoing = null }) {
+    [this.#client, this.#actions, this.#uid, this.#id] = [client, actions, uid, id];
     Object.assign(this, { key: fingerprint(frame), bytes: frame.length, outgoing });
     messages.set(this.element, this);
     const body = element('div', 'body', this.#content, this.#footer);
-    this.element.append(element('span'), element('div', 'bubble', this.#label, body)); // the first one becomes the face
+    const bubble = element('div', 'bubble', this.#label, body);
+    const more = label(button('do round plain', () => actions.menu(this), icon('dots')), t('actions'));
+    more.setAttribute('aria-live', 'off');
+    more.tabIndex = this.element.tabIndex = -1; // arrow keys lead here
+    bubble.addEventListener('click', ({ target }) => {
+      if (isTouch() && target.closest('a, button, audio, video') === null && getSelection().isCollapsed) actions.menu(this);
+    });
+    this.element.append(element('span'), bubble, more); // the first one becomes the face
     this.element.classList.toggle('past', past);
     if (typeof frame === 'string') this.#readText(frame);
     else this.#readBinary(frame);
@@ -87,6 +107,26 @@ export class Message {
 
   get isOwn() {
     return this.element.matches('.own');
+  }
+
+  /** The id of its entry, or undefined. */
+  get id() {
+    return this.outgoing?.id ?? this.#id;
+  }
+
+  /** The same, unless it stands in for a message that it corrects. */
+  get firstId() {
+    return this.isAmendment ? this.reference.id : this.id;
+  }
+
+  /** The sender that the server vouches for, or null. */
+  get sender() {
+    return this.outgoing !== null ? this.name : isSender(this.#uid) ? this.#uid : null;
+  }
+
+  /** Whether it corrects a message, or takes one back. */
+  get isAmendment() {
+    return this.reference !== null && this.reference.kind !== 'reply';
   }
 
   /** The text, or words for what is none. */
@@ -108,7 +148,30 @@ export class Message {
   setTime(at, time) {
     this.at = at;
     this.#footer.querySelector('time')?.remove();
-    this.#footer.prepend(time);
+    this.#footer.insertBefore(time, this.#footer.querySelector('.tick'));
+  }
+
+  /** Takes an amendment. Returns false, and changes nothing, if that does not count (spec/chat.md). */
+  amend({ sender, reference: { kind, text } }) {
+    if (sender !== this.sender || (kind === 'correction' && this.text === null)) return false;
+    if (!this.isTakenBack) this.#showAmended(kind, text);
+    return true;
+  }
+
+  /** Shows an amendment that does not count as an ordinary text. */
+  showWhole() {
+    Object.assign(this, { text: this.#whole, reference: null, isTakenBack: false });
+    this.element.classList.remove('taken-back');
+    this.#footer.querySelector('.corrected')?.remove();
+    this.#showText();
+  }
+
+  /** Shows what a reply refers to: that Message, or without one, what the reply quotes. */
+  showQuote(quoted) {
+    this.element.querySelector('.quote')?.remove();
+    if (this.isTakenBack || (quoted === undefined && this.reference.quote === '')) return;
+    const content = quoted === undefined ? quoteParts(null, this.reference.quote) : quoteParts(quoted.name, quoted.summary);
+    this.#label.after(Object.assign(button('quote', () => this.#actions.goTo(quoted), ...content), { disabled: quoted === undefined }));
   }
 
   /** Looks again for the sender of a text, after a name was announced. Returns whether it is that one. */
@@ -140,9 +203,26 @@ export class Message {
   }
 
   #readText(frame) {
-    Object.assign(this, readText(frame, this.#client.names, this.#uid));
+    Object.assign(this, readText(frame, this.#client.names, this.outgoing === null ? this.#uid : this.#client.name));
     this.#frame = this.name === null ? frame : null;
+    this.#whole = this.text;
+    this.reference = this.sender === null ? null : readReference(this.text);
+    if (this.isAmendment) return this.#showAmended(this.reference.kind, this.reference.text);
+    this.text = this.reference?.text ?? this.text;
     this.#showText();
+  }
+
+  #showAmended(kind, text) {
+    this.isTakenBack = kind === 'takeBack';
+    this.text = this.isTakenBack ? t('takenBack') : text;
+    this.#showText();
+    this.#footer.querySelector('.corrected')?.remove();
+    if (!this.isTakenBack) return this.#footer.prepend(element('span', 'corrected', t('corrected')));
+    this.release();
+    this.element.querySelector('.quote')?.remove();
+    this.element.classList.remove('media');
+    this.element.classList.add('taken-back');
+    this.#content.firstChild.classList.add('odd');
   }
 
   #showText() {

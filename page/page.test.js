@@ -7,7 +7,7 @@ import { imageType } from './chat.js';
 import { bare, isPhoto, scaled, sizeOf } from './images.js';
 import { missingText } from './server.js';
 import {
-  People, bytesText, dayOf, dayText, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
+  People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
 } from './text.js';
 
 /** The beginnings of images of 300 × 200 pixels. */
@@ -89,6 +89,13 @@ test('web addresses in a text', () => {
 test('code in a text', () => {
   assert.deepEqual(splitParts('run `a <b>` and\n```\nx `y`\nhttps://z\n```'), ['run ', { code: 'a <b>', isBlock: false }, ' and\n', { code: 'x `y`\nhttps://z', isBlock: true }]);
   for (const text of ['a ` b', 'a `b\nc` d', '``', '```']) assert.deepEqual(splitParts(text), [text]);
+});
+
+test('search finds all words, whatever their capitals and accents, and takes none for a pattern', () => {
+  assert.equal(finderOf(' '), null);
+  assert.deepEqual(finderOf('SCHLUSSEL zoe')('Der Schlüssel liegt da', 'Zoë'), ['Der ', 'Schlüssel', ' liegt da']);
+  assert.deepEqual(finderOf('pot')('The key to the house is under the third flower pot', ''), ['…under the third flower ', 'pot', '']);
+  assert.deepEqual([finderOf('a.c')('abc', ''), finderOf('key door')('key', ''), finderOf('(🦊')('(🦊', '')], [null, null, ['', '(🦊', '']]);
 });
 
 test('emoji alone', () => {

@@ -78,6 +78,7 @@ test('every push shows a notification', async () => {
   const shown = (members) => tell('push', { data: { json: () => ({ channel: 'garden', uid: 'bob', count: 1, ...members }) } });
   assert.deepEqual(await shown({ text: 'bob: <b>hi</b>', count: 3 }), ['garden (3)', 'bob: <b>hi</b>', 'garden']);
   assert.deepEqual(await shown({ text: 'alice: hi' }), ['garden', 'bob: alice: hi', 'garden']);
+  assert.equal((await shown({ text: 'bob: > alice: Now?\nYes (replies to 4f1c09ab77e2.8)' }))[1], 'bob: Yes');
   assert.deepEqual(await shown({}), ['garden', 'bob: News', 'garden']);
   for (const data of [null, { json: () => null }, { json: () => JSON.parse('{') }]) assert.deepEqual(await tell('push', { data }), ['Mles', 'News', 'Mles']);
 });

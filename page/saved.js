@@ -3,9 +3,9 @@
 // What the browser keeps of the channels. Needs no document.
 //
 // localStorage has a record for each channel, for all tabs and the next day:
-//   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft }
+//   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft, context }
 // sessionStorage has one for this tab, which wins after a reload:
-//   { channel, name, key, needsKey, invitation, read, draft, unsent, unsure }
+//   { channel, name, key, needsKey, invitation, read, draft, context, unsent, unsure }
 
 import { loadList, mergeOld, store } from './device.js';
 
@@ -45,8 +45,8 @@ export class Saved {
   /** Changes members of a record in localStorage. A new record gets `name`. */
   keep(channel, name, members) {
     const records = new Map(this.lasting.map((record) => [record.channel, record]));
-    const draft = members.draft?.length <= DRAFT_MAX ? members.draft : '';
-    records.set(channel, { channel, name, ...records.get(channel), ...members, draft });
+    const written = JSON.stringify([members.draft, members.context]).length <= DRAFT_MAX ? {} : { draft: '', context: null };
+    records.set(channel, { channel, name, ...records.get(channel), ...members, ...written });
     store('localStorage', this.item, [...records.values()]);
   }
 
@@ -58,7 +58,7 @@ export class Saved {
   /** Replaces the records of this tab. Returns false if their texts do not fit. */
   keepSession(records) {
     if (store('sessionStorage', this.#session, records.length === 0 ? null : records)) return true;
-    store('sessionStorage', this.#session, records.map(({ draft, unsent, unsure, read, ...rest }) => rest));
+    store('sessionStorage', this.#session, records.map(({ draft, context, unsent, unsure, read, ...rest }) => rest));
     return false;
   }
 }

@@ -127,6 +127,21 @@ export const STRINGS = {
   large: ['Larger than this server takes ({0})', 'Zu groß für diesen Server ({0})'],
   sendAgain: ['Send again', 'Erneut senden'],
 
+  // Search, and the menu of a message
+  search: ['Search', 'Suchen'],
+  found: ['Found in what this page has: {0}', 'Gefunden in dem, was diese Seite hat: {0}'],
+  foundMany: ['Found: {0}. These are the latest {1}.', 'Gefunden: {0}. Dies sind die neuesten {1}.'],
+  actions: ['Reply, and more', 'Antworten und mehr'],
+  reply: ['Reply', 'Antworten'],
+  copy: ['Copy text', 'Text kopieren'],
+  copied: ['Copied.', 'Kopiert.'],
+  correct: ['Correct', 'Korrigieren'],
+  corrected: ['corrected', 'korrigiert'],
+  takeBack: ['Take back', 'Zurücknehmen'],
+  takenBack: ['Taken back', 'Zurückgenommen'],
+  takeBackLimit: ['The server and older programs still have the message.', 'Der Server und ältere Programme haben die Nachricht weiterhin.'],
+  cancel: ['Cancel', 'Abbrechen'],
+
   // Writing
   message: ['Message', 'Nachricht'],
   send: ['Send', 'Senden'],

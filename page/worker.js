@@ -17,9 +17,10 @@ function read(data) {
 /** Without the characters that change the direction of the text around it. */
 const plain = (name) => String(name).replace(/[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
 
-/** What the sender has written, without the name before it (spec/chat.md). */
+/** What the sender has written, without the name before it, a quotation, and the id that it refers to (spec/chat.md). */
 function wordsOf(uid, text) {
-  return text.startsWith(`${uid}: `) ? text.slice(uid.length + 2) : text;
+  const words = text.startsWith(`${uid}: `) ? text.slice(uid.length + 2) : text;
+  return words.replace(/^> .*\n/, '').replace(/ ?\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)$/, '');
 }
 
 /** Every push shows a notification: Safari withdraws the permission otherwise. */

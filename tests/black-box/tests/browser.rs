@@ -10,11 +10,12 @@ mod outages;
 mod phone;
 mod proxy;
 mod reading;
+mod replies;
 mod user;
 
 use self::{
     channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, phone::*,
-    reading::*,
+    reading::*, replies::*,
 };
 
 black_box::suite! {
@@ -52,4 +53,7 @@ black_box::suite! {
     a_key_for_all_channels,
     another_window,
     a_phone_that_sleeps,
+    replies_and_corrections,
+    with_the_keyboard_alone,
+    small_german_and_from_the_right,
 }

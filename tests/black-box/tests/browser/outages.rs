@@ -86,9 +86,9 @@ pub(super) fn a_server_without_entries(binary: &Binary) {
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");
     let server = server.successor().start();
     // The history is gone, so nobody can tell: it is not sent by itself.
-    tab.wait_for("document.querySelector('[data-sending=doubt] button') !== null");
+    tab.wait_for("document.querySelector('[data-sending=doubt] .sending button') !== null");
     let mut bob = server.join("bob", "example");
-    tab.run("document.querySelector('[data-sending=doubt] button').click()");
+    tab.run("document.querySelector('[data-sending=doubt] .sending button').click()");
     bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
     tab.expect("document.querySelectorAll('.own').length", 1);
     assert_clean(&tab, &[CONNECTION_REFUSED]);

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// What the user can do with a message: reply, copy, correct, take back.
+
+import { writeReference, writeText } from './chat.js';
+import { referTo } from './composer.js';
+import { $, toast } from './dom.js';
+import { on } from './events.js';
+import { copy } from './header.js';
+import { quoteParts } from './message.js';
+import { t } from './strings.js';
+
+const MARGIN = 8; // px between the menu and the edge of the window
+
+const menu = $('menu');
+let [channel, message] = [null, null];
+
+const ACTIONS = {
+  reply: () => referTo('reply', message),
+  copy: () => copy(message.summary, t('copied')),
+  correct: () => referTo('correction', message),
+  'take-back': () => {
+    channel.send(writeText(channel.client.name, writeReference({ kind: 'takeBack', id: message.firstId })));
+    toast(t('takeBackLimit'));
+  },
+};
+
+on('menu', (...chosen) => {
+  [channel, message] = chosen;
+  if (message.isTakenBack) return;
+  const canRefer = message.id !== undefined && channel.client.rights !== 'read';
+  $('reply').hidden = !canRefer;
+  $('copy').hidden = message.text === null;
+  $('correct').hidden = !canRefer || !message.isOwn || message.text === null;
+  $('take-back').hidden = !canRefer || !message.isOwn;
+  if (!canRefer && message.text === null) return;
+  $('menu-quote').replaceChildren(...quoteParts(message.name, message.summary));
+  menu.showModal();
+  const { left, bottom } = message.element.querySelector('.do').getBoundingClientRect();
+  const within = (place, room) => `${Math.max(MARGIN, Math.min(place, room - MARGIN))}px`;
+  menu.style.setProperty('--left', within(left, innerWidth - menu.offsetWidth));
+  menu.style.setProperty('--top', within(bottom, innerHeight - menu.offsetHeight));
+});
+
+for (const [id, run] of Object.entries(ACTIONS)) {
+  $(id).addEventListener('click', () => {
+    menu.close();
+    run();
+  });
+}

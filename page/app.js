@@ -206,7 +206,7 @@ addEventListener('keydown', (event) => {
 });
 addEventListener('hashchange', () => route());
 NARROW.addEventListener('change', () => show(current, isListOpen));
-addEventListener('storage', ({ key }) => key === saved.item && followStorage());
+addEventListener('storage', ({ key }) => key?.startsWith(saved.prefix) && followStorage());
 addEventListener('focus', seen);
 document.addEventListener('visibilitychange', () => {
   if (document.hidden) save(); // a phone may drop the page without another event

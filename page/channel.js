@@ -109,7 +109,7 @@ export class Channel {
     if (!this.isKept || this.state.status === 'elsewhere') return;
     const { needsKey, bell, latestAt, shownAt, draft, context, log: { readUntil } } = this;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, this.client.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...members });
+    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...members });
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */

@@ -30,3 +30,12 @@ export function mergeOld(storage, key) {
   const old = loadList(storage, `${key}/mles`);
   if (old.length > 0 && store(storage, key, [...old, ...loadList(storage, key)])) store(storage, `${key}/mles`, null);
 }
+
+/** The names of all items. */
+export function keysOf(storage) {
+  try {
+    return Array.from(window[storage], (_, at) => window[storage].key(at));
+  } catch {
+    return [];
+  }
+}

@@ -8,7 +8,13 @@ import { Saved } from './saved.js';
 
 function storage() {
   const items = new Map();
-  return { getItem: (key) => items.get(key) ?? null, setItem: (key, value) => items.set(key, value), removeItem: (key) => items.delete(key) };
+  return {
+    getItem: (key) => items.get(key) ?? null,
+    setItem: (key, value) => items.set(key, value),
+    removeItem: (key) => items.delete(key),
+    key: (at) => [...items.keys()][at],
+    get length() { return items.size; },
+  };
 }
 
 const reload = () => new Invitations('');
@@ -84,15 +90,16 @@ test('only a key that has joined opens its channel without a person', () => {
 
 test('the record of a tab wins over that of the browser, and rubbish is left out', () => {
   const [invitations, saved] = [newBrowser(), new Saved('')];
-  window.localStorage.setItem('mles.channels', '[null, 7, {"channel": 1}, {"channel": "nameless"}]');
-  saved.keep('garden', 'alice', { bell: true, draft: 'x'.repeat(10_001) });
-  saved.keep('garden', 'alice-2', { shownAt: 1 });
+  for (const text of ['null', '7', '{', '{"channel": 1}']) window.localStorage.setItem(`mles.channel#${text}`, text);
+  saved.keep('left', { bell: true });
+  saved.keep('garden', { name: 'alice', bell: true, draft: 'x'.repeat(10_001) });
+  saved.keep('garden', { shownAt: 1 });
   saved.keepSession([{ channel: 'garden', name: 'bob', key: 'k' }]);
   const summary = () => saved.load(invitations).map(({ channel, name, key, bell, draft }) => [channel, name, key, bell, draft]);
   assert.deepEqual(summary(), [['garden', 'bob', 'k', true, '']]);
   newTab();
   assert.deepEqual(summary(), [['garden', 'alice', '', true, '']]);
-  for (let n = 0; n < 200; n += 1) saved.keep(`${n}`, 'alice', {});
+  for (let n = 0; n < 200; n += 1) saved.keep(`${n}`, { name: 'alice' });
   assert.equal(summary().length, 100);
 });
 

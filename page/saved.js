@@ -2,12 +2,12 @@
 //
 // What the browser keeps of the channels. Needs no document.
 //
-// localStorage has a record for each channel, for all tabs and the next day:
+// localStorage has an item for each channel, so that windows do not overwrite each other's channels:
 //   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft, context }
-// sessionStorage has one for this tab, which wins after a reload:
+// sessionStorage has a list of records for this tab, which wins after a reload:
 //   { channel, name, key, needsKey, invitation, read, draft, context, unsent, unsure }
 
-import { loadList, mergeOld, store } from './device.js';
+import { keysOf, load, loadList, mergeOld, store } from './device.js';
 
 export const CHANNELS_MAX = 100;
 const DRAFT_MAX = 10_000; // characters of a draft that outlasts the tab
@@ -15,18 +15,18 @@ const DRAFT_MAX = 10_000; // characters of a draft that outlasts the tab
 const isRecord = (value) => typeof value?.channel === 'string' && typeof value.name === 'string';
 
 export class Saved {
-  item; // in localStorage
+  prefix; // of the items in localStorage
   #session;
 
   /** `path`: of the server, because a proxy may have several below one origin. */
   constructor(path) {
-    [this.item, this.#session] = [`mles.channels${path}`, `mles.session${path}`];
+    [this.prefix, this.#session] = [`mles.channel${path}#`, `mles.session${path}`];
     mergeOld('sessionStorage', this.#session);
   }
 
   /** The records in localStorage. Other tabs change them, too. */
   get lasting() {
-    return loadList('localStorage', this.item).filter(isRecord);
+    return keysOf('localStorage').filter((key) => key.startsWith(this.prefix)).map((key) => load('localStorage', key)).filter(isRecord);
   }
 
   /** One record for each channel, with its invitation. A kept invitation without a record is a channel, too. */
@@ -42,17 +42,15 @@ export class Saved {
     });
   }
 
-  /** Changes members of a record in localStorage. A new record gets `name`. */
-  keep(channel, name, members) {
-    const records = new Map(this.lasting.map((record) => [record.channel, record]));
+  /** Changes members of a record in localStorage. Only members with a `name` make a new one: another window may have left. */
+  keep(channel, members) {
     const written = JSON.stringify([members.draft, members.context]).length <= DRAFT_MAX ? {} : { draft: '', context: null };
-    records.set(channel, { channel, name, ...records.get(channel), ...members, ...written });
-    store('localStorage', this.item, [...records.values()]);
+    const record = { ...load('localStorage', this.prefix + channel), channel, ...members, ...written };
+    if (isRecord(record)) store('localStorage', this.prefix + channel, record);
   }
 
   remove(channel) {
-    const rest = this.lasting.filter((record) => record.channel !== channel);
-    store('localStorage', this.item, rest.length === 0 ? null : rest);
+    store('localStorage', this.prefix + channel, null);
   }
 
   /** Replaces the records of this tab. Returns false if their texts do not fit. */

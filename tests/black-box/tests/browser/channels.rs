@@ -112,7 +112,7 @@ pub(super) fn what_an_earlier_page_has_stored(binary: &Binary) {
     tab.click("#add");
     tab.expect("document.getElementById('name').value", "Zoë");
     tab.reload();
-    let bells = "JSON.parse(localStorage['mles.channels']).map(({ bell }) => bell)";
+    let bells = "['example', 'news', 'open'].map((it) => JSON.parse(localStorage[`mles.channel#${it}`]).bell)";
     tab.expect(bells, [true; 3]);
     assert_clean(&tab, &[]);
 }
@@ -162,8 +162,8 @@ pub(super) fn another_window(binary: &Binary) {
     tab.expect(ORDER, ["one"]);
     // The user leaves the channel there.
     tab.run(
-        "localStorage.removeItem('mles.channels');
-         dispatchEvent(new StorageEvent('storage', { key: 'mles.channels' }))",
+        "localStorage.removeItem('mles.channel#example');
+         dispatchEvent(new StorageEvent('storage', { key: 'mles.channel#example' }))",
     );
     tab.wait_for("document.body.dataset.view === 'join'");
     server.wait_for_number("sessions", 0, "after she left");

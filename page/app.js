@@ -62,7 +62,7 @@ function show(channel, opensList = false) {
   refresh();
 }
 
-const setHash = (hash) => history.replaceState(history.state, '', hash || location.pathname + location.search);
+const setHash = (hash) => history.replaceState(hash ? history.state : null, '', hash || location.pathname + location.search);
 
 /** A channel that has ended before its first history has nothing to show but the form. */
 function open(channel) {
@@ -183,7 +183,8 @@ on('message', (channel) => {
   if (channel === visible && isAway() && !document.hidden) missed += 1;
 });
 
-for (const id of ['back', 'join-back']) $(id).addEventListener('click', () => (history.state?.isFromList ? history.back() : openList()));
+$('back').addEventListener('click', () => (history.state?.isFromList ? history.back() : openList()));
+$('join-back').addEventListener('click', () => openList());
 for (const id of ['add', 'join-more']) {
   $(id).addEventListener('click', () => {
     $('people').close();
@@ -192,8 +193,8 @@ for (const id of ['add', 'join-more']) {
 }
 $('change').addEventListener('click', () => openRefusal(current));
 addEventListener('click', (event) => { // links to channels of this server stay in this window
-  const link = event.target.closest?.('a[href*="#"]');
-  if (!link || !isHere(link) || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  const link = event.target.closest?.('a');
+  if (!link || !isHere(link) || !/[#&](channel|key)=/.test(link.hash) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   follow(link.hash);
 });
@@ -246,4 +247,4 @@ if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', int
 server.ask().then(showFields);
 const restored = restore();
 route(true);
-for (const channel of restored) channel.connect(channel === current || claims(channel));
+for (const channel of restored) channel.connect(claims(channel));

@@ -79,6 +79,11 @@ async function renewSubscription() {
   tellServer();
 }
 
+/** The session of a locked phone looks alive for a while, and the server pushes only to devices without one. */
+function suspendIfHidden(channel) {
+  if (document.hidden && isTouch() && isPushed(channel)) channel.suspend();
+}
+
 /** Ends the subscription on a channel that the user has left. If the server can't be told, the device gets another address. */
 function unsubscribe({ client: { url, name, channel, key, status } }) {
   const replace = () => push.end().then(renewSubscription);
@@ -118,20 +123,21 @@ export async function toggleBell(channel) {
 
 on('status', (channel) => {
   if (channel.state.status === 'connecting') channel.client.push = memberOf(channel);
-  else if (channel.state.status === 'joined' && rings(channel) && !push.isChecked) renewSubscription();
+  if (channel.state.status !== 'joined') return;
+  if (rings(channel) && !push.isChecked) renewSubscription();
+  if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
 });
 on('message', (channel, { name, summary }) => {
   if (rings(channel) && isAway()) notify(channel, `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
 });
-on('leave', (channel) => channel.bell !== undefined && push.subscription !== null && unsubscribe(channel));
+on('leave', (channel) => {
+  const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off
+  if (push.subscription !== null && (channel.bell || isUntold)) unsubscribe(channel);
+});
 addEventListener('storage', () => {
   const { subscription } = push;
   push.reload();
   if (subscription?.endpoint !== push.subscription?.endpoint) tellServer();
 });
-// The session of a locked phone looks alive for a while, and the server pushes only to devices without one.
-document.addEventListener('visibilitychange', () => {
-  if (!document.hidden || !isTouch()) return;
-  for (const channel of channels.values()) if (isPushed(channel)) channel.suspend();
-});
+document.addEventListener('visibilitychange', () => channels.forEach(suspendIfHidden));
 navigator.serviceWorker?.addEventListener('message', ({ data }) => emit('link', null, data.hash));

@@ -120,6 +120,7 @@ export class Log {
   hide() {
     if (this.unread + this.fresh === 0) this.#removeLine();
     this.root.remove();
+    this.root.setAttribute('aria-live', 'off');
     this.unseen();
   }
 
@@ -158,11 +159,16 @@ export class Log {
     if (returning || resumed) this.#lineDue = !this.#isSeen && this.unread === 0; // the replay is read, or has the line
     if (this.#client.hasEntries) this.#newest ??= 0;
     if (this.root.isConnected) this.#reveal();
-    requestAnimationFrame(() => requestAnimationFrame(() => this.root.setAttribute('aria-live', 'polite'))); // after it is drawn
+  }
+
+  /** Screen readers read out what comes after the conversation is drawn. */
+  #announce() {
+    requestAnimationFrame(() => requestAnimationFrame(() => this.root.isConnected && this.root.setAttribute('aria-live', 'polite')));
   }
 
   /** Scrolls to where the reader was before a reload, or to the first new message. */
   #reveal() {
+    this.#announce();
     const place = this.#place === null ? undefined
       : [...this.root.querySelectorAll('.message')].find((entry) => messageOf(entry).key === this.#place);
     const first = place ?? (this.#revealDue ? this.#line : null);

@@ -283,6 +283,7 @@ export class Message {
     const words = element('span', 'words', element('b', '', element('bdi', '', fileName)), element('small', '', bytesText(file.length)));
     const link = element('a', 'file', icon('paper'), words, icon('save', t('download')));
     this.#fileName = fileName;
+    this.element.classList.add('saved');
     this.#content.append(Object.assign(link, { href: this.#urlOf(blob, 'application/octet-stream'), download: fileName }));
     const type = PLAYABLE.get(/\.(\w+)$/.exec(fileName)?.[1].toLowerCase());
     if (type === undefined) return;

@@ -43,7 +43,7 @@ export class Log {
   #lineDue = true; // the next message of somebody else is the first new one
   #revealDue = false; // the line was drawn where nobody has seen it
   #line = element('p', 'line', t('new'));
-  #quiet = new Set(); // names that joined and have not written since
+  #quiet = new Set(); // names that joined or wrote
 
   constructor(actions) {
     const { root } = this;
@@ -234,7 +234,7 @@ export class Log {
     if (!past) this.#liveEntry ??= entry;
     if (isNew && !this.following) this.fresh += 1;
     if (isNew && !this.#isSeen) this.unread += 1;
-    this.#quiet.delete(message.name);
+    this.#noteName(message.name);
     return { message, isNew };
   }
 
@@ -287,11 +287,11 @@ export class Log {
     this.#actions.changed();
   }
 
-  /** Somebody joined: told once until they write. Programs come and go, and are seen when they write. */
+  /** Somebody joined: told once, and not of who has written. Phones and programs come and go all the time. */
   joined(name, when, time) {
     this.#nameKnown(name);
     if (name === this.#client.name || isProgram(name) || this.#quiet.has(name)) return;
-    this.#quiet.add(name);
+    this.#noteName(name);
     const past = when !== 'live';
     const before = past && this.#liveEntry?.parentNode === this.root ? this.#liveEntry : null;
     const last = this.#lastBefore(before);
@@ -312,6 +312,11 @@ export class Log {
   }
 
   // Entries
+
+  #noteName(name) {
+    this.#quiet.add(name);
+    if (this.#quiet.size > ENTRIES_MAX) this.#quiet.delete(this.#quiet.values().next().value);
+  }
 
   #lastBefore(entry) {
     return entry?.parentNode === this.root ? entry.previousElementSibling : this.root.lastElementChild;

@@ -200,7 +200,7 @@ pub(super) fn who_has_written(binary: &Binary) {
     assert_clean(&tab, &[]);
 }
 
-/// A name is told to have joined once until it writes; a program not at all. The list has them all.
+/// A name is told to have joined once; a program not at all. The list has them all.
 pub(super) fn who_is_here(binary: &Binary) {
     let (server, tab) = alice_alone(binary);
     for name in ["bob", "backup@attic", "bob", "backup@attic", "carol"] {
@@ -212,11 +212,13 @@ pub(super) fn who_is_here(binary: &Binary) {
     bob.send("bob: hello");
     bob.leave();
     tab.wait_for(&has("bob", "hello"));
-    server.join("bob", "example").leave();
-    tab.wait_for("document.querySelector('.note:last-child')?.textContent === 'bob joined'");
+    for name in ["bob", "dave"] {
+        server.join(name, "example").leave();
+    }
+    tab.wait_for("document.querySelector('.note:last-child')?.textContent === 'dave joined'");
     tab.run("document.getElementById('people-open').click()");
     let names = "[...document.querySelectorAll('#people-list bdi')].map((it) => it.textContent)";
-    tab.expect(names, ["alice", "bob", "carol", "backup@attic"]);
+    tab.expect(names, ["alice", "dave", "bob", "carol", "backup@attic"]);
     assert_clean(&tab, &[]);
 }
 

@@ -8,6 +8,7 @@ mod invitations;
 mod joining;
 mod outages;
 mod phone;
+mod pictures;
 mod proxy;
 mod reading;
 mod replies;
@@ -15,7 +16,7 @@ mod user;
 
 use self::{
     channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, phone::*,
-    reading::*, replies::*,
+    pictures::*, reading::*, replies::*,
 };
 
 black_box::suite! {
@@ -56,4 +57,9 @@ black_box::suite! {
     replies_and_corrections,
     with_the_keyboard_alone,
     small_german_and_from_the_right,
+}
+
+black_box::once! {
+    #![ignore = "needs chromium-driver: run by .ci/run"]
+    pictures,
 }

@@ -85,7 +85,7 @@ export class Message {
     messages.set(this.element, this);
     const body = element('div', 'body', this.#content, this.#footer);
     const bubble = element('div', 'bubble', this.#label, body);
-    const more = label(button('do round plain', () => actions.menu(this), icon('dots')), t('actions'));
+    const more = label(button('do round plain', () => actions.menu(this)), t('actions'));
     more.setAttribute('aria-live', 'off');
     more.tabIndex = this.element.tabIndex = -1; // arrow keys lead here
     bubble.addEventListener('click', ({ target }) => {

@@ -151,11 +151,21 @@ impl Tab {
     /// Goes to an address and waits until it is loaded.
     pub fn go(&self, address: &str) {
         self.command("url", &json!({ "url": address }));
+        self.wait_for_load();
     }
 
     /// Loads the page anew.
     pub fn reload(&self) {
         self.command("refresh", &json!({}));
+        self.wait_for_load();
+    }
+
+    /// WebKit's driver may answer before the page's modules have run.
+    fn wait_for_load(&self) {
+        let script = "const done = arguments[0];
+             if (document.readyState === 'complete') done();
+             else addEventListener('load', () => done());";
+        self.command("execute/async", &json!({ "script": script, "args": [] }));
     }
 
     /// Gives the window a size in pixels, and waits until the page has drawn itself in it.

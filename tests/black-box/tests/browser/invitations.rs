@@ -112,6 +112,7 @@ pub(super) fn an_invited_friend(binary: &Binary) {
     );
     // An open channel needs no key.
     tab.reload();
+    tab.wait_for(&is_shown("key")); // that field moves the button
     tab.click("#elsewhere");
     fill(&tab, "channel", "open\u{e007}");
     tab.wait_for(JOINED);

@@ -11,7 +11,7 @@ use black_box::{Binary, Client, Launch, Message, Pair, Server, TempDir, pairs, s
 use serde_json::{Value, json};
 use siphasher::sip::SipHasher24;
 
-mod service;
+pub(crate) mod service;
 
 use service::Service;
 

@@ -1,17 +1,18 @@
-//! A phone that is notified while it sleeps. The browser's push service is a script here.
+//! A phone that is notified while it sleeps. The server pushes to a service on this machine, and a script subscribes there.
 
-use black_box::{Binary, Browser, Server, Tab};
+use black_box::{Binary, Browser, Tab};
 use serde_json::{Value, json};
 
 use super::proxy::Proxy;
 use super::user::{JOINED, ORDER, ROWS, add, assert_clean, follow, has, leave, pick, say};
+use crate::push::service::Service;
 
-/// Gives the page a touch screen and a push service. `data-pushes` of the body has the `push.for` of the last header for
+/// Gives the page a touch screen, and the subscription `device`. `data-pushes` of the body has the `push.for` of the last header for
 /// each channel.
 const PHONE: &str = r#"
     window.matchMedia = () => ({ matches: true });
     let subscription = null;
-    const toJSON = () => ({ endpoint: 'https://push.invalid/1', keys: { p256dh: 'p', auth: 'a' } });
+    const toJSON = () => ({ endpoint: device.endpoint, keys: device });
     Object.defineProperty(ServiceWorkerRegistration.prototype, 'pushManager', { value: {
       getSubscription: async () => subscription,
       subscribe: async (options) => subscription = { options, toJSON },
@@ -94,10 +95,14 @@ fn push_and_click(tab: &Tab, push: &Value, shown: &str) {
 
 /// Three people, two channels, a phone that sleeps for an hour, and a notification that opens the right channel.
 pub(super) fn a_phone_that_sleeps(binary: &Binary) {
-    let server = Server::start(binary, "");
+    let service = Service::new();
+    let server = service.launch(binary).start();
     let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
     follow(&phone, &proxy.url());
-    phone.run(PHONE);
+    phone.run(&format!(
+        "const device = {};{PHONE}",
+        service.member("phone")
+    ));
     allow_notifications(&phone);
     phone.type_into("#name", "alice\u{e007}");
     phone.wait_for(JOINED);
@@ -122,11 +127,12 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     let (mut bob, mut carol) = (server.join("bob", "example"), server.join("carol", "shed"));
     carol.recv_until("alice: two");
     carol.send_and_settle("carol: three");
+    assert_eq!(service.accept("phone")["channel"], "shed");
     bob.send("bob: four");
+    let push = service.accept("phone");
     bob.send_and_settle("bob: five");
     phone.run("const { Date } = window; const { now } = Date; Date.now = () => now() + 3_600_000");
-    let push = json!({ "channel": "example", "uid": "bob", "text": "bob: five", "count": 2 });
-    push_and_click(&phone, &push, "example (2) | bob: five");
+    push_and_click(&phone, &push, "example | bob: four");
     phone.wait_for("location.hash === '#channel=example'");
     phone.run("look(false)");
     phone.wait_for(&format!("{JOINED} && {}", has("bob", "five")));

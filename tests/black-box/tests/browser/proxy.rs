@@ -10,7 +10,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 
 use black_box::{Server, read_head, tls};
 
-/// Serves at `/chat/`, over plain HTTP, what a server has at `/`, and a key for Web Push.
+/// Serves at `/chat/`, over plain HTTP, what a server has at `/`.
 #[derive(Debug)]
 pub(super) struct Proxy {
     port: u16,
@@ -62,10 +62,6 @@ fn pass_on(
     let head = read_head(&mut client)?;
     if !head.starts_with("GET /chat/") {
         return client.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
-    }
-    if head.starts_with("GET /chat/mles/push-key ") {
-        let head = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 87\r\n\r\n";
-        return write!(client, "{head}B{}", "A".repeat(86));
     }
     let mut server = tls::connect(TcpStream::connect(server)?, &tls::config())?;
     server.write_all(head.replacen("/chat/", "/", 1).as_bytes())?;

@@ -19,7 +19,7 @@ const DEVICE_KEY: &str = "046B17D1F2E12C4247F8BCE6E563A440F277037D812DEB33A0F4A1
 
 const AUTH: &[u8; 16] = b"sixteen bytes...";
 
-pub(super) struct Service(pub(super) Site);
+pub(crate) struct Service(pub(super) Site);
 
 /// A push that waits for its response.
 pub(super) struct Request {
@@ -33,7 +33,7 @@ pub(super) struct Request {
 }
 
 impl Service {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut site = Site::new();
         // Certificates that are trusted together need subjects of their own.
         let subject = site.host();
@@ -45,14 +45,14 @@ impl Service {
     }
 
     /// A server that may call this service, and trusts no other certificate.
-    pub(super) fn launch(&self, binary: &Binary) -> Launch {
+    pub(crate) fn launch(&self, binary: &Binary) -> Launch {
         let (host, authority) = (self.0.host(), self.0.authority());
         let line = format!("SSL_CERT_FILE={authority} --push-service {host} --metrics 127.0.0.1:0");
         Launch::new(binary).line(&line)
     }
 
     /// The header's member `push` for a device.
-    pub(super) fn member(&self, device: &str) -> Value {
+    pub(crate) fn member(&self, device: &str) -> Value {
         json!({
             "endpoint": format!("https://{}/secret-path/{device}", self.0.host()),
             "p256dh": BASE64URL_NOPAD.encode(&device_key()),
@@ -93,7 +93,7 @@ impl Service {
     }
 
     /// Accepts the next push, which has to be for this device, and returns its content.
-    pub(super) fn accept(&self, device: &str) -> Value {
+    pub(crate) fn accept(&self, device: &str) -> Value {
         let mut request = self.next();
         assert_eq!(request.device, device);
         request.respond("201 Created", "");

@@ -260,6 +260,12 @@ pub fn below_page<'b>(head: &Head<'b>) -> Option<&'b str> {
     below.filter(|path| path.starts_with('/'))
 }
 
+/// Whether the page has a file at this path of [`built_in`].
+#[must_use]
+pub fn is_page_file(path: &str) -> bool {
+    page::file(path).is_some()
+}
+
 /// What a server without any site responds, as if the request was for this path: 101, the page of channels, `/healthz`, or
 /// why it refuses.
 #[must_use]

@@ -94,9 +94,7 @@ impl<'c> RequestHead<'c> {
         }
         let mut response = match http::respond(&request, availability(), health) {
             Answer::Upgrade { response } => response,
-            Answer::Close {
-                status: 404 | 405, ..
-            } if self.has_channels && http::below_page(&request).is_some() => {
+            Answer::Close { status, .. } if self.has_channels && is_for_web(&request, status) => {
                 let received = std::mem::take(&mut self.head);
                 return Ok(Some(UpgradeOutcome::Web { received }));
             }
@@ -117,6 +115,19 @@ impl<'c> RequestHead<'c> {
             rest: self.head.split_off(used),
             role,
         }))
+    }
+}
+
+/// Whether the web server has a better response than one with this status: for a channel, or for a browser, which gets
+/// the many files of the page compressed and over few connections.
+fn is_for_web(head: &Head<'_>, status: u16) -> bool {
+    let below = http::below_page(head);
+    match status {
+        404 | 405 => below.is_some(),
+        200 => {
+            head.lists("accept-encoding", "br") && http::is_page_file(below.unwrap_or(head.path()))
+        }
+        _ => false,
     }
 }
 

@@ -37,6 +37,7 @@ mod deprecated;
 pub mod hosting;
 pub mod message;
 mod outgoing;
+mod page;
 pub mod proxy;
 pub mod redirect;
 mod requests;
@@ -51,6 +52,7 @@ pub use deprecated::*;
 use channels::{Channels, Host};
 use connection::Connection;
 use message::{Request, from_bytes, is_read, redirect_to_folder};
+use page::PackedPage;
 use proxy::Proxies;
 use requests::{Activity, End, Reply, Service, Timeouts};
 use site::Sites;
@@ -62,6 +64,9 @@ pub struct Web {
     proxies: Proxies,
     sites: Option<Sites>,
     channels: OnceLock<Channels>,
+    page: PackedPage,
+    /// Whether there are sites or a proxy, whose downloads must not delay messages.
+    has_downloads: bool,
     /// Shared with each response that is being sent, without those that may never end.
     transfers: Arc<()>,
 }
@@ -94,6 +99,8 @@ impl Web {
             proxies,
             sites,
             channels: OnceLock::new(),
+            page: PackedPage::default(),
+            has_downloads: web.is_on(),
             transfers: Arc::default(),
         }))
     }
@@ -151,7 +158,10 @@ impl Web {
         let has_given_way = Cell::new(false);
         let respond = |request: &mut Request<'_, '_>| {
             // Requests for channels are messages, and keep their priority.
-            if http::below_page(request.head).is_none() && !has_given_way.replace(true) {
+            if self.has_downloads
+                && http::below_page(request.head).is_none()
+                && !has_given_way.replace(true)
+            {
                 give_way();
             }
             if client.from_proxy {
@@ -217,6 +227,9 @@ impl Web {
         let path = below.unwrap_or(head.path());
         let built_in = http::built_in(head, path, accepted.availability(), &self.health);
         match (built_in.status, channels, &self.sites) {
+            (200, ..) if http::is_page_file(path) => {
+                Reply::Response(self.page.respond(head, path, built_in))
+            }
             // N1.5: on a server without push, this is no link to a channel.
             (404, Some((_, "/push-key")), _) => Reply::Response(from_bytes(built_in)),
             (404 | 405, Some((channels, path)), _) => channels.respond(request, path, accepted),

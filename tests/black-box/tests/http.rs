@@ -20,6 +20,7 @@ suite! {
     beside_a_site_and_a_proxy,
     behind_a_proxy_each_client_has_its_limits,
     a_peer_gets_it,
+    browsers_get_the_page_compressed_and_once,
 }
 
 /// Sends a request such as `POST /mles/c`, with more header lines and a body. The connection stays open.
@@ -434,4 +435,26 @@ fn a_peer_gets_it(binary: &Binary) {
     assert_eq!(follower.message().unwrap()["id"], answer["id"]);
     publish(&upper, "/mles/d", "from above");
     assert_eq!(payloads(&lower, "/mles/d/messages"), ["from above"]);
+}
+
+fn browsers_get_the_page_compressed_and_once(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let plain = server.get("/mles/mles.js");
+    let (mut browser, accept) = (server.tls(), "Accept-Encoding: gzip, deflate, br\r\n");
+    let packed = ask(&mut browser, "GET /mles/mles.js", accept, b"");
+    assert_eq!(packed.field("Content-Encoding"), Some("br"));
+    assert!(packed.body.len() < plain.body.len() / 2);
+    let known = format!(
+        "{accept}If-None-Match: {}\r\n",
+        packed.field("ETag").unwrap()
+    );
+    assert_eq!(
+        ask(&mut browser, "GET /mles/mles.js", &known, b"").status,
+        304
+    );
+    assert_eq!(
+        ask(&mut browser, "GET /mles/app.js", &known, b"").status,
+        200
+    );
+    assert_eq!(ask(&mut browser, "GET /mles.js", "", b"").body, plain.body);
 }

@@ -185,6 +185,22 @@ impl Denial {
         }
     }
 
+    /// Whether a close reason is exactly that of a denial, so that no server has chosen its words.
+    #[must_use]
+    pub fn is_known_reason(reason: &str) -> bool {
+        use Denial::{Expired, NameTaken, OtherChannel, OtherName, ReadOnly, Withdrawn, WriteOnly};
+        let all = [
+            NameTaken,
+            Expired,
+            OtherName,
+            OtherChannel,
+            ReadOnly,
+            WriteOnly,
+            Withdrawn,
+        ];
+        all.iter().any(|denial| denial.reason() == reason)
+    }
+
     /// Whether a close reason is one to show to the user (A7.1).
     #[must_use]
     pub fn is_reason(reason: &str) -> bool {

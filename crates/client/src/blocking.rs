@@ -100,6 +100,12 @@ impl Client {
         self.0.name()
     }
 
+    /// Does the same as [`Client::irregularities`](crate::Client::irregularities).
+    #[must_use]
+    pub fn irregularities(&self) -> crate::Irregularities {
+        self.0.irregularities()
+    }
+
     /// What the server allows the client's key. It is known from [`Event::CaughtUp`] on. A message of a client that may
     /// only read ends it with [`Error::Refused`].
     #[must_use]

@@ -16,10 +16,12 @@ use mles_common::io::thread::{self, SERVICE};
 use mles_common::tls::client_trust::client_config;
 use mles_common::websocket::Incoming;
 use mles_sansio::ConnId;
+use mles_sansio::access::Denial;
 use mles_sansio::client::{ClientEvent, Goodbye};
 use rustix::event::{PollFd, PollFlags};
 
 use crate::mailbox::{Mailbox, Report};
+use crate::private::{Private, Sealer};
 use crate::socket::{Socket, Target};
 use crate::{Error, Options};
 
@@ -27,16 +29,21 @@ use crate::{Error, Options};
 pub(crate) struct Handle {
     pub(crate) mailbox: Arc<Mailbox>,
     pub(crate) progress: Progress,
+    /// If the channel is private.
+    pub(crate) private: Option<Arc<Private>>,
 }
 
 impl Handle {
     /// Starts the client, which dials at once.
-    pub(crate) fn start(url: &str, options: Options) -> Result<Self, Error> {
+    pub(crate) fn start(url: &str, mut options: Options) -> Result<Self, Error> {
         let (rename, leave_out) = (options.rename, options.leave_out);
         let (hints, resend) = (options.hints, options.resend);
+        let link = Link::parse(url);
+        let sealer = Sealer::new(&link, &mut options)?;
+        let private = sealer.as_ref().map(|it| Arc::clone(&it.shared));
         let options = options.check()?;
         let target = Target {
-            address: Address::parse_typed(&Link::parse(url).address).map_err(Error::Invalid)?,
+            address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
             tls: client_config(&options.trust, hints).map_err(Error::Invalid)?,
             hints,
             max_message: options.max_message,
@@ -60,6 +67,7 @@ impl Handle {
         let driver = Driver {
             heard: machine.watch_connections(),
             machine,
+            sealer,
             target: Arc::new(target),
             mailbox: Arc::clone(&mailbox),
             wake_reader,
@@ -70,7 +78,11 @@ impl Handle {
             joined: false,
         };
         spawn("client", move || driver.run()).map_err(Error::System)?;
-        Ok(Self { mailbox, progress })
+        Ok(Self {
+            mailbox,
+            progress,
+            private,
+        })
     }
 }
 
@@ -82,6 +94,8 @@ impl Drop for Handle {
 
 struct Driver {
     machine: Machine,
+    /// If the channel is private. All messages pass it, in both directions.
+    sealer: Option<Sealer>,
     heard: ActivityFlag,
     target: Arc<Target>,
     mailbox: Arc<Mailbox>,
@@ -124,8 +138,13 @@ impl Driver {
                 return;
             };
             while self.machine.takes_messages()
-                && let Some(request) = self.requests.pop_front()
+                && let Some(mut request) = self.requests.pop_front()
             {
+                if let (Some(sealer), ClientEvent::Send { frame }) =
+                    (&mut self.sealer, &mut request)
+                {
+                    *frame = sealer.seal(frame);
+                }
                 self.handle(request);
             }
             if let Connection::Open(socket) = &mut self.connection
@@ -246,8 +265,11 @@ impl Driver {
                 }
                 Ok(Some(Incoming::Close { code })) => {
                     let code = code.unwrap_or(1005);
+                    let reason = socket.reader.close_reason();
+                    // D4.1
+                    let is_shown = self.sealer.is_none() || Denial::is_known_reason(reason);
                     self.machine
-                        .close_reason(code, socket.reader.close_reason());
+                        .close_reason(code, if is_shown { reason } else { "" });
                     break Goodbye::Close(code);
                 }
                 Err(_) => break Goodbye::Lost,
@@ -277,7 +299,12 @@ impl Driver {
                     if delivery.frame.payload.len() > self.target.max_message => {}
                 Action::Tell(event) => {
                     self.joined |= matches!(event, Event::CaughtUp { .. });
-                    self.events.push((event, envelope));
+                    match (&mut self.sealer, event) {
+                        (Some(sealer), Event::Received(delivery)) => {
+                            sealer.open(&delivery, envelope, &mut self.events);
+                        }
+                        (Some(_) | None, event) => self.events.push((event, envelope)),
+                    }
                 }
             }
         }

@@ -92,6 +92,25 @@
 //!
 //! For members that get no envelopes, programs for people write `name: message`, and [`chat`] parses that.
 //!
+//! # Private channels
+//!
+//! With a [`Secret`], the client encrypts names and messages, so that the server can't read them. `mles secret` and the
+//! page make a link with one.
+//!
+//! ```no_run
+//! # async fn join(link: &str) -> Result<(), mles_client::Error> {
+//! use mles_client::{Client, Options};
+//!
+//! let client = Client::connect(link, Options::from_link(link, "doorbell")?).await?;
+//! client.send("doorbell: somebody is at the door").await?;
+//! # Ok(()) }
+//! ```
+//!
+//! - You get only messages that open, each once. Sender and time in their [`Envelope`] are from inside, on every server.
+//! - A message that is out of order, or more than five minutes off your clock, is never [`Age::Live`]. A program that acts
+//!   on live messages therefore needs the right time.
+//! - [`Event::Resumed`] also says that a message of a sender is missing, and [`Client::irregularities`] has the numbers.
+//!
 //! # Testing a program
 //!
 //! `mles --port 0` is a server on a free port, and prints its address and fingerprint. [`Options::trust_fingerprint`]
@@ -113,6 +132,7 @@ mod driver;
 mod error;
 mod mailbox;
 mod options;
+mod private;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -120,14 +140,18 @@ mod tests;
 pub use error::Error;
 pub use mles_common::client::Event;
 pub use mles_common::client::chat;
+pub use mles_common::client::private::Irregularities;
+pub use mles_common::client::secret::Secret;
 pub use mles_common::tls::client_trust::Trust;
 pub use mles_sansio::access::Rights;
 pub use mles_sansio::client::{Age, Delivery, End};
-pub use mles_sansio::envelope::Envelope;
+pub use mles_sansio::envelope::{Envelope, Seal};
 pub use mles_sansio::{EntryId, Frame, Key, Kind, Name};
 pub use options::Options;
 
 use driver::Handle;
+use mles_common::client::private::sealed_size;
+use mles_common::io::thread::lock;
 
 /// A client for any number of tasks, which share its clones. It ends when the last one is dropped, or when it has
 /// [closed](Self::close).
@@ -145,10 +169,10 @@ impl Client {
     pub async fn connect(url: &str, options: Options) -> Result<Self, Error> {
         let retries = options.inner.config.patient;
         let client = Self::start(url, options)?;
-        let name = client.name();
+        let name = client.0.progress.name();
         let joined = |cx: &mut Context<'_>| {
             // A client that takes another name has found the server.
-            let retries = retries || client.name() != name;
+            let retries = retries || client.0.progress.name() != name;
             client.0.mailbox.poll_joined(retries, cx)
         };
         poll_fn(joined).await?;
@@ -171,7 +195,11 @@ impl Client {
     /// The message is larger than the queue, or the client has ended or [finishes](Self::finish).
     pub async fn send(&self, message: impl Into<Frame>) -> Result<(), Error> {
         let frame = message.into();
-        self.0.progress.admit(&frame).map_err(Error::TooBig)?;
+        let size = match self.0.private {
+            Some(_) => sealed_size(frame.payload.len()),
+            None => frame.payload.len(),
+        };
+        self.0.progress.admit_size(size).map_err(Error::TooBig)?;
         let mut frame = Some(frame);
         poll_fn(|cx| self.0.mailbox.poll_send(&mut frame, cx)).await
     }
@@ -214,7 +242,17 @@ impl Client {
     /// The current name of the client.
     #[must_use]
     pub fn name(&self) -> Name {
-        self.0.progress.name()
+        let private = self.0.private.as_ref();
+        private.map_or_else(|| self.0.progress.name(), |it| it.name.clone())
+    }
+
+    /// What the client has noticed on a [private channel](crate#private-channels). On others, all numbers are zero.
+    #[must_use]
+    pub fn irregularities(&self) -> Irregularities {
+        let private = self.0.private.as_ref();
+        private
+            .map(|it| *lock(&it.irregularities))
+            .unwrap_or_default()
     }
 
     /// What the server allows the client's key. It is known from [`Event::CaughtUp`] on. A message of a client that may

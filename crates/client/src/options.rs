@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use mles_common::client::Options as Inner;
 use mles_common::client::link::Link;
+use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::Key;
 
@@ -27,6 +28,10 @@ pub struct Options {
     pub(crate) rename: bool,
     pub(crate) leave_out: bool,
     pub(crate) resend: bool,
+    /// If the channel is private.
+    pub(crate) secret: Option<Secret>,
+    /// Whether the key is bound to the name, so that the server has to see it (D1.7).
+    pub(crate) is_bound: bool,
 }
 
 impl Options {
@@ -46,18 +51,50 @@ impl Options {
     /// ```
     ///
     /// # Errors
-    /// The link has no channel.
+    /// The link has no channel, or a damaged secret.
     pub fn from_link(link: &str, name: &str) -> Result<Self, Error> {
         let link = Link::parse(link);
-        let missing = "the link has no #channel=: give all of it, or use Options::new";
-        let channel = link
-            .channel
-            .as_ref()
-            .ok_or(Error::Invalid(missing.to_owned()))?;
-        let options = Self::new(link.name.as_deref().unwrap_or(name), channel);
-        let mut options = options.rename_if_taken(link.bound_name().is_some());
+        let name = link.name.as_deref().unwrap_or(name);
+        let invalid = |why: &str| Error::Invalid(why.to_owned());
+        let options = match (
+            link.secret.clone().transpose().map_err(invalid)?,
+            &link.channel,
+        ) {
+            (Some(secret), _) => Self::private(name, secret),
+            (None, Some(channel)) => Self::new(name, channel),
+            (None, None) => {
+                return Err(invalid(
+                    "the link has no #channel=: give all of it, or use Options::new",
+                ));
+            }
+        };
+        let is_bound = link.bound_name().is_some();
+        let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
         options.inner.config.key = link.key;
         Ok(options)
+    }
+
+    /// For a [private channel](crate#private-channels), whose server can read neither names nor messages.
+    #[must_use]
+    pub fn private(name: &str, secret: Secret) -> Self {
+        Self::new(name, "").secret(secret)
+    }
+
+    /// Joins the channel of this secret in place of the one with a name, for the commands.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn secret(mut self, secret: Secret) -> Self {
+        self.inner.config.channel = secret.channel();
+        self.secret = Some(secret);
+        self
+    }
+
+    /// Whether the key is bound to the client's name. The server then sees that name on a private channel, too.
+    /// Default: no.
+    #[must_use]
+    pub fn key_is_bound(mut self, is_bound: bool) -> Self {
+        self.is_bound = is_bound;
+        self
     }
 
     /// The key that the server shares with its clients.
@@ -165,6 +202,8 @@ impl From<Inner> for Options {
             rename: false,
             leave_out: false,
             resend: true,
+            secret: None,
+            is_bound: false,
         }
     }
 }

@@ -28,13 +28,17 @@ pub(crate) fn run(
 ) -> Result<ExitCode, String> {
     let (keyboard, mut screen) = terminal::open()?;
     let mut keyboard = Some(keyboard);
+    let channel = options.config.channel.clone();
     let program = Program::start(config, options)?;
     let client = &program.client;
-    let mut chat = Chat::new(&config.channel, named, terminal::has_colours());
+    let mut chat = Chat::new(&channel, named, terminal::has_colours());
     loop {
         let program_event = program.next(None);
         let name = client.name();
         (chat.now, chat.rights) = (Zoned::now(), client.rights());
+        for note in program.take_notes() {
+            chat.note(&format!("{note}."));
+        }
         let mut step = Continue(());
         match program_event {
             Some(ProgramEvent::Client(event, envelope)) => {

@@ -1,16 +1,17 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite` and `history`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret` and `history`.
 
 use std::io::{self, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
+use mles_common::client::link::Link;
 use mles_common::client::{Event, Options};
 use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, Invitation, Task, variable_warnings,
+    CommandConfig, Config, HistoryCommand, Invitation, SecretCommand, Task, variable_warnings,
 };
 use mles_server::program::startup;
 use mles_server::tls;
@@ -28,6 +29,7 @@ mod invite;
 mod messages;
 mod program;
 mod publish;
+mod secret;
 mod show;
 mod subscribe;
 mod talk;
@@ -38,6 +40,11 @@ pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
     match Invitation::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
         Ok(Some(invitation)) => return exit_code(invite::run(invitation)),
+        Err(exit) => return startup::quit(&exit),
+    }
+    match SecretCommand::load(std::env::args_os()) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(secret::run(command)),
         Err(exit) => return startup::quit(&exit),
     }
     match HistoryCommand::load(std::env::args_os()) {
@@ -79,9 +86,24 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
         (None, Task::Talk { .. }) => default_name::person(),
         (None, Task::Pub { .. } | Task::Sub { .. }) => default_name::program(),
     };
-    let mut options = Options::new(name, &*config.channel);
+    // For a private channel, this is what people see. The client joins the channel of the secret.
+    let channel = match (&config.link.secret, &config.link.title) {
+        (None, _) => config.channel.clone(),
+        (Some(_), Some(title)) => format!("the private channel {title}"),
+        (Some(_), None) => "a private channel".to_owned(),
+    };
+    let mut options = Options::new(name, channel);
     let (key, mut warnings) = config.key.read_with_warnings()?;
-    if key.is_none() && config.link.channel.is_some() {
+    if key
+        .as_ref()
+        .is_some_and(|key| Link::parse_private(&String::from_utf8_lossy(key.as_bytes())).is_ok())
+    {
+        warnings.push(
+            "the key looks like the secret of a private channel, which belongs into MLES_SECRET"
+                .to_owned(),
+        );
+    }
+    if key.is_none() && config.link.channel.is_some() && config.link.secret.is_none() {
         warnings.push("if the link has &key=, put it in quotes: a shell cuts it at &".to_owned());
     }
     options.config.key = key;
@@ -186,7 +208,7 @@ impl ConnectionStatus {
                 new.then(|| format!("mles: {why}"))
             }
             Event::Resumed { gap_possible: true } => {
-                let line = "mles: messages may be missing here: the history does not reach back to the last one";
+                let line = "mles: messages may be missing here: the history does not have them all";
                 Some(line.to_owned())
             }
             Event::CaughtUp { resent: 1.. } => {

@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::string::FromUtf8Error;
 
+use mles_common::client::private::sealed_size;
 use mles_common::client::{Options, chat};
 use mles_common::io::text::first_line;
 use mles_sansio::{Frame, Name};
@@ -43,7 +44,7 @@ pub(crate) fn prepare(
     let message = form.frame(payload);
     let message = message.map_err(|_| "text that is not UTF-8: give --binary")?;
     // The server decides about the size.
-    let size = message.payload.len() + 2048;
+    let size = sealed_size(message.payload.len()) + 2048;
     options.config.queue_bytes = options.config.queue_bytes.max(size);
     Ok(Some(message))
 }

@@ -1,11 +1,12 @@
 //! A running client command. Each source of events has a thread that forwards them to the main thread.
 
+use std::cell::Cell;
 use std::process::ExitCode;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use mles_client::Envelope;
 use mles_client::blocking::Client;
+use mles_client::{Envelope, Irregularities};
 use mles_common::client::{Event, Options};
 use mles_common::io::thread;
 use mles_common::tls::client_trust::TrustHints;
@@ -32,6 +33,15 @@ pub(crate) struct Program {
     pub(crate) client: Client,
     sender: SyncSender<ProgramEvent>,
     receiver: Receiver<ProgramEvent>,
+    /// What the user was told of.
+    noted: Cell<Irregularities>,
+}
+
+/// What was noticed after the last event.
+impl Drop for Program {
+    fn drop(&mut self) {
+        self.say_notes();
+    }
 }
 
 impl Program {
@@ -41,18 +51,23 @@ impl Program {
         // Of many messages, those that are too big for the server are omitted instead of ending the client.
         let is_single =
             matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
-        let options = mles_client::Options::from(options)
+        let mut options = mles_client::Options::from(options)
             .hints(TrustHints::COMMAND_LINE)
             .rename_if_taken(
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
+            .key_is_bound(config.link.bound_name().is_some())
             .leave_out_too_big(!is_single);
+        if let Some(secret) = config.link.secret.clone().transpose()? {
+            options = options.secret(secret);
+        }
         let client = Client::start(&config.url, options).map_err(|error| error.to_string())?;
         let (sender, receiver) = sync_channel(EVENT_QUEUE);
         let program = Self {
             client,
             sender,
             receiver,
+            noted: Cell::default(),
         };
         // If the queue is gone, so is the program.
         let is_invited = config.link.key.is_some();
@@ -96,6 +111,29 @@ impl Program {
         match until.map(|until| until.saturating_duration_since(Instant::now())) {
             Some(left) => self.receiver.recv_timeout(left).ok(),
             None => self.receiver.recv().ok(),
+        }
+    }
+
+    /// What the client has noticed on a private channel since the last call. Missing messages have an event.
+    pub(crate) fn take_notes(&self) -> Vec<String> {
+        let now = self.client.irregularities();
+        let before = self.noted.replace(now);
+        let counts = [
+            (now.unreadable - before.unreadable, "could not be read"),
+            (now.late - before.late, "came out of order"),
+        ];
+        let note = |(count, what)| match count {
+            0 => None,
+            1 => Some(format!("1 message {what}")),
+            count => Some(format!("{count} messages {what}")),
+        };
+        counts.into_iter().filter_map(note).collect()
+    }
+
+    /// Prints that to stderr.
+    pub(crate) fn say_notes(&self) {
+        for note in self.take_notes() {
+            say(&format!("mles: {note}"));
         }
     }
 

@@ -53,7 +53,11 @@ pub(crate) fn json(
     };
     let _ = write!(members, r#","replay":{}"#, delivery.age == Age::History);
     // Last, for scripts that find the other members by their position.
-    if let Some(Envelope { uid, ts, id, .. }) = envelope {
+    if let Some(Envelope {
+        uid, ts, id, seal, ..
+    }) = envelope
+    {
+        let id = seal.map_or_else(|| id.to_string(), |seal| format!("{:032x}", seal.id)); // D4.3
         if delivery.joined.is_none() {
             let _ = write!(members, r#","uid":{}"#, quoted(uid));
         }

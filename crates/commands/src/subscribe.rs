@@ -14,7 +14,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::held::HeldHistory;
 use crate::program::{Program, ProgramEvent};
-use crate::{ConnectionStatus, Step, after_write, code, show};
+use crate::{ConnectionStatus, Step, after_write, code, say, show};
 
 /// Runs `sub`.
 pub(crate) fn run(
@@ -62,6 +62,8 @@ struct Subscribe<W: Write> {
     terminal: bool,
     /// `live` applies until the first history is complete, and `count` is what is left.
     wanted: Subscription,
+    /// Whether `--live` was given.
+    only_fresh: bool,
     /// If names are printed separately.
     history: Option<HeldHistory>,
 }
@@ -74,6 +76,7 @@ impl<W: Write> Subscribe<W> {
             out: BufWriter::new(out),
             terminal,
             wanted,
+            only_fresh: wanted.live,
             history: wanted.names.then(HeldHistory::default),
         }
     }
@@ -83,6 +86,7 @@ impl<W: Write> Subscribe<W> {
         let mut program_event = program.next(Some(Instant::now()));
         if program_event.is_none() {
             self.flush()?;
+            program.say_notes();
             program_event = program.next(until);
         }
         match program_event {
@@ -129,6 +133,15 @@ impl<W: Write> Subscribe<W> {
         let counts = delivery.joined.is_none();
         let old = self.wanted.live && delivery.age == Age::History;
         if old || !counts && self.wanted.format != Format::Json {
+            return Continue(());
+        }
+        // D4.5
+        if self.only_fresh
+            && envelope
+                .and_then(|it| it.seal)
+                .is_some_and(|it| !it.is_fresh)
+        {
+            say(STALE);
             return Continue(());
         }
         after_write(self.write(delivery, envelope))?;
@@ -184,6 +197,9 @@ impl<W: Write> Subscribe<W> {
 
 /// Messages that are compared after a reconnect.
 const REMEMBER: usize = 8192;
+
+const STALE: &str = "mles: --live has left out a message that is out of order, or more than five minutes off: check the \
+    clocks of this machine and of the sender";
 
 #[cfg(test)]
 mod tests {

@@ -14,6 +14,8 @@ pub mod chat;
 pub mod dial;
 pub mod link;
 mod machine;
+pub mod private;
+pub mod secret;
 
 pub use machine::{Action, ActivityFlag, Machine};
 
@@ -140,7 +142,14 @@ impl Progress {
     /// # Errors
     /// One line: it is too big.
     pub fn admit(&self, frame: &Frame) -> Result<(), String> {
-        let size = frame.payload.len();
+        self.admit_size(frame.payload.len())
+    }
+
+    /// The same for a message of this many bytes.
+    ///
+    /// # Errors
+    /// One line: it is too big.
+    pub fn admit_size(&self, size: usize) -> Result<(), String> {
         match size > self.largest {
             true => Err(format!(
                 "{size} bytes are too much for one message: the client's queue holds {}",

@@ -99,6 +99,12 @@ impl<'b> Head<'b> {
         self.method == "GET" && self.lists("upgrade", "websocket")
     }
 
+    /// Whether the target has the secret of a private channel, because something has encoded the `#` of its link (D2.3).
+    #[must_use]
+    pub fn is_changed_link(&self) -> bool {
+        mles_common::client::link::has_exposed_secret(self.target)
+    }
+
     /// The values of all header lines with this name, trimmed, in order.
     pub fn values(&self, name: &str) -> impl Iterator<Item = &'b [u8]> {
         values(&self.fields, name)
@@ -276,6 +282,7 @@ pub fn built_in(
     health: &Health,
 ) -> Response {
     let response = match path {
+        _ if head.is_changed_link() => Err(Refusal::ChangedLink),
         _ if head.is_upgrade() => check_upgrade(head, availability).map(accept),
         _ if !matches!(head.method, "GET" | "HEAD") => Err(Refusal::Method),
         "/healthz" if availability == Availability::ShuttingDown => Err(Refusal::ShuttingDown),

@@ -25,6 +25,37 @@ pub struct Envelope {
     pub id: EntryId,
     /// The number that the sender has for it (E3.3).
     pub sent: Option<Sent>,
+    /// On a private channel. `uid` and `ts` are then from inside the message, and `id` is zero
+    /// if the server has no entries (D4.2).
+    pub seal: Option<Seal>,
+}
+
+/// What a client knows of a message that it has opened (`spec/private.md`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Seal {
+    /// The id of the message, written as 32 hexadecimal digits (D4.3).
+    pub id: u128,
+    /// Whether it may count as live: it is in order, and its time is that of the client (D4.5).
+    pub is_fresh: bool,
+}
+
+impl Envelope {
+    /// That of an opened message. `outer` is what the server has said about it.
+    #[must_use]
+    pub fn opened(uid: Name, ts: u64, seal: Seal, outer: Option<&Self>) -> Self {
+        let none = EntryId {
+            server: 0,
+            number: 0,
+        };
+        let (id, sent, seal) = (outer.map_or(none, |it| it.id), None, Some(seal));
+        Self {
+            uid,
+            ts,
+            id,
+            sent,
+            seal,
+        }
+    }
 }
 
 /// A frame to a session with a token (E1.3).
@@ -80,6 +111,7 @@ pub fn split(frame: &Frame) -> Option<Enveloped> {
         ts: ts?.into_number()?,
         id: EntryId::parse(&at.into_string()?)?,
         sent: parse_sent(sent),
+        seal: None,
     };
     if let Some(accepted) = accepted {
         let accepted = accepted.into_number()?;

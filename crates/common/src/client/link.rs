@@ -4,6 +4,7 @@ use mles_sansio::Key;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use unicode_normalization::UnicodeNormalization;
 
+use super::secret::Secret;
 use crate::io::text::{is_blank, trimmed};
 
 /// An address, and what follows its `#`.
@@ -20,6 +21,10 @@ pub struct Link {
     pub name: Option<String>,
     /// Whether the key may only read.
     pub is_read_only: bool,
+    /// If it is meant for a private channel: its secret, or why nothing may be joined with this link (D2.2, D2.3).
+    pub secret: Option<Result<Secret, &'static str>>,
+    /// What people call a private channel.
+    pub title: Option<String>,
 }
 
 impl Link {
@@ -39,13 +44,45 @@ impl Link {
             let text = visible(&String::from_utf8_lossy(&member(name)?));
             (!text.is_empty()).then_some(text)
         };
+        let has = |name| {
+            fragment
+                .split('&')
+                .any(|it| it.split('=').next() == Some(name))
+        };
+        let secret = member("secret").and_then(|it| Secret::parse(std::str::from_utf8(&it).ok()?));
+        let secret = match secret {
+            _ if has_exposed_secret(address) => Some(Err(CHANGED)),
+            _ if !has("secret") => None,
+            _ if has("channel") => Some(Err(
+                "the link has both a secret and a channel: ask for the right one",
+            )),
+            secret => Some(secret.ok_or(DAMAGED)),
+        };
         Self {
+            secret,
+            title: text("title"),
             address: address.to_owned(),
             channel: text("channel"),
             key: member("key").and_then(|key| Key::new(&key)),
             name: text("name"),
             is_read_only: fragment.split('&').any(|member| member == "read"),
         }
+    }
+
+    /// Takes the secret of a private channel, or its link, as people paste and save them. The result has a secret.
+    ///
+    /// # Errors
+    /// What to do, without anything of the text.
+    pub fn parse_private(text: &str) -> Result<Self, &'static str> {
+        let text = trimmed(text);
+        let link = match text.contains(['#', '/', ':']) {
+            true => Self::parse(text),
+            false => Self::parse(&format!("#secret={text}")),
+        };
+        link.secret
+            .clone()
+            .ok_or("the link has no #secret=: it is not for a private channel")??;
+        Ok(link)
     }
 
     /// The name that the key is bound to. Further devices may add `-2` to `-9` to it.
@@ -68,7 +105,10 @@ impl Link {
     /// The link, with its key.
     #[must_use]
     pub fn reveal(&self) -> String {
+        let secret = self.secret.iter().flatten().next().map(Secret::reveal);
         let members = [
+            ("secret", secret.as_deref().map(str::as_bytes)),
+            ("title", self.title.as_deref().map(str::as_bytes)),
             ("channel", self.channel.as_deref().map(str::as_bytes)),
             ("key", self.key.as_ref().map(Key::as_bytes)),
             ("name", self.name.as_deref().map(str::as_bytes)),
@@ -86,6 +126,18 @@ impl Link {
         format!("{}#{fragment}", self.address)
     }
 }
+
+/// Whether something has encoded the `#` before a secret, so that servers and proxies see it (D2.3).
+#[must_use]
+pub fn has_exposed_secret(address: &str) -> bool {
+    let after = address
+        .split_once("%23")
+        .map(|(_, after)| after.to_ascii_lowercase());
+    after.is_some_and(|after| after.contains("secret=") || after.contains("secret%3d"))
+}
+
+const DAMAGED: &str = "the secret is damaged: copy all of its 43 characters, or the whole link; the key of a server is no secret of a channel";
+const CHANGED: &str = "the link was changed on its way, and others may have seen its secret: ask for a new private channel";
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')

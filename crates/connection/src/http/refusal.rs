@@ -76,6 +76,8 @@ refusals! {
     PlainHttp: 400 => "This port speaks TLS: use https:// or wss:// in place of http:// or ws://.",
     /// Unknown path.
     NotFound: 404 => "There is nothing at this address: open / for the page, or connect a WebSocket.",
+    /// A link to a private channel whose `#` was encoded (D2.3).
+    ChangedLink: 404 => "This link was changed on its way, and others may have seen its secret: ask for a new private channel.",
     /// Unknown path on the metrics port.
     OnlyMetrics: 404 => "There is nothing at this address: ask for /metrics.",
     /// A method other than GET and HEAD.

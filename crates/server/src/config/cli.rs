@@ -9,7 +9,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory, Parser, value_pa
 
 use super::kind::Kind;
 use super::settings::{self, CONFIG, GENERAL, SECTIONS, Setting};
-use super::{Exit, client, history_file, invite, units};
+use super::{Exit, client, history_file, invite, secret, units};
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -18,6 +18,7 @@ fn server() -> Command {
          these settings, with 2 and a line for each mistake if not. A port in use, or one that needs a \
          privilege, gets a note only.";
     let check_config = Arg::new("check-config").action(ArgAction::SetTrue);
+    let version = Arg::new("version").short('V').long("version");
     let sections = SECTIONS.iter().flat_map(|(section, settings)| {
         let heading = (*section != GENERAL).then_some(*section);
         settings
@@ -30,10 +31,17 @@ fn server() -> Command {
         .allow_negative_numbers(true)
         // Without a command it is the server, whose options no command has.
         .args_conflicts_with_subcommands(true)
-        .subcommand_value_name("talk|pub|sub|invite|history")
+        .subcommand_value_name("talk|pub|sub|invite|secret|history")
         .after_help("Without a command it runs the server. --help lists all options.")
         .after_long_help(include_str!("after_help.txt").trim_end())
         .args(sections)
+        .disable_version_flag(true)
+        .arg(describe(
+            version.action(ArgAction::Version),
+            "",
+            "Print version",
+            &[],
+        ))
         .arg(argument(CONFIG))
         .arg(describe(
             check_config.long("check-config"),
@@ -161,7 +169,11 @@ fn join_switches(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
 pub fn command() -> Command {
     let commands = client::commands().into_iter();
     let commands = commands
-        .chain([invite::command(), history_file::command()])
+        .chain([
+            invite::command(),
+            secret::command(),
+            history_file::command(),
+        ])
         .map(|command| {
             let about = command.get_about().map(ToString::to_string);
             command.about(first_sentence(&about.unwrap_or_default()).to_owned())

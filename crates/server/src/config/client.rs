@@ -7,13 +7,14 @@ use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use mles_common::client::chat;
 use mles_common::client::link::{self, Link};
+use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::parse_fingerprint;
 use options::{Pub, Sub, Talk};
 
 use super::check::{Check, Env};
 use super::key::SHARED_KEY;
 use super::settings::CLIENT_TIMEOUT;
-use super::{Exit, KeySource, NamedFile, cli};
+use super::{Exit, KeySource, NamedFile, cli, secret};
 
 mod options;
 
@@ -39,6 +40,11 @@ pub struct CommandConfig {
     #[arg(long, value_name = "FILE")]
     key_file: Option<OsString>,
 
+    /// File with the link of a private channel, or its secret, in place of --channel. Or set
+    /// MLES_SECRET to that; not both.
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    secret_file: Option<OsString>,
+
     /// PEM file with the certificate of the server, or of the authority that signed it.
     #[arg(long, value_name = "FILE", group = "trust", value_parser = named_file("--ca"))]
     pub ca: Option<NamedFile>,
@@ -59,7 +65,7 @@ pub struct CommandConfig {
     #[arg(skip)]
     pub uid: Option<String>,
 
-    /// `url` as it was given.
+    /// `url` as it was given, with secret, title, key and name of a private channel.
     #[arg(skip)]
     pub link: Link,
 
@@ -175,12 +181,12 @@ impl CommandConfig {
         };
         let (config, name, task) = match command.as_ref().and_then(|command| command.to_str()) {
             Some("talk") => {
-                let given: Talk = cli::parse(args)?;
+                let given: Talk = cli::parse(secret::without_secret(args)?)?;
                 let task = Task::Talk { plain: given.plain };
                 (given.config, given.name, task)
             }
             Some("pub") => {
-                let given: Pub = cli::parse(args)?;
+                let given: Pub = cli::parse(secret::without_secret(args)?)?;
                 let message = given.text.or(given.message);
                 let source = match (message, given.lines, given.file) {
                     (Some(message), ..) => PublishInput::Message(message),
@@ -197,7 +203,7 @@ impl CommandConfig {
                 (given.config, given.name, task)
             }
             Some("sub") => {
-                let given: Sub = cli::parse(args)?;
+                let given: Sub = cli::parse(secret::without_secret(args)?)?;
                 let format = match (given.raw, given.json) {
                     (true, _) => Format::Raw,
                     (false, true) => Format::Json,
@@ -216,8 +222,13 @@ impl CommandConfig {
             }
             Some(_) | None => return Ok(None),
         };
-        let link = Link::parse(&config.url);
-        let (given, linked) = (link::visible(&config.channel), link.channel.clone());
+        let mut link = Link::parse(&config.url);
+        let given = link::visible(&config.channel);
+        let private = secret::read(config.secret_file.clone(), env);
+        if let Err(mistake) = private.and_then(|it| add_private(&mut link, &given, it)) {
+            return Err(Exit::mistakes(&[mistake]));
+        }
+        let linked = link.channel.clone();
         // The key of an invitation may be for several channels.
         if !given.is_empty()
             && link.key.is_none()
@@ -274,6 +285,30 @@ impl CommandConfig {
             ..config
         }))
     }
+}
+
+/// Adds the link of a private channel, if there is one. Nothing may name another channel then (D2.2).
+fn add_private(link: &mut Link, channel: &str, private: Option<Link>) -> Result<(), String> {
+    link.secret.clone().transpose()?;
+    let Some(private) = private else {
+        return Ok(());
+    };
+    let own = private
+        .secret
+        .iter()
+        .flatten()
+        .map(Secret::channel)
+        .next()
+        .unwrap_or_default();
+    if !channel.is_empty() || link.channel.as_ref().is_some_and(|linked| **linked != *own) {
+        return Err("both a secret and a channel are given: leave the channel out, or MLES_SECRET and --secret-file for a channel that is not private".to_owned());
+    }
+    if link.key.is_none() {
+        (link.key, link.name) = (private.key, private.name);
+    }
+    (link.secret, link.title, link.channel) =
+        (private.secret, private.title, Some(own.to_string()));
+    Ok(())
 }
 
 #[cfg(test)]

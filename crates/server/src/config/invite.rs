@@ -212,7 +212,7 @@ fn end(text: &str, now: u64) -> Result<u64, &'static str> {
 }
 
 /// The address of `--url`, for a browser.
-fn page_at(url: &str) -> Result<String, String> {
+pub(super) fn page_at(url: &str) -> Result<String, String> {
     let address = Address::parse_typed(&Link::parse(url).address);
     let address = address.map_err(|why| format!("--url: {why}"))?;
     let path = match address.uri.path() {

@@ -36,6 +36,7 @@ fn the_server_is_not_a_client() {
 fn everything_at_once() {
     let line = "talk wss://h:1 --uid u -c c --ca f --retry";
     let expected = CommandConfig {
+        secret_file: None,
         url: "wss://h:1".to_owned(),
         uid: Some("u".to_owned()),
         channel: "c".to_owned(),

@@ -1,0 +1,149 @@
+//! The secret of a private channel, and the format that it seals (spec: D1).
+
+use std::fmt;
+use std::io;
+
+use data_encoding::BASE64URL_NOPAD;
+use mles_sansio::Name;
+use ring::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use ring::{hkdf, hmac};
+
+use crate::io::random;
+
+/// Whoever has it can read and write a private channel. `Debug` output does not reveal it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Secret([u8; 32]);
+
+impl Secret {
+    /// That of a new channel.
+    ///
+    /// # Errors
+    /// The system has no random numbers.
+    pub fn generate() -> io::Result<Self> {
+        let mut bytes = [0; 32];
+        random::fill(&mut bytes)?;
+        Ok(Self(bytes))
+    }
+
+    /// Parses the 43 characters of a link (D2.1).
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let bytes = BASE64URL_NOPAD.decode(text.as_bytes()).ok()?;
+        bytes.try_into().ok().map(Self)
+    }
+
+    /// The 43 characters.
+    #[must_use]
+    pub fn reveal(&self) -> String {
+        BASE64URL_NOPAD.encode(&self.0)
+    }
+
+    /// The name of the channel as the server sees it (D1.1).
+    #[must_use]
+    pub fn channel(&self) -> Name {
+        BASE64URL_NOPAD.encode(&self.key("channel").0[..16]).into()
+    }
+
+    pub(super) fn key(&self, what: &str) -> SealKey {
+        SealKey(derive(&self.0, &[], &[b"mles 1 ", what.as_bytes()]))
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret(..)")
+    }
+}
+
+/// `K(what)` of D1.1.
+pub(super) struct SealKey([u8; 32]);
+
+impl SealKey {
+    /// D1.2. `content` comes in parts, so that a large message is copied once.
+    pub(super) fn seal(&self, content: &[&[u8]], least: usize) -> Vec<u8> {
+        let length = sealed_length(content.iter().map(|part| part.len()).sum(), least);
+        let salt = self.salt(content);
+        let mut record = Vec::with_capacity(length);
+        for part in [&salt[..], &AFTER_SALT]
+            .iter()
+            .chain(content)
+            .chain([&&[DELIMITER][..]])
+        {
+            record.extend_from_slice(part);
+        }
+        record.resize(length - AES_128_GCM.tag_len(), 0);
+        let (key, nonce) = self.cipher(&salt);
+        let Ok(tag) = key.seal_in_place_separate_tag(nonce, Aad::empty(), &mut record[HEADER..])
+        else {
+            unreachable!("AES-GCM takes 64 GiB");
+        };
+        record.extend_from_slice(tag.as_ref());
+        record
+    }
+
+    /// D1.4
+    pub(super) fn open(&self, record: &[u8]) -> Option<Vec<u8>> {
+        let (salt, rest) = record.split_first_chunk::<16>()?;
+        let mut content = rest.strip_prefix(&AFTER_SALT)?.to_vec();
+        let (key, nonce) = self.cipher(salt);
+        let padded = key.open_in_place(nonce, Aad::empty(), &mut content).ok()?;
+        let end = padded.iter().rposition(|byte| *byte != 0)?;
+        (padded[end] == DELIMITER).then(|| content.truncate(end))?;
+        // Only a holder of the secret gets this far, so the time of the comparison tells nothing.
+        (self.salt(&[&content]) == *salt).then_some(content)
+    }
+
+    fn salt(&self, content: &[&[u8]]) -> [u8; 16] {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0[16..]);
+        let mut context = hmac::Context::with_key(&key);
+        content.iter().for_each(|part| context.update(part));
+        let hash = context.sign();
+        std::array::from_fn(|at| hash.as_ref()[at])
+    }
+
+    fn cipher(&self, salt: &[u8; 16]) -> (LessSafeKey, Nonce) {
+        let key: [u8; 16] = derive(&self.0[..16], salt, &[b"Content-Encoding: aes128gcm\0"]);
+        let nonce = derive(&self.0[..16], salt, &[b"Content-Encoding: nonce\0"]);
+        let Ok(key) = UnboundKey::new(&AES_128_GCM, &key) else {
+            unreachable!("the key has 16 bytes");
+        };
+        (LessSafeKey::new(key), Nonce::assume_unique_for_key(nonce))
+    }
+}
+
+/// Bytes of a record with this many bytes of content (D1.3).
+pub(super) fn sealed_length(content: usize, least: usize) -> usize {
+    let length = content.saturating_add(OVERHEAD).max(least);
+    let exponent = length.ilog2();
+    let step = 1 << (exponent - (exponent.ilog2() + 1));
+    length.checked_next_multiple_of(step).unwrap_or(usize::MAX)
+}
+
+/// HKDF with SHA-256.
+fn derive<const N: usize>(input: &[u8], salt: &[u8], info: &[&[u8]]) -> [u8; N] {
+    struct Length(usize);
+    impl hkdf::KeyType for Length {
+        fn len(&self) -> usize {
+            self.0
+        }
+    }
+    let mut output = [0; N];
+    let key = hkdf::Salt::new(hkdf::HKDF_SHA256, salt).extract(input);
+    let filled = key
+        .expand(info, Length(N))
+        .and_then(|it| it.fill(&mut output));
+    assert!(filled.is_ok(), "HKDF gives up to 8,160 bytes");
+    output
+}
+
+/// The largest size of a record, and the length of a key id that is not there (RFC 8188 section 2.1).
+const AFTER_SALT: [u8; 5] = [0x40, 0, 0, 0, 0];
+
+/// Ends the content of the last record.
+const DELIMITER: u8 = 2;
+
+/// Bytes before the encrypted part.
+const HEADER: usize = 21;
+
+/// Header, delimiter and tag.
+const OVERHEAD: usize = 38;

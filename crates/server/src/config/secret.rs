@@ -1,0 +1,123 @@
+//! The secret of a private channel on the command line: `mles secret`, `--secret-file` and `MLES_SECRET`.
+
+use std::ffi::OsString;
+
+use clap::Parser;
+use mles_common::client::link::{Link, visible};
+use mles_common::io::text;
+
+use super::check::Env;
+use super::{Exit, NamedFile, cli, invite};
+
+/// Make a private channel, and print its link.
+///
+/// Whoever has the link can read and write the channel: in a browser, or with talk, pub and sub
+/// and MLES_SECRET. The server can't read it.
+#[derive(Parser)]
+#[command(name = "mles secret", verbatim_doc_comment)]
+struct Arguments {
+    /// Address of the server. Or a link from mles invite, whose key and name the new link gets, too.
+    #[arg(value_name = "URL")]
+    url: String,
+
+    /// What people call the channel. It is in the link, and is never sent.
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+
+    /// Take the secret from this file, instead of making a new one.
+    #[arg(long, value_name = "FILE")]
+    secret_file: Option<OsString>,
+}
+
+/// What `mles secret` prints: this link, with a new secret unless it has one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SecretCommand(pub Link);
+
+const NAME: &str = "secret";
+
+/// Its command line, as a subcommand.
+pub(super) fn command() -> clap::Command {
+    cli::of::<Arguments>().name(NAME)
+}
+
+impl SecretCommand {
+    /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, or what is wrong, in one line.
+    pub fn load(mut args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
+        if args.nth(1).is_none_or(|command| command != NAME) {
+            return Ok(None);
+        }
+        let given: Arguments = cli::parse(without_secret(args)?)?;
+        let mistake = |line: String| Exit::mistakes(&[line]);
+        let known = read(given.secret_file, &|_| None)
+            .map_err(mistake)?
+            .unwrap_or_default();
+        let mut link = Link::parse(&given.url);
+        link.secret
+            .take()
+            .transpose()
+            .map_err(|why| mistake(why.to_owned()))?;
+        let address = invite::page_at(&given.url);
+        link.address = address.map_err(|why| mistake(why.replacen("--url: ", "", 1)))?;
+        (link.channel, link.secret) = (None, known.secret);
+        link.title = given
+            .title
+            .as_deref()
+            .map(visible)
+            .filter(|it| !it.is_empty())
+            .or(known.title);
+        Ok(Some(Self(link)))
+    }
+}
+
+/// The same arguments, unless one is a link with a secret (D2.4). Errors about arguments would repeat it.
+pub(super) fn without_secret(
+    args: impl Iterator<Item = OsString>,
+) -> Result<impl Iterator<Item = OsString>, Exit> {
+    let args: Vec<_> = args.collect();
+    let has_secret =
+        |it: &&OsString| matches!(Link::parse(&it.to_string_lossy()).secret, Some(Ok(_)));
+    match args.iter().find(has_secret) {
+        Some(_) => Err(Exit::mistakes(&[IN_ARGUMENTS.to_owned()])),
+        None => Ok(args.into_iter()),
+    }
+}
+
+/// The link or the secret in `--secret-file` or `MLES_SECRET`, if there is one. Errors show nothing of it.
+pub(super) fn read(file: Option<OsString>, env: Env<'_>) -> Result<Option<Link>, String> {
+    let (origin, bytes) = match (file, env(VARIABLE)) {
+        (None, None) => return Ok(None),
+        (Some(_), Some(_)) => {
+            return Err(format!(
+                "{VARIABLE} and --secret-file are both given: keep one of them"
+            ));
+        }
+        (None, Some(value)) => (VARIABLE, value.into_encoded_bytes()),
+        (Some(path), None) if Link::parse_private(&path.to_string_lossy()).is_ok() => {
+            return Err(IN_ARGUMENTS.to_owned());
+        }
+        (Some(path), None) => (
+            "--secret-file",
+            NamedFile::new("--secret-file", path).read(FILE_MAX)?,
+        ),
+    };
+    let text = String::from_utf8_lossy(&text::decode(&bytes)).into_owned();
+    let mut lines = text.split(['\n', '\r']).map(text::trimmed);
+    match lines.find(|line| !line.is_empty()).map(Link::parse_private) {
+        Some(Ok(link)) => Ok(Some(link)),
+        Some(Err(why)) => Err(format!("{origin}: {why}")),
+        None => Err(format!(
+            "{origin} is empty: give it the secret or the link of a private channel"
+        )),
+    }
+}
+
+const VARIABLE: &str = "MLES_SECRET";
+
+const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
+    the file of --secret-file, and give only the server's address here";
+
+/// Bytes of `--secret-file` that are read. A link with the longest key has fewer, also in UTF-16.
+const FILE_MAX: u64 = 64 * 1024;

@@ -21,13 +21,14 @@ from models.entries import expect_entries, worked_session_faults  # noqa: E402
 from models.frames import expect_frame  # noqa: E402
 from models.headers import expect_announcement, expect_auth, expect_header, siphash24  # noqa: E402
 from models.history import expect_history  # noqa: E402
+from models.private import expect_private  # noqa: E402
 from models.schema import faults  # noqa: E402
 from models.traces import expect_trace  # noqa: E402
 
 HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
-             chat=expect_chat, entries=expect_entries, access=expect_access)
+             chat=expect_chat, entries=expect_entries, access=expect_access, private=expect_private)
 
 
 def lines(values):
@@ -42,7 +43,7 @@ def written(trace):
 
 class Check:
     def __init__(self):
-        pages = ("client.md", "peering.md", "entries.md", "access.md")
+        pages = ("client.md", "peering.md", "entries.md", "access.md", "private.md")
         text = "".join((HERE.parent / name).read_text() for name in pages)
         self.clauses = set(re.findall(r"^\*\*([A-Z]\d+\.\d+)\*\*", text, re.M))
         self.schema = json.loads((HERE / "schema.json").read_text())

@@ -207,7 +207,7 @@ impl Web {
     /// Answers a request: the first of proxy, site, built-in page and channels that has something for it (Q1.2).
     fn respond(&self, request: &mut Request<'_, '_>, accepted: &Accepted) -> Reply {
         if request.head.is_changed_link() {
-            return Reply::Response(from_bytes(http::Refusal::ChangedLink.into()));
+            return Reply::Last(from_bytes(http::Refusal::ChangedLink.into()));
         }
         if let Some(response) = self.proxies.respond(request) {
             return Reply::Response(response);

@@ -118,7 +118,8 @@ def name_of(secret: str, uid: str) -> str | None:
 
 def read_link(link: str) -> Json:
     address, _, fragment = link.partition("#")
-    if "secret=" in address or "secret%3D" in address:
+    after_hash = address.replace("%25", "%").partition("%23")[2].lower()
+    if "secret=" in after_hash or "secret%3d" in after_hash:
         raise Refused("D2.3")
     members = [(name, unquote(value)) for name, _, value in (part.partition("=") for part in fragment.split("&"))]
     secret = next((value for name, value in members if name == "secret"), None)

@@ -30,6 +30,7 @@ mod network;
 mod page;
 mod peering;
 mod peers_url;
+mod private;
 mod process;
 mod public_server;
 mod push;

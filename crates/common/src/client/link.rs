@@ -130,6 +130,7 @@ impl Link {
 /// Whether something has encoded the `#` before a secret, so that servers and proxies see it (D2.3).
 #[must_use]
 pub fn has_exposed_secret(address: &str) -> bool {
+    let address = address.replace("%25", "%");
     let after = address
         .split_once("%23")
         .map(|(_, after)| after.to_ascii_lowercase());

@@ -23,6 +23,8 @@ pub struct Member {
     ids: Recent<u128, (), 10_000>,
     /// The highest number and the latest clock of each session (D4.4).
     sessions: Recent<[u8; 8], (u32, u64), 1000>,
+    /// The highest clock of a fresh message in each generation of `sessions`: the recent, the older, and all forgotten ones.
+    fresh_clocks: [u64; 3],
     irregularities: Irregularities,
 }
 
@@ -59,6 +61,7 @@ impl Member {
             next_number: 0,
             ids: Recent::default(),
             sessions: Recent::default(),
+            fresh_clocks: [0; 3],
             irregularities: Irregularities::default(),
         })
     }
@@ -119,7 +122,13 @@ impl Member {
             return None; // D4.3
         }
         self.ids.insert(id, ());
-        let is_fresh = self.check_order(&inside) && inside.clock.abs_diff(clock) <= FRESH_MILLIS; // D4.5
+        // D4.5
+        let is_fresh = self.check_order(&inside)
+            && inside.clock.abs_diff(clock) <= FRESH_MILLIS
+            && inside.clock > self.fresh_clocks[2];
+        if is_fresh {
+            self.fresh_clocks[0] = self.fresh_clocks[0].max(inside.clock);
+        }
         let seal = Seal { id, is_fresh };
         let envelope = Envelope::opened(inside.name, inside.clock * 1000, seal, outer.as_ref());
         let age = if is_fresh { delivery.age } else { Age::History };
@@ -129,17 +138,20 @@ impl Member {
 
     /// Returns whether a message is not late (D4.4).
     fn check_order(&mut self, inside: &Inside) -> bool {
-        let (highest, latest) = self.sessions.get(&inside.session).unwrap_or_default();
-        if self.sessions.get(&inside.session).is_some() {
-            if inside.number <= highest && inside.clock <= latest {
+        let mut clock = inside.clock;
+        if let Some((highest, latest)) = self.sessions.get(&inside.session) {
+            if inside.number <= highest && clock <= latest {
                 self.irregularities.late += 1;
                 return false;
             }
-            self.irregularities.missing +=
-                u64::from(inside.number.saturating_sub(highest).saturating_sub(1));
+            let step = inside.number.saturating_sub(highest);
+            self.irregularities.missing += u64::from(step.saturating_sub(1));
+            clock = clock.max(latest);
         }
-        self.sessions
-            .insert(inside.session, (inside.number, latest.max(inside.clock)));
+        if self.sessions.insert(inside.session, (inside.number, clock)) {
+            let [recent, older, forgotten] = self.fresh_clocks;
+            self.fresh_clocks = [0, recent, older.max(forgotten)];
+        }
         true
     }
 
@@ -225,11 +237,14 @@ impl<K: Eq + Hash, V: Copy, const N: usize> Recent<K, V, N> {
             .copied()
     }
 
-    fn insert(&mut self, key: K, value: V) {
-        if self.recent.len() == N {
+    /// Returns whether the older generation was forgotten for it.
+    fn insert(&mut self, key: K, value: V) -> bool {
+        let is_full = self.recent.len() == N;
+        if is_full {
             self.older = std::mem::take(&mut self.recent);
         }
         self.recent.insert(key, value);
+        is_full
     }
 }
 

@@ -81,8 +81,8 @@ fn help_and_version(binary: &Binary) {
     }
     for (flag, part) in [
         ("--help", "--listen"),
-        ("-h", "<talk|pub|sub|invite|history>"),
-        ("help", "<talk|pub|sub|invite|history>"),
+        ("-h", "<talk|pub|sub|invite|secret|history>"),
+        ("help", "<talk|pub|sub|invite|secret|history>"),
         ("--version", &*version),
         ("-V", &version),
     ] {

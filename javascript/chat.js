@@ -34,7 +34,7 @@ export function readText(frame, names, uid) {
 }
 
 const VERBS = { reply: 'replies to', correction: 'corrects', takeBack: 'takes back' };
-const REFERENCE = /(?:^| )\((replies to|corrects|takes back) ([0-9a-f]{12}\.\d{1,16})\)$/;
+const REFERENCE = /(?:^| )\((replies to|corrects|takes back) ([0-9a-f]{12}\.\d{1,16}|[0-9a-f]{32})\)$/;
 const QUOTE_MAX = 80; // characters
 
 /** A text that refers to the entry `id`. `kind`: 'reply', 'correction' or 'takeBack'. `quote`: the entry in words, for a reply. */

@@ -135,7 +135,7 @@ export interface Options {
 export class Client extends EventTarget {
   /**
    * The URL may lack its scheme: `mles.example:8077`. It may be a link to a channel, or an invitation: `https://…/#channel=…&key=…`.
-   * @throws TypeError if the name, the channel or the key cannot be used, or there is no WebSocket.
+   * @throws TypeError if the name, the channel or the key cannot be used, the link has a secret, or there is no WebSocket.
    */
   constructor(url: string, options?: Options);
   /** Without the fragment of a link. */
@@ -195,6 +195,8 @@ export type ListenerOptions = boolean | { once?: boolean; signal?: AbortSignal }
 
 /** The parts of a link to a channel. `address` is what stands before `#`. What the link lacks is ''. */
 export function parseLink(link: string): { address: string; channel: string; key: string; name: string; isReadOnly: boolean };
+/** Whether a link is meant for a private channel, even if it is damaged. Client refuses it: see private.js. */
+export function isPrivateLink(link: string): boolean;
 
 // For clients that speak the protocol themselves.
 

@@ -93,6 +93,12 @@ export function parseLink(link) {
   return { address, channel, key, name, isReadOnly: members.has('read') };
 }
 
+/** Whether a link is meant for a private channel, even if it is damaged (spec/private.md, D2.2 and D2.3). */
+export function isPrivateLink(link) {
+  const [address, ...fragment] = link.trim().split('#');
+  return new URLSearchParams(fragment.join('#')).has('secret') || /%(25)*23.*secret(=|%(25)*3d)/is.test(address);
+}
+
 /** The names that a key for `name` may use, one for each device (spec/access.md, section 1). */
 const namesOf = (name) => [name, ...[2, 3, 4, 5, 6, 7, 8, 9].map((number) => `${name}-${number}`)];
 
@@ -361,6 +367,7 @@ export class Client extends EventTarget {
 
   constructor(url, { marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK, ...given } = {}) {
     super();
+    if (isPrivateLink(String(url)) || given.secret !== undefined) throw new TypeError('A private channel needs PrivateClient of private.js.');
     const found = parseLink(String(url));
     const { channel = found.channel, key = found.key } = given;
     const isInvited = key !== '' && key === found.key;

@@ -1,0 +1,455 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Private channels, which the server can't read. Ids such as D1.2 are clauses of spec/private.md. Needs mles.js and WebCrypto.
+
+import { Client, explainClose, isPrivateLink, parseLink } from './mles.js';
+
+const RECORD = Uint8Array.of(0x40, 0, 0, 0, 0); // bytes 16 to 20 of all that is sealed
+const OVERHEAD = 38; // bytes that sealing adds before the padding
+const FIELDS = 22; // bytes of a message before the name
+const NAME_MAX = 255; // bytes
+const [NAME_LEAST, MESSAGE_LEAST] = [64, 128];
+const CLOCK_END = 2 ** 43;
+const FRESH_MS = 5 * 60_000;
+const IDS_MAX = 10_000;
+const SESSIONS_MAX = 1000;
+const NAMES_MAX = 5000;
+const DEVICES_MAX = 9; // with one name
+
+// --- Bytes ---
+
+const utf8 = (text) => new TextEncoder().encode(text);
+const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+const isSame = (a, b) => a.reduce((differs, byte, at) => differs | (byte ^ b[at]), a.length ^ b.length) === 0;
+const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
+  .replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+
+/** Null unless the text is exactly what toBase64() makes. */
+function fromBase64(text) {
+  if (typeof text !== 'string' || /[^\w-]/.test(text) || text.length % 4 === 1) return null;
+  const bytes = Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), (letter) => letter.charCodeAt(0));
+  return toBase64(bytes) === text ? bytes : null;
+}
+
+/** Null for what is not UTF-8. */
+function textOf(bytes) {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    return null;
+  }
+}
+
+/** Lengths near this one are padded to multiples of the result (D1.3). */
+function stepAt(length) {
+  const e = length.toString(2).length - 1;
+  return 2 ** (e - e.toString(2).length);
+}
+
+/** The length of a content when it is sealed. */
+export function sealedLength(length, least) {
+  const n = Math.max(length + OVERHEAD, least);
+  return Math.ceil(n / stepAt(n)) * stepAt(n);
+}
+
+async function hkdf(input, salt, info, length) {
+  const key = await crypto.subtle.importKey('raw', input, 'HKDF', false, ['deriveBits']);
+  return new Uint8Array(await crypto.subtle.deriveBits({ name: 'HKDF', hash: 'SHA-256', salt, info: utf8(info) }, key, 8 * length));
+}
+
+async function saltOf(key, content) {
+  const mac = await crypto.subtle.importKey('raw', key.subarray(16), { name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+  return new Uint8Array(await crypto.subtle.sign('HMAC', mac, content), 0, 16);
+}
+
+/** `use`: 'encrypt' or 'decrypt'. */
+async function cipher(use, key, salt, bytes) {
+  const derive = (what, length) => hkdf(key.subarray(0, 16), salt, `Content-Encoding: ${what}\0`, length);
+  const [raw, iv] = await Promise.all([derive('aes128gcm', 16), derive('nonce', 12)]);
+  const aes = await crypto.subtle.importKey('raw', raw, 'AES-GCM', false, [use]);
+  return new Uint8Array(await crypto.subtle[use]({ name: 'AES-GCM', iv }, aes, bytes));
+}
+
+/** D1.2 */
+async function seal(key, content, least) {
+  const sealed = new Uint8Array(sealedLength(content.length, least));
+  const padded = new Uint8Array(sealed.length - OVERHEAD + 1);
+  padded.set(content);
+  padded[content.length] = 2;
+  const salt = await saltOf(key, content);
+  sealed.set(salt);
+  sealed.set(RECORD, 16);
+  sealed.set(await cipher('encrypt', key, salt, padded), 21);
+  return sealed;
+}
+
+/** The content, or null (D1.4). */
+async function open(key, sealed) {
+  if (!(sealed instanceof Uint8Array) || sealed.length < OVERHEAD || !isSame(sealed.subarray(16, 21), RECORD)) return null;
+  const salt = sealed.subarray(0, 16);
+  const padded = await cipher('decrypt', key, salt, sealed.subarray(21)).catch(() => null);
+  if (padded === null) return null;
+  let end = padded.length - 1;
+  while (padded[end] === 0) end -= 1;
+  const content = padded.subarray(0, end);
+  return padded[end] === 2 && isSame(await saltOf(key, content), salt) ? content : null;
+}
+
+const idOf = (frame) => hex(frame.subarray(0, 16));
+
+// --- Secrets and links ---
+
+const DAMAGED = 'The secret is damaged: copy the whole link. The key of a server is no secret of a channel.';
+
+export const newSecret = () => toBase64(crypto.getRandomValues(new Uint8Array(32)));
+
+/** The parts of a link to a private channel. Throws a TypeError for any other link (D2.1 to D2.3). */
+export function parsePrivateLink(link) {
+  const { channel, ...parts } = parseLink(link);
+  if (isPrivateLink(parts.address)) {
+    throw new TypeError('The link was changed on its way, and others may have seen its secret: ask for a new private channel.');
+  }
+  const members = new URLSearchParams(link.trim().slice(parts.address.length + 1).replaceAll('+', '%2B'));
+  const secret = members.get('secret');
+  if (secret === null) throw new TypeError('The link has no secret.');
+  if (fromBase64(secret)?.length !== 32) throw new TypeError(DAMAGED);
+  if (members.has('channel')) throw new TypeError('The link has both a secret and a channel.');
+  return { ...parts, secret, title: members.getAll('title').find(Boolean) ?? '' };
+}
+
+function needCrypto() {
+  if (globalThis.crypto?.subtle === undefined) throw new TypeError('There is no WebCrypto here: a private channel needs a page with HTTPS.');
+}
+
+/** What a secret opens. */
+export class Keys {
+  channel; // as the server knows it
+  #name;
+  #message;
+
+  /** D1.1 */
+  static async of(secret) {
+    needCrypto();
+    const bytes = fromBase64(secret);
+    if (bytes?.length !== 32) throw new TypeError(DAMAGED);
+    const derive = (what) => hkdf(bytes, new Uint8Array(), `mles 1 ${what}`, 32);
+    const keys = new Keys();
+    keys.channel = toBase64((await derive('channel')).subarray(0, 16));
+    keys.#name = await derive('name');
+    keys.#message = await derive('message');
+    return keys;
+  }
+
+  /** D1.6 */
+  async sealName(name) {
+    return toBase64(await seal(this.#name, utf8(name), NAME_LEAST));
+  }
+
+  /** The name in a uid, or null. */
+  async openName(uid) {
+    const bytes = await open(this.#name, fromBase64(uid)) ?? await open(this.#name, fromBase64(uid.replace(/-\d+$/, '')));
+    return bytes === null || bytes.length > NAME_MAX ? null : textOf(bytes) || null;
+  }
+
+  /** D1.5. `session` is hexadecimal, and `data` a text or bytes. */
+  seal({ session, number, clock, name, data }) {
+    const [sender, payload] = [utf8(name), typeof data === 'string' ? utf8(data) : data];
+    const inside = new Uint8Array(FIELDS + sender.length + payload.length);
+    const view = new DataView(inside.buffer);
+    view.setUint8(0, typeof data === 'string' ? 0 : 1);
+    view.setBigUint64(1, BigInt(`0x${session}`));
+    view.setUint32(9, number);
+    view.setBigUint64(13, BigInt(clock));
+    view.setUint8(21, sender.length);
+    inside.set(sender, FIELDS);
+    inside.set(payload, FIELDS + sender.length);
+    return seal(this.#message, inside, MESSAGE_LEAST);
+  }
+
+  /** What seal() was given, and the `id`; or null. */
+  async open(frame) {
+    const inside = await open(this.#message, frame);
+    if (inside === null || inside.length < FIELDS || inside.length < FIELDS + inside[21] || inside[0] > 1) return null;
+    const view = new DataView(inside.buffer, inside.byteOffset);
+    const clock = Number(view.getBigUint64(13));
+    const name = textOf(inside.subarray(FIELDS, FIELDS + inside[21]));
+    const payload = inside.subarray(FIELDS + inside[21]);
+    const data = inside[0] === 0 ? textOf(payload) : payload.slice();
+    if (!name || data === null || clock >= CLOCK_END) return null;
+    return { id: idOf(frame), session: hex(inside.subarray(1, 9)), number: view.getUint32(9), clock, name, data };
+  }
+}
+
+/** What a client remembers of messages, to notice those that are repeated, missing or late. */
+export class Order {
+  #ids = new Set();
+  #sessions = new Map(); // session -> { number, clock, fresh: the highest clock that could count as live }; the oldest is first
+  #forgotten = -1; // the highest `fresh` of the sessions that are gone
+
+  /** Returns whether the id is new (D4.3). */
+  note(id) {
+    if (this.#ids.has(id)) return false;
+    this.#ids.add(id);
+    if (this.#ids.size > IDS_MAX) this.#ids.delete(this.#ids.values().next().value);
+    return true;
+  }
+
+  /** Takes an opened message. Returns null for a repeated one, and else { missing, isLate, isFresh } (D4.4, D4.5). */
+  take({ id, session, number, clock }, now) {
+    if (!this.note(id)) return null;
+    const last = this.#sessions.get(session) ?? { number, clock: -1, fresh: -1 };
+    if (number <= last.number && clock <= last.clock) return { missing: 0, isLate: true, isFresh: false };
+    const isFresh = Math.abs(clock - now) <= FRESH_MS && clock > this.#forgotten;
+    this.#sessions.delete(session);
+    this.#sessions.set(session, { number, clock: Math.max(clock, last.clock), fresh: Math.max(last.fresh, isFresh ? clock : -1) });
+    if (this.#sessions.size > SESSIONS_MAX) {
+      const [[oldest, { fresh }]] = this.#sessions;
+      this.#sessions.delete(oldest);
+      this.#forgotten = Math.max(this.#forgotten, fresh);
+    }
+    return { missing: Math.max(0, number - last.number - 1), isLate: false, isFresh };
+  }
+}
+
+// --- The client ---
+
+/** The close reasons of A4.4 and A6.1. Of what a server says, only these words are passed on (D4.1). */
+const REASON = /^this (name belongs to another key|key (is for another name|is not for this channel|has expired|was withdrawn|may only (read|write)))/;
+
+/** A Client for a link with a secret. It has another one inside, which sees only what the server sees. */
+export class PrivateClient extends EventTarget {
+  name;
+  title;
+  names = new Set();
+  unreadable = 0; // messages that did not open
+  ready; // a promise: `channel` and `uid` are known
+
+  #inner;
+  #keys = null;
+  #pseudonym = null; // the sealed name; null if the key is bound to the name
+  #device = 1; // the number behind it
+  #renames = 0; // since the server last let this client in
+  #now;
+  #session = hex(crypto.getRandomValues(new Uint8Array(8)));
+  #number = 0;
+  #order = new Order();
+  #sealing; // a promise: all messages so far are with the inner client
+  #unsealed = new Set(); // those that are not
+  #sealed = new WeakMap(); // own message -> that of the inner client
+  #plain = new WeakMap(); // buffer of a frame -> own message
+  #events = []; // of the inner client, which wait for their turn
+  #opening = null; // a promise, while one of them is being opened
+  #isTelling = false;
+  #isOpen = false; // between connect() and close()
+  #hasStarted = false; // the inner client has connected once
+  #isLive = false;
+
+  constructor(link, { Client: Inner = Client, ...options } = {}) {
+    super();
+    const { address, secret, title, key, name, isReadOnly } = parsePrivateLink(String(link));
+    needCrypto();
+    if (options.channel !== undefined) throw new TypeError('The secret names the channel: leave out the option `channel`.');
+    const rest = `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}${isReadOnly ? '&read' : ''}`;
+    const inner = new Inner(address + rest, { ...options, channel: '-' }); // it gets channel and uid before it connects
+    if (utf8(inner.name).length > NAME_MAX) throw new TypeError('The name or the channel is too long.');
+    const isBound = key !== '' && name !== '' && inner.key === key; // D1.7
+    [this.#inner, this.name, this.title] = [inner, inner.name, title];
+    this.names.add(this.name);
+    this.#now = options.clock?.date ?? Date.now;
+    this.#sealing = this.ready = Keys.of(secret).then(async (keys) => {
+      if (!isBound) inner.name = this.#pseudonym = await keys.sealName(this.name);
+      inner.channel = keys.channel;
+      this.#keys = keys;
+    });
+    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'gap']) {
+      inner.addEventListener(type, (event) => {
+        if (type === 'status' && this.#rename(event)) return;
+        const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved } = event;
+        this.#events.push({ type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved });
+        this.#tell();
+      });
+    }
+  }
+
+  get channel() { return this.#keys?.channel; }
+  get uid() { return this.#keys === null ? undefined : this.#inner.name; }
+  get url() { return this.#inner.url; }
+  get key() { return this.#inner.key; }
+  set key(key) { this.#inner.key = key; }
+  get push() { return this.#inner.push; }
+  set push(push) { this.#inner.push = push; }
+  get fitsPush() { return this.#inner.fitsPush; }
+  get rights() { return this.#inner.rights; }
+  get hasEntries() { return this.#inner.hasEntries; }
+  get live() { return this.#isLive && this.#inner.live; }
+  get status() { return this.#isOpen && !this.#hasStarted ? 'connecting' : this.#inner.status; }
+  get unsent() { return [...this.#inner.unsent.map((it) => this.#ownOf(it)), ...this.#unsealed]; }
+  get unsure() { return this.#inner.unsure.map((it) => this.#ownOf(it)); }
+
+  get maxBytes() {
+    const most = this.#inner.maxBytes;
+    return most < MESSAGE_LEAST ? 0 : Math.max(0, most - (most % stepAt(most)) - OVERHEAD - FIELDS - utf8(this.name).length);
+  }
+
+  // Connecting
+
+  connect() {
+    this.#isOpen = true;
+    if (this.#hasStarted) return this.#inner.connect();
+    this.#sealing.then(() => { // with the ids of what an earlier client has sealed
+      if (!this.#isOpen || this.#hasStarted) return;
+      this.#hasStarted = true;
+      this.#inner.connect();
+    });
+  }
+
+  /** What has come and is not told yet waits for connect(): the server would not send it again. */
+  close() {
+    this.#isOpen = false;
+    this.#events = this.#events.filter(({ type }) => type !== 'status' && type !== 'live');
+    this.#inner.close();
+  }
+
+  async finish() {
+    this.#isOpen = true;
+    do await this.#sealing; while (this.#unsealed.size > 0);
+    if (!this.#isOpen) throw new Error('The client was closed before everything had arrived.');
+    this.#hasStarted = true;
+    try {
+      await this.#inner.finish();
+    } catch (error) {
+      if (error.code === 4002 && this.#inner.status === 'connecting') return await this.finish(); // under the next uid
+      throw error.code === 4001 ? Object.assign(new Error(explainClose(4001).text), { code: 4001 }) : error;
+    } finally {
+      while (this.#opening !== null) await this.#opening;
+    }
+  }
+
+  interrupt() { this.#inner.interrupt(); }
+  check() { this.#inner.check(); }
+
+  /** After 4002, tries the next uid (D1.6). Returns whether it does. */
+  #rename({ status, code }) {
+    if (status === 'joined' && this.#inner.hasEntries) this.#renames = 0;
+    if (status !== 'refused' || code !== 4002 || this.#pseudonym === null) return false;
+    this.#device = (this.#device % DEVICES_MAX) + 1;
+    this.#inner.name = this.#device === 1 ? this.#pseudonym : `${this.#pseudonym}-${this.#device}`;
+    this.#renames = (this.#renames + 1) % DEVICES_MAX;
+    if (this.#renames === 0) return false;
+    this.#inner.connect();
+    return true;
+  }
+
+  // Sending
+
+  /** `sealed`: what sealedOf() has returned for this message in an earlier client. Those bytes are sent again (D3.1). */
+  send(given, sealed = undefined) {
+    let data;
+    if (typeof given === 'string') data = textOf(utf8(given)); // as readers get it
+    else if (given instanceof ArrayBuffer) data = new Uint8Array(given);
+    else if (ArrayBuffer.isView(given)) data = new Uint8Array(given.buffer, given.byteOffset, given.byteLength);
+    else throw new TypeError('A message is a text, an ArrayBuffer or a view of one.');
+    const size = typeof data === 'string' ? utf8(data).length : data.length;
+    const time = Math.max(0, Math.min(Math.floor(this.#now()), CLOCK_END - 1));
+    const message = { data, size, state: 'pending', accepted: false, id: undefined, time };
+    this.#unsealed.add(message);
+    if (sealed !== undefined) this.#sealed.set(message, { earlier: sealed });
+    this.#sealing = this.#sealing.then(() => this.#seal(message, fromBase64(sealed))).catch(() => { // no memory for it
+      this.#unsealed.delete(message);
+      message.state = 'large';
+      if (this.#isOpen) this.#emit('sending', { message, moved: null });
+    });
+    return message;
+  }
+
+  /** The bytes of an own message as a text that can be stored. Undefined while it is not sealed, and so has not been sent. */
+  sealedOf(message) {
+    const { earlier, data } = this.#sealed.get(message) ?? {};
+    return data === undefined ? earlier : toBase64(data);
+  }
+
+  resend(message) { this.#inner.resend(this.#sealed.get(message)); }
+
+  progressOf(message) {
+    return this.#unsealed.has(message) ? 0 : Math.min(message.size, this.#inner.progressOf(this.#sealed.get(message)));
+  }
+
+  async #seal(message, earlier) {
+    const opened = await this.#keys.open(earlier);
+    const { data, time: clock } = message;
+    const frame = opened !== null ? earlier : await this.#keys.seal({ session: this.#session, number: this.#number, clock, name: this.name, data });
+    if (opened === null) this.#number = (this.#number + 1) >>> 0;
+    Object.assign(message, { id: idOf(frame), time: opened?.clock ?? clock });
+    this.#order.note(message.id);
+    this.#plain.set(frame.buffer, message);
+    this.#sealed.set(message, { data: frame }); // for listeners that run during send()
+    this.#unsealed.delete(message);
+    this.#sealed.set(message, this.#inner.send(frame));
+  }
+
+  /** The own message for one of the inner client, with its state. */
+  #ownOf({ data, state, accepted }) {
+    return Object.assign(this.#plain.get(data.buffer), { state, accepted });
+  }
+
+  // Receiving
+
+  /** Passes on the events in their order. A small message would otherwise overtake a large one. */
+  #tell() {
+    if (this.#isTelling) return;
+    this.#isTelling = true;
+    while (this.#isOpen && this.#opening === null && this.#events.length > 0) {
+      const [event] = this.#events;
+      if (event.opened === undefined && (event.type === 'message' || event.type === 'join')) {
+        const opening = event.type === 'join' ? this.#keys.openName(event.name) : this.#keys.open(event.data);
+        this.#opening = opening.catch(() => null).then((opened) => {
+          [event.opened, this.#opening] = [opened, null];
+          this.#tell();
+        });
+      } else {
+        this.#pass(this.#events.shift());
+      }
+    }
+    this.#isTelling = false;
+  }
+
+  #pass(event) {
+    const { type, opened, when, status, code, retryIn } = event;
+    if (type === 'message') {
+      this.#give(event);
+    } else if (type === 'join') {
+      if (opened !== null && (this.#addName(opened) || when !== 'missed')) this.#emit(type, { name: opened, when });
+    } else if (type === 'status') {
+      if (status === 'connecting') this.#isLive = false;
+      const reason = code === undefined ? undefined : (code === 4001 && REASON.exec(event.reason)?.[0]) || '';
+      this.#emit(type, { status, code, reason, text: code === 4001 ? explainClose(code, true, reason).text : event.text, retryIn });
+    } else if (type === 'live') {
+      this.#isLive = true;
+      this.#emit(type, { count: event.count });
+    } else {
+      this.#emit(type, type === 'gap' ? {} : { message: this.#ownOf(event.message), moved: event.moved });
+    }
+  }
+
+  #give({ opened, when: arrived, now }) {
+    if (opened === null) return this.#emit('unreadable', { count: this.unreadable += 1 });
+    const verdict = this.#order.take(opened, now);
+    if (verdict === null) return;
+    const { data, name: uid, clock: time, id } = opened;
+    this.#addName(uid);
+    if (verdict.missing > 0) this.#emit('gap', { missing: verdict.missing, arrived });
+    if (this.#isOpen) this.#emit('message', { data, when: verdict.isFresh ? arrived : 'history', arrived, isLate: verdict.isLate, uid, time, id });
+  }
+
+  /** Returns whether the name is new. */
+  #addName(name) {
+    const isNew = !this.names.has(name);
+    this.names.add(name);
+    if (this.names.size > NAMES_MAX) this.names.delete([...this.names].find((other) => other !== this.name));
+    return isNew;
+  }
+
+  #emit(type, members) {
+    this.dispatchEvent(Object.assign(new Event(type), members));
+  }
+}

@@ -12,8 +12,10 @@ import { showHeader, showStatus } from './header.js';
 import './keyboard.js';
 import { byLatest, focusList, showList } from './list.js';
 import './menu.js';
+import { isPrivateLink } from './mles.js';
 import { closeNotifications, isAway } from './notifications.js';
 import './search.js';
+import { secrets } from './secrets.js';
 import { server } from './server.js';
 import { hashOf, parseHash, shortName } from './text.js';
 
@@ -26,11 +28,17 @@ let visible = null; // the same, unless the list covers it
 let isListOpen = false;
 let missed = 0; // messages of the visible channel since the window had the focus
 
+if (isPrivateLink(location.hash)) {
+  history.replaceState(null, '', secrets.hide(location.hash));
+  $('join').classList.add('private');
+}
+if (saved.load(invitations).some((record) => record.private)) await secrets.load(); // before anything can save without them
+
 // --- Screens ---
 
 function showTitle() {
   const unread = [...channels.values()].reduce((sum, { log }) => sum + log.unread, missed);
-  setText(document.querySelector('title'), `${unread > 0 ? `(${unread}) ` : ''}${visible === null ? '' : `${shortName(visible.name)} – `}Mles`);
+  setText(document.querySelector('title'), `${unread > 0 ? `(${unread}) ` : ''}${visible === null ? '' : `${shortName(visible.title)} – `}Mles`);
 }
 
 function refresh() {
@@ -47,6 +55,8 @@ function show(channel, opensList = false) {
   visible = isListOpen && NARROW.matches ? null : current;
   body.dataset.view = current === null ? 'join' : 'chat';
   body.classList.toggle('list-open', isListOpen);
+  $('join').classList.remove('private');
+  secrets.page?.closeForm();
   if (current !== null) {
     closeForm();
     showHeader(current);
@@ -66,7 +76,7 @@ const setHash = (hash) => history.replaceState(hash ? history.state : null, '', 
 
 /** A channel that has ended before its first history has nothing to show but the form. */
 function open(channel) {
-  setHash(hashOf(channel.name));
+  setHash(channel.hash);
   if (channel.hasEnded && !channel.hasHistory) return openRefusal(channel);
   channel.shownAt = Date.now();
   show(channel);
@@ -74,7 +84,24 @@ function open(channel) {
   goOnWriting();
 }
 
+/** Shows the form for private channels. `fill` gets its module. */
+async function openPrivate(fill) {
+  show(null);
+  closeForm();
+  $('join').classList.add('private');
+  const page = secrets.page ?? await secrets.load().catch(() => location.reload()); // a browser does not try a module twice
+  if (page && $('join').matches('.private')) fill(page);
+}
+
+function routePrivate() {
+  setHash(secrets.hide(location.hash));
+  const [, id] = location.hash.split('&id=');
+  if (channels.has(id)) open(channels.get(id));
+  else openPrivate((page) => page.showLink((id === undefined && secrets.link) || ''));
+}
+
 function openRefusal(channel) {
+  if (channel.private !== null) return openPrivate((page) => page.showRefusal(channel));
   show(null);
   showRefusal(channel);
 }
@@ -89,6 +116,7 @@ function openList(channel = current ?? lastShown()) {
 
 /** Shows what the address names. A key leaves the address, which people copy and browsers remember. */
 function route(isStart) {
+  if (isPrivateLink(location.hash)) return routePrivate();
   const link = parseHash(location.hash);
   const known = channels.get(link.channel);
   if (known !== undefined && (link.key === '' || link.key === known.client.key)) return open(known);
@@ -103,12 +131,14 @@ function route(isStart) {
   showLink(link);
 }
 
-function follow(hash) {
+function follow(link) {
+  const hash = secrets.hide(link);
   if (hash !== location.hash) history.pushState({ isFromList: isListOpen && NARROW.matches }, '', hash);
   route();
 }
 
 function openBlank(suggestion) {
+  if (isPrivateLink(location.hash)) setHash('');
   show(null);
   showBlank(suggestion);
 }
@@ -117,7 +147,7 @@ function remove(channel) {
   channel.remove();
   save();
   if (channel !== current) refresh();
-  else if (channels.size === 0) openBlank(channel.name);
+  else if (channels.size === 0) openBlank(channel.private === null ? channel.name : '');
   else if (NARROW.matches) openList(lastShown());
   else open(lastShown());
 }
@@ -127,6 +157,7 @@ function remove(channel) {
 /** Adds the saved channels that this window lacks. Returns them. */
 function restore() {
   const records = saved.load(invitations).filter(({ channel }) => !channels.has(channel));
+  if (secrets.page === null && records.some((record) => record.private)) secrets.load().then(followStorage);
   for (const record of records) Channel.restore(record);
   return records.map(({ channel }) => channels.get(channel)).filter(Boolean);
 }
@@ -163,6 +194,7 @@ function seen() {
 
 on('open', open);
 on('link', (_, hash) => follow(hash));
+on('blank', () => openBlank());
 on('leave', (channel) => {
   if (channel.invitation !== null) invitations.leave(channel.invitation, channel.name);
   saved.remove(channel.name);
@@ -191,10 +223,11 @@ for (const id of ['add', 'join-more']) {
     openBlank();
   });
 }
+$('new-private').addEventListener('click', () => openPrivate((page) => page.showLink()));
 $('change').addEventListener('click', () => openRefusal(current));
 addEventListener('click', (event) => { // links to channels of this server stay in this window
   const link = event.target.closest?.('a');
-  if (!link || !isHere(link) || !/[#&](channel|key)=/.test(link.hash) || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  if (!link || !isHere(link) || !/[#&](channel|key|secret)=/.test(link.hash) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   follow(link.hash);
 });
@@ -206,7 +239,7 @@ addEventListener('keydown', (event) => {
   $('search').select();
 });
 addEventListener('hashchange', () => route());
-NARROW.addEventListener('change', () => show(current, isListOpen));
+NARROW.addEventListener('change', () => current !== null && show(current, isListOpen)); // a form stays as it is
 addEventListener('storage', ({ key }) => key?.startsWith(saved.prefix) && followStorage());
 addEventListener('focus', seen);
 document.addEventListener('visibilitychange', () => {

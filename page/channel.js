@@ -12,9 +12,10 @@ import { Invitations, explainKey, fragmentOf } from './invitations.js';
 import { Log } from './log.js';
 import { explainClose } from './mles.js';
 import { Saved } from './saved.js';
+import { privateHashOf, secrets } from './secrets.js';
 import { explainRefusal, missingText, server } from './server.js';
 import { t, translate } from './strings.js';
-import { People, shortName } from './text.js';
+import { People, hashOf, shortName } from './text.js';
 
 const SAVE_MS = 1000; // after a change, it is stored for a browser that crashes
 
@@ -40,7 +41,9 @@ export function saveSoon() {
 }
 
 export class Channel {
-  name;
+  name; // as the server knows it
+  private = null; // { secret, title } of a private channel
+  isLasting = true; // localStorage may have a record
   client = null;
   invitation = null;
   /** `status` is that of the client, or 'elsewhere'. Without a connection also: text, code, reason, retryAt, field, isUnknown. */
@@ -79,6 +82,7 @@ export class Channel {
     const channel = new Channel(record.channel);
     const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
     Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
+    if (record.private) Object.assign(channel, { private: record.private, isLasting: isKept });
     channel.context = typeof record.context?.summary === 'string' ? record.context : null;
     channel.#latestAt = Number(record.latestAt) || 0;
     try {
@@ -92,16 +96,25 @@ export class Channel {
     return this.log.latest?.at ?? this.#latestAt;
   }
 
+  get title() {
+    return this.private === null ? this.name : this.private.title || t('untitled');
+  }
+
+  get hash() {
+    return (this.private === null ? hashOf : privateHashOf)(this.name);
+  }
+
   get hasEnded() {
     return this.state.status === 'refused' || this.state.status === 'closed';
   }
 
   /** The record for sessionStorage. */
   get session() {
-    const texts = (messages) => messages.map(({ data }) => data).filter((data) => typeof data === 'string');
-    const { client: { name, channel, key, unsent, unsure }, invitation, needsKey, draft, context } = this;
+    const texts = (messages) => messages.filter(({ data }) => typeof data === 'string')
+      .map((message) => (this.private === null ? message.data : [message.data, this.client.sealedOf(message)]));
+    const { client: { name, key, unsent, unsure }, name: channel, invitation, needsKey, draft, context } = this;
     const read = this.hasHistory ? this.log.save() : this.#read;
-    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure) };
+    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure), private: this.private ?? undefined };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
@@ -109,7 +122,9 @@ export class Channel {
     if (!this.isKept || this.state.status === 'elsewhere') return;
     const { needsKey, bell, latestAt, shownAt, draft, context, log: { readUntil } } = this;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...members });
+    // The invitation of a private channel is in its record: among the others, it would stand for an open channel.
+    const secret = this.private && { private: this.private, invitation: this.invitation, key: this.invitation?.key ?? key };
+    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...secret, ...members });
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */
@@ -166,14 +181,20 @@ export class Channel {
   }
 
   #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {
-    const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '' : fragmentOf(invitation));
-    const client = new Connection(link, { name, channel: this.name, key, marked: true, retryFirst });
+    const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
+    const options = { name, key, marked: true, retryFirst };
+    const client = this.private === null ? new Connection(link, { ...options, channel: this.name })
+      : new secrets.page.PrivateClient(`${link}&secret=${this.private.secret}`, { ...options, Client: Connection });
     this.disconnect();
     Object.assign(this, { client, invitation, people: new People(), hasHistory: false });
     this.#read = read;
     this.#lock = new WindowLock(JSON.stringify([PATH, this.name, name]), { granted: () => this.#dial(), lost: () => this.#yield() });
     this.log.begin(client, read, readUntil);
     this.#listen(client);
+    if (this.private !== null) { // readers drop what they have already
+      for (const [text, sealed] of [...unsure, ...unsent]) this.log.sending(client.send(text, sealed ?? undefined));
+      return;
+    }
     for (const text of unsure) client.recover(text);
     for (const text of unsent) this.log.sending(client.send(text));
   }
@@ -183,7 +204,8 @@ export class Channel {
     const timeOf = ({ time, when }) => time ?? (when === 'live' ? Date.now() : null);
     const history = { messages: 0, bytes: 0 };
     on('status', (event) => this.#setState(event));
-    on('message', (event) => {
+    on('message', ({ data, uid, time, id, when, arrived = when }) => {
+      const event = { data, uid, time, id, when: arrived }; // what is late stands where it came, with its own time
       const { message, isNew } = this.log.message(event);
       if (event.when === 'history') {
         history.messages += 1;
@@ -198,7 +220,8 @@ export class Channel {
       this.log.joined(event.name, event.when, event.time);
       emit('change', this);
     });
-    on('gap', () => this.log.gap());
+    on('gap', ({ arrived }) => this.log.gap(arrived === 'live'));
+    on('unreadable', () => emit('change', this));
     on('live', () => {
       this.log.live(this.hasHistory);
       if (!this.hasHistory) server.asked.then(() => this.client === client && this.log.above(missingText(history, server)));
@@ -214,9 +237,9 @@ export class Channel {
   #remember() {
     const { client, invitation } = this;
     const isNew = this.#isChosen || !this.isKept;
-    if (isNew && invitation !== null) invitations.keep(invitation, client);
+    if (isNew && invitation !== null && this.private === null) invitations.keep(invitation, client);
     this.#isChosen = false;
-    this.isKept = true;
+    this.isKept = this.isLasting;
     this.needsKey = client.key !== '';
     if (isNew) this.keep({ name: client.name });
     saveSoon();

@@ -8,7 +8,7 @@ import { nameFault } from './chat.js';
 import { load, store } from './device.js';
 import { $, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
-import { faultOf } from './mles.js';
+import { faultOf, isPrivateLink } from './mles.js';
 import { CHANNELS_MAX } from './saved.js';
 import { server } from './server.js';
 import { parts, t, translate } from './strings.js';
@@ -50,6 +50,7 @@ function show(fault, field, asksChannel = !$('channel-field').hidden) {
   $('channel-field').hidden = !asksChannel;
   $('elsewhere').hidden = asksChannel;
   $('other-name').hidden = true;
+  $('new-private').hidden = !asksChannel;
   $('join-title').replaceChildren(...parts(asksChannel ? 'joinAny' : 'joinNamed', nameElement(fields.channel.value)));
   showFields();
   field.focus();
@@ -94,9 +95,12 @@ export const closeForm = () => setTarget(null);
 /** An installed page has no address bar, so the field for the channel takes a link. Returns whether the text is one. */
 function followLink(text) {
   const { channel, key } = parseHash(text);
-  if (!/^https?:\/\/[\w[]/.test(text) || channel + key === '') return false;
+  const hasSecret = isPrivateLink(text) && /secret[=%]/i.test(text); // it must never become the name of a channel
+  if (hasSecret) fields.channel.value = '';
+  else if (!/^https?:\/\/[\w[]/.test(text) || channel + key === '') return false;
   const url = Object.assign(document.createElement('a'), { href: text }); // `new URL` would throw
-  if (isHere(url)) emit('link', null, url.hash);
+  if (hasSecret && !isPrivateLink(url.hash)) emit('link', null, '#secret'); // a mail filter has changed it
+  else if (isHere(url)) emit('link', null, url.hash);
   else show(t('otherServer'), fields.channel);
   return true;
 }

@@ -7,6 +7,7 @@ import { channels } from './channel.js';
 import { $, element, face, label, nameElement, setText, toast } from './dom.js';
 import { emit, on } from './events.js';
 import { offersBell, rings, toggleBell } from './notifications.js';
+import { secrets } from './secrets.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';
@@ -26,7 +27,10 @@ export function showHeader(shown) {
   const { client, log } = channel;
   const names = others().filter(({ name }) => !isProgram(name)).slice(0, MEMBERS_SHOWN).map(({ name }) => name);
   const isolated = (name) => `\u2068${shortName(name)}\u2069`;
-  setText($('title'), shortName(channel.name));
+  setText($('title'), shortName(channel.title));
+  $('lock').hidden = channel.private === null;
+  setText($('unreadable'), client.unreadable ? t(client.unreadable === 1 ? 'oneUnreadable' : 'manyUnreadable', client.unreadable) : '');
+  for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
   setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
   $('bell').setAttribute('aria-pressed', String(rings(channel)));
   $('empty').hidden = !channel.hasHistory || !log.isEmpty;
@@ -87,6 +91,7 @@ export async function copy(text, done) {
 }
 
 function copyLink() {
+  if (channel.private !== null) return secrets.page.invite(channel);
   const isClosed = (server.hasKeys || channel.invitation !== null) && channel.needsKey;
   copy(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
 }

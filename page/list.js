@@ -6,7 +6,7 @@ import { channels } from './channel.js';
 import { $, element, face, icon, nameElement } from './dom.js';
 import { rings } from './notifications.js';
 import { t } from './strings.js';
-import { hashOf, shortTime } from './text.js';
+import { shortTime } from './text.js';
 
 const PREVIEW_MAX = 100; // characters
 const COUNT_MAX = 999;
@@ -26,15 +26,15 @@ function previewOf({ state, hasEnded, draft, log: { latest } }, isCurrent) {
 function showRow(channel, isCurrent) {
   if (!rows.has(channel)) rows.set(channel, { link: element('li', '', element('a', 'row')).firstChild });
   const row = rows.get(channel);
-  const { name, log: { unread, latest } } = channel;
+  const { title: name, log: { unread, latest } } = channel;
   const [[kind, sender, text], isRinging] = [previewOf(channel, isCurrent), rings(channel)];
   const time = latest?.at ? shortTime(latest.at, Date.now()) : '';
   const shown = JSON.stringify([kind, sender, text, isRinging, time, unread, isCurrent]);
   if (row.shown === shown) return;
   row.shown = shown;
   const preview = element('span', `preview ${kind}`, ...(sender === '' ? [] : [nameElement(sender), ': ']), element('bdi', '', text));
-  const title = element('span', 'title', nameElement(name), isRinging ? icon('bell', t('notifyMe')) : '');
-  row.link.href = hashOf(name);
+  const title = element('span', 'title', nameElement(name), channel.private ? icon('lock', t('isPrivate')) : '', isRinging ? icon('bell', t('notifyMe')) : '');
+  row.link.href = channel.hash;
   row.link.setAttribute('aria-current', isCurrent ? 'page' : 'false');
   row.link.replaceChildren(face('tile', name), title, element('span', 'when', time), preview);
   if (unread === 0) return;

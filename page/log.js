@@ -196,10 +196,11 @@ export class Log {
     if (this.following) this.toEnd();
   }
 
-  /** The history does not reach back to the lost connection (E2.2). */
-  gap() {
-    if (this.#lastBefore(this.#liveEntry)?.matches('.gap')) return;
-    this.#append(element('p', 'gap', t('gap')), this.#liveEntry);
+  /** The history does not reach back to the lost connection (E2.2), or a sender's numbers skip some (D4.4). */
+  gap(isLive) {
+    const before = isLive ? null : this.#liveEntry;
+    if (this.#lastBefore(before)?.matches('.gap')) return;
+    this.#append(element('p', 'gap', t('gap')), before);
   }
 
   /** The page is not looked at: what comes next is new. */

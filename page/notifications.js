@@ -33,7 +33,7 @@ export const offersBell = () => globalThis.Notification?.permission === 'default
 
 /** Shows a notification, which replaces the one of the same channel. Returns whether the browser can. */
 async function notify(channel, body) {
-  const [title, options] = [shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: true, icon: 'icon-192.png' }];
+  const [title, options] = [channel.private ? 'Mles' : shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: true, icon: 'icon-192.png' }];
   try {
     const notice = new Notification(title, options);
     notice.addEventListener('click', () => {
@@ -85,10 +85,10 @@ function suspendIfHidden(channel) {
 }
 
 /** Ends the subscription on a channel that the user has left. If the server can't be told, the device gets another address. */
-function unsubscribe({ client: { url, name, channel, key, status } }) {
+function unsubscribe({ client: { url, name, uid = name, channel, key, status } }) {
   const replace = () => push.end().then(renewSubscription);
   if (status !== 'joined') return replace();
-  const client = new Client(url, { name, channel, key, marked: true, retryFirst: false });
+  const client = new Client(url, { name: uid, channel, key, marked: true, retryFirst: false });
   client.push = { endpoint: push.subscription.endpoint, for: 'none' };
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;
@@ -128,7 +128,8 @@ on('status', (channel) => {
   if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
 });
 on('message', (channel, { name, summary }) => {
-  if (rings(channel) && isAway()) notify(channel, `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
+  if (!rings(channel) || !isAway()) return;
+  notify(channel, channel.private ? t('aMessage') : `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
 });
 on('leave', (channel) => {
   const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off

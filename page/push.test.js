@@ -38,7 +38,7 @@ function browser() {
 test('the device subscribes anew after the browser has dropped its subscription, or the server has another key', async () => {
   const world = browser();
   assert.deepEqual([await world.start(), await world.start()], ['1', '1']);
-  assert.deepEqual(world.urls.slice(0, 2), [`${FOLDER}worker.js?text=A+new+message`, `${FOLDER}push-key`]);
+  assert.deepEqual(world.urls.slice(0, 2), [`${FOLDER}worker.js?text=New+message`, `${FOLDER}push-key`]);
   assert.deepEqual(world.subscription.options.applicationServerKey, new Uint8Array(65).fill(0xfb));
   world.subscription = null;
   assert.equal(await world.start(), '2');
@@ -81,6 +81,14 @@ test('every push shows a notification', async () => {
   assert.equal((await shown({ text: 'bob: > alice: Now?\nYes (replies to 4f1c09ab77e2.8)' }))[1], 'bob: Yes');
   assert.deepEqual(await shown({}), ['garden', 'bob: News', 'garden']);
   for (const data of [null, { json: () => null }, { json: () => JSON.parse('{') }]) assert.deepEqual(await tell('push', { data }), ['Mles', 'News', 'Mles']);
+});
+
+test('of a private channel, a push shows nothing, and a click opens it without a secret (D4.6)', async () => {
+  const channel = 'pZhxyBw61LxBTgUD508ZWw';
+  const data = { json: () => ({ channel, uid: 'owner', text: 'We have moved', title: 'Family', count: 2 }) };
+  assert.deepEqual(await tell('push', { data }), ['Mles', 'News', channel]);
+  const page = `https://example.org/chat/#secret=&id=${channel}`;
+  assert.deepEqual(await tell('notificationclick', { notification: { data: channel, close() {} } }, [page]), [`#secret=&id=${channel}`, page]);
 });
 
 test('a click opens the channel in the page, and not in a web site of the same server', async () => {

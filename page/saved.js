@@ -6,6 +6,7 @@
 //   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft, context }
 // sessionStorage has a list of records for this tab, which wins after a reload:
 //   { channel, name, key, needsKey, invitation, read, draft, context, unsent, unsure }
+// Both have `private` for a private channel, as in Channel.
 
 import { keysOf, load, loadList, mergeOld, store } from './device.js';
 

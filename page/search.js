@@ -6,18 +6,18 @@ import { channels } from './channel.js';
 import { $, button, element, nameElement, setText } from './dom.js';
 import { emit } from './events.js';
 import { t } from './strings.js';
-import { finderOf, hashOf, shortTime } from './text.js';
+import { finderOf, shortTime } from './text.js';
 
 const FOUND_MAX = 100;
 
 function rowOf({ channel, message, excerpt: [before, match, after] }) {
   const go = () => {
-    emit('link', null, hashOf(channel.name));
+    emit('link', null, channel.hash);
     channel.log.goTo(message);
   };
   const sender = message.name === null ? [] : [nameElement(message.name), ': '];
   return element('li', '', button('row', go,
-    element('span', 'title', nameElement(channel.name)),
+    element('span', 'title', nameElement(channel.title)),
     element('span', 'when', message.at === null ? '' : shortTime(message.at, Date.now())),
     element('span', 'preview', ...sender, element('bdi', '', before, element('mark', '', match), after))));
 }

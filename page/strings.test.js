@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import test from 'node:test';
 
+import './private-strings.js';
 import { LANGUAGES, STRINGS, chooseLanguage, parts, t, translate } from './strings.js';
 
 const here = new URL('.', import.meta.url);
 const read = (name) => readFileSync(new URL(name, here), 'utf8');
-const isLibrary = (name) => name === 'mles.js' || name === 'chat.js';
-const names = readdirSync(here).filter((name) => /\.(js|html)$/.test(name) && !/\.test\.js$|^strings/.test(name));
+const isLibrary = (name) => ['mles.js', 'chat.js', 'private.js'].includes(name);
+const names = readdirSync(here).filter((name) => /\.(js|html)$/.test(name) && !/\.test\.js$|strings\.js$/.test(name));
 const [page, library] = [false, true].map((wanted) => names.filter((name) => isLibrary(name) === wanted).map(read).join('\n'));
 
 test('each text is there in each language, with the same values', () => {
@@ -26,11 +27,11 @@ test('each text that the page names is in the table, and each row is used', () =
   }
 });
 
-test('the files that the page names exist, and index.html preloads each module', () => {
+test('the files that the page names exist, and index.html preloads each module but those for private channels', () => {
   const named = [...`${page}${read('manifest.json')}`.matchAll(/(?:from '\.\/|(?:href|src)(?:=|": )"|icon: ')([\w-]+\.\w+)/g)].map(([, name]) => name);
   for (const name of named) read(name);
   const preloaded = [...page.matchAll(/"modulepreload" href="(.*)"/g)].map(([, name]) => name);
-  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html'].includes(name)).sort());
+  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html', 'private-page.js', 'private.js', 'qr.js'].includes(name)).sort());
 });
 
 test('the language is the first wanted one that the table has', () => {

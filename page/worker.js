@@ -23,10 +23,14 @@ function wordsOf(uid, text) {
   return words.replace(/^> .*\n/, '').replace(/ ?\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)$/, '');
 }
 
+/** Whether a channel has the form of a private one (D1.1). The worker has no secrets, and believes nothing else of such a push. */
+const isPrivate = (channel) => /^[\w-]{21}[AQgw]$/.test(channel);
+
 /** Every push shows a notification: Safari withdraws the permission otherwise. */
-function show({ channel = '', uid, text, count }) {
+function show({ channel = '', ...told }) {
+  const { title = '', uid, text, count } = isPrivate(channel) ? {} : { ...told, title: channel }; // D4.6
   const words = (typeof text === 'string' && wordsOf(uid, text)) || new URLSearchParams(self.location.search).get('text');
-  return self.registration.showNotification(`${plain(channel) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
+  return self.registration.showNotification(`${plain(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
     body: uid === undefined ? words : `${plain(uid)}: ${words}`,
     tag: channel || 'Mles',
     renotify: true,
@@ -37,10 +41,10 @@ function show({ channel = '', uid, text, count }) {
 
 /** The page is at `/`, too, unless a web site is there. */
 const isPage = ({ url }) => url.replace(/[?#].*/, '') === scope
-  || (url.replace(/[?#].*/, 'mles/') === scope && url.includes('#channel='));
+  || (url.replace(/[?#].*/, 'mles/') === scope && /#(channel|secret)=/.test(url));
 
 async function open(channel) {
-  const hash = `#channel=${encodeURIComponent(channel)}`;
+  const hash = isPrivate(channel) ? `#secret=&id=${channel}` : `#channel=${encodeURIComponent(channel)}`;
   const page = (await self.clients.matchAll({ type: 'window', includeUncontrolled: true })).find(isPage);
   if (page === undefined) return self.clients.openWindow(scope + hash);
   page.postMessage({ hash });

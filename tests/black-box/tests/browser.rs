@@ -9,6 +9,7 @@ mod joining;
 mod outages;
 mod phone;
 mod pictures;
+mod private;
 mod proxy;
 mod reading;
 mod replies;
@@ -16,7 +17,7 @@ mod user;
 
 use self::{
     channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, phone::*,
-    pictures::*, reading::*, replies::*,
+    pictures::*, private::*, reading::*, replies::*,
 };
 
 black_box::suite! {
@@ -57,6 +58,10 @@ black_box::suite! {
     replies_and_corrections,
     with_the_keyboard_alone,
     small_german_and_from_the_right,
+    a_new_private_channel,
+    private_links,
+    a_member_without_the_secret,
+    a_private_message_that_waits,
 }
 
 black_box::once! {

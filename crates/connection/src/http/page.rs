@@ -23,7 +23,7 @@ macro_rules! files {
 
 const INDEX: &[u8] = include_bytes!("../../../../page/index.html");
 
-/// `chat.js` and `mles.js` are links to the files of the JavaScript package.
+/// `chat.js`, `mles.js` and `private.js` are links to the files of the JavaScript package.
 const FILES: &[(&str, &[u8])] = files![
     "address.js",
     "app.js",
@@ -51,9 +51,14 @@ const FILES: &[(&str, &[u8])] = files![
     "message.js",
     "mles.js",
     "notifications.js",
+    "private-page.js",
+    "private-strings.js",
+    "private.js",
     "push.js",
+    "qr.js",
     "saved.js",
     "search.js",
+    "secrets.js",
     "server.js",
     "strings.js",
     "style.css",

@@ -42,7 +42,7 @@ const DRAWING: &str = "
     return [...atob(canvas.toDataURL().split(',')[1])].map((letter) => letter.charCodeAt(0))";
 
 /// Also takes the mouse away.
-fn set_screen(tab: &Tab, width: u32, is_phone: bool) {
+pub(super) fn set_screen(tab: &Tab, width: u32, is_phone: bool) {
     let screen =
         json!({ "width": width, "height": 780, "deviceScaleFactor": 1.5, "mobile": is_phone });
     tab.devtools("Emulation.setDeviceMetricsOverride", &screen);
@@ -54,7 +54,7 @@ fn set_screen(tab: &Tab, width: u32, is_phone: bool) {
 }
 
 /// Takes a light and a dark picture.
-fn shoot(tab: &Tab, name: &str) {
+pub(super) fn shoot(tab: &Tab, name: &str) {
     for scheme in ["light", "dark"] {
         let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
         tab.devtools("Emulation.setEmulatedMedia", &features);

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Private channels: the form to make or join one, and the dialog that lets others in. The form is not that of open channels, so
+// that no mistake leads to a join without encryption.
+
+import { HERE } from './address.js';
+import { Channel, channels, invitations } from './channel.js';
+import { nameFault } from './chat.js';
+import { load, store } from './device.js';
+import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
+import { emit, on } from './events.js';
+import { faultOf } from './mles.js';
+import './private-strings.js';
+import { Keys, newSecret, parsePrivateLink } from './private.js';
+import { qrCode } from './qr.js';
+import { CHANNELS_MAX } from './saved.js';
+import { secrets } from './secrets.js';
+import { server } from './server.js';
+import { parts, t, translate } from './strings.js';
+import { hashOf, tidy } from './text.js';
+
+export { PrivateClient } from './private.js';
+
+const TITLE_MAX = 64; // characters
+const NAME = 'mles.name'; // in localStorage
+const QUIET = 4; // modules around a QR code
+
+const make = (tag, members, ...children) => Object.assign(element(tag, members.className, ...children), members);
+const input = (id, members) => make('input', { id: `private-${id}`, dir: 'auto', maxLength: 64, ...members });
+const field = (control, text) => element('div', 'field', make('label', { htmlFor: control.id }, text), control);
+const titleOf = (text) => [...tidy(text)].slice(0, TITLE_MAX).join('');
+
+// --- The form ---
+
+const fields = {
+  title: input('title', { autocomplete: 'off', placeholder: t('untitled') }),
+  name: input('name', { required: true, autocomplete: 'username', spellcheck: false }),
+  key: input('key', { type: 'password', maxLength: 4096, autocomplete: 'current-password' }),
+  remember: input('remember', { type: 'checkbox' }),
+};
+const heading = element('h1');
+const hint = make('p', { id: 'private-hint', className: 'hint' });
+const enter = make('button', { id: 'private-enter' });
+const choices = element('div', 'choices',
+  field(fields.title, t('about')),
+  field(fields.name, t('yourName')),
+  field(fields.key, ''),
+  element('p', 'fact', icon('lock'), t('onlyLink')),
+  element('p', 'fact', icon('eye'), t('owner')),
+  element('div', 'field', element('label', 'choice', fields.remember, t('rememberMe'))));
+const instead = button('plain', () => {
+  secrets.offer(null);
+  emit('blank', null);
+}, t('openInstead'));
+const form = make('form', { id: 'private-form' }, heading, choices, hint, enter, instead);
+hint.setAttribute('role', 'alert');
+$('join-form').after(form);
+
+let offer = null; // what the form is for: { channel, secret, title, invitation, isNew }
+let target = null; // the Channel that is being joined, or was refused
+let turn = 0; // counts what the form has shown: deriving a channel takes a moment
+
+function setTarget(channel) {
+  if (target !== channel && target !== null && channels.get(target.name) !== target) target.disconnect();
+  target = channel;
+  enter.disabled = channel?.state.status === 'connecting';
+  enter.textContent = t(enter.disabled ? 'joining' : offer?.isNew ? 'create' : 'join');
+}
+
+export function closeForm() {
+  turn += 1;
+  offer = null;
+  form.hidden = true;
+  setTarget(null);
+}
+
+const invitationOf = () => offer.invitation ?? invitations.find(offer.channel);
+const keyedChannel = () => [...channels.values()].find(({ client, invitation }) => invitation === null && client.key !== '');
+
+function showFields() {
+  if (offer === null) return;
+  const invitation = invitationOf();
+  fields.title.parentNode.hidden = !offer.isNew;
+  fields.key.parentNode.hidden = invitation !== null || !(server.needsKey || server.hasKeys);
+  fields.key.labels[0].textContent = t(server.hasKeys ? 'keyOptional' : 'keyOfServer');
+  fields.name.readOnly = Boolean(invitation?.name);
+  if (fields.name.readOnly) fields.name.value = invitation.name;
+}
+
+/** Shows the form for an offer, or for null only the fault. */
+function show(offered, fault = '', name = '') {
+  offer = offered;
+  setTarget(null);
+  form.hidden = false;
+  choices.hidden = enter.hidden = offer === null;
+  hint.textContent = fault;
+  if (offer === null) return heading.replaceChildren(t('untitled'));
+  heading.replaceChildren(...(offer.isNew ? [t('newPrivate')] : parts('joinNamed', nameElement(offer.title || t('untitled')))));
+  fields.title.value = '';
+  fields.name.value = name || $('name').value || load('localStorage', NAME) || '';
+  fields.key.value = keyedChannel()?.client.key ?? '';
+  fields.remember.checked = true;
+  showFields();
+  server.asked.then(showFields);
+  (offer.isNew ? fields.title : fields.name.value === '' ? fields.name : enter).focus();
+}
+
+/** Shows the form for a fragment, or for a new channel without one. A channel that the user has joined opens at once. */
+export async function showLink(hash) {
+  closeForm();
+  if (globalThis.crypto?.subtle === undefined) return show(null, t('noCrypto'));
+  const [mine, isNew] = [turn, hash === undefined];
+  let link;
+  try {
+    link = parsePrivateLink(hash ?? `#secret=${newSecret()}`);
+  } catch {
+    secrets.offer(null);
+    return show(null, t('damagedLink'));
+  }
+  const { secret, key, name, isReadOnly } = link;
+  const { channel } = await Keys.of(secret);
+  if (turn !== mine) return;
+  const known = channels.get(channel);
+  if (known?.private && (key === '' || key === known.client.key)) {
+    secrets.offer(null);
+    return emit('open', known);
+  }
+  if (known?.private === null) emit('leave', known); // somebody has typed its name into the other form
+  if (turn !== mine) return emit('link', null, '#secret=');
+  const invitation = key === '' ? null : { channel: '', key, name, isReadOnly };
+  show({ channel, secret, title: titleOf(link.title), invitation, isNew }, '', tidy(name));
+}
+
+/** Shows why the server has refused a channel. */
+export function showRefusal(channel) {
+  const { state: { text = '', field: wrong, code }, client, invitation, name } = channel;
+  if (target !== channel) {
+    show({ channel: name, ...channel.private, invitation, isNew: false }, '', client.name);
+    fields.remember.checked = channel.isLasting;
+  }
+  offer.invitation = invitation; // null if the server does not know its key
+  setTarget(channel);
+  showFields();
+  const isBound = code === 4001 && wrong === 'name' && !invitation?.name; // the server would have to see the name (D1.7)
+  hint.textContent = [isBound ? t('boundKey') : text, code === 4001 && server.hasKeys ? t('wireName', name) : ''].join(' ').trim();
+  (fields[wrong] ?? enter).focus();
+}
+
+function join() {
+  if (offer === null) return;
+  const { channel, secret, isNew } = offer;
+  const invitation = invitationOf();
+  const bound = invitation?.name ?? '';
+  const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
+  const isFull = channels.size >= CHANNELS_MAX && !channels.has(channel);
+  const fault = (bound === '' && nameFault(name)) || faultOf({ name, channel, key });
+  hint.textContent = isFull ? t('tooManyChannels', CHANNELS_MAX) : translate(fault);
+  if (hint.textContent !== '') return;
+  if (bound === '') store('localStorage', NAME, name);
+  const joining = channels.get(channel)?.private ? channels.get(channel) : target ?? new Channel(channel);
+  joining.private = { secret, title: isNew ? titleOf(fields.title.value) : offer.title };
+  joining.isLasting = fields.remember.checked;
+  const keyed = keyedChannel();
+  setTarget(joining);
+  joining.join({ name, key, invitation, remembersKey: keyed?.client.key === key && keyed.remembersKey });
+}
+
+onSubmit(form, join);
+on('status', (channel) => {
+  if (channel !== target) return;
+  setTarget(channel);
+  if (channel.state.status === 'joined') {
+    const { isNew } = offer;
+    secrets.offer(null);
+    emit('open', channel);
+    if (isNew) invite(channel);
+  } else if (channel.hasEnded) {
+    showRefusal(channel);
+  } else if (channel.state.status !== 'connecting') {
+    hint.textContent = channel.state.text;
+  }
+});
+
+// --- Letting others in ---
+
+function qrElement(text) {
+  const rows = qrCode(text);
+  if (rows === null) return '';
+  const scale = 8;
+  const size = (rows.length + 2 * QUIET) * scale;
+  const canvas = label(make('canvas', { width: size, height: size }), t('qrCode'));
+  canvas.setAttribute('role', 'img');
+  const pen = canvas.getContext('2d');
+  pen.fillStyle = '#fff';
+  pen.fillRect(0, 0, size, size);
+  pen.fillStyle = '#000';
+  rows.forEach((row, y) => row.forEach((isDark, x) => isDark && pen.fillRect((x + QUIET) * scale, (y + QUIET) * scale, scale, scale)));
+  return canvas;
+}
+
+/** Shows the link of a channel, without a key. It is in the document only meanwhile. */
+export function invite({ private: { secret, title }, title: shown, needsKey }) {
+  const url = `${HERE.href}#secret=${secret}${title === '' ? '' : hashOf(title).replace('#channel', '&title')}`;
+  const link = label(make('input', { id: 'invite-link', readOnly: true, value: url, dir: 'ltr', onfocus: () => link.select() }), t('theLink'));
+  const said = element('small');
+  said.setAttribute('role', 'status');
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(url);
+      said.textContent = t('copied');
+    } catch {
+      said.textContent = t('copyRefused');
+    }
+  };
+  const canShare = navigator.share !== undefined;
+  const dialog = make('dialog', { id: 'invite' }, make('form', { method: 'dialog' },
+    element('header', '', make('h2', { id: 'invite-title' }, ...parts('inviteTo', nameElement(shown))),
+      label(element('button', 'round plain', icon('close')), t('close'))),
+    qrElement(url),
+    element('small', '', t('inviteLead'), needsKey ? ` ${t('inviteClosed')}` : ''),
+    link,
+    canShare ? button('', () => navigator.share({ url }).catch(() => {}), t('share')) : '', // the user may cancel it
+    button(canShare ? 'quiet' : '', copy, t('copyLink')),
+    said));
+  dialog.setAttribute('aria-labelledby', 'invite-title');
+  dialog.addEventListener('click', (event) => event.target === dialog && dialog.close());
+  dialog.addEventListener('close', () => {
+    dialog.remove();
+    $('say').blur(); // Chromium has given it the focus back, but not the cursor
+    getSelection().removeAllRanges();
+    emit('write', null);
+  });
+  document.body.append(dialog);
+  dialog.showModal();
+}

@@ -109,9 +109,15 @@ impl Reader {
             publish(&self.server, path, body);
         }
         let message = follower.message().unwrap();
-        pipeline.signal(Signal::TERM);
+        stop(pipeline);
         message["payload"].clone()
     }
+}
+
+/// Waits until all programs of a script have ended. They hold its pipes open.
+fn stop(mut script: Process) {
+    script.signal(Signal::TERM);
+    script.wait();
 }
 
 fn examples_work(binary: &Binary) {
@@ -137,7 +143,7 @@ fn examples_work(binary: &Binary) {
     follower.stdout().wait_for("disk full");
     publish(&reader.server, &format!("/mles/backups?key={KEY}"), "live");
     follower.stdout().wait_for("live");
-    follower.signal(Signal::TERM);
+    stop(follower);
     reader.run(&format!("{save}cmp cat.jpg newest.jpg"));
 
     let crontab = &reader.blocks("cron")[0];
@@ -168,7 +174,7 @@ fn examples_work(binary: &Binary) {
     reader.run("python3 publish.py");
     let follower = reader.start("python3 -u follow.py");
     follower.stdout().wait_for("21.5 °C");
-    follower.signal(Signal::TERM);
+    stop(follower);
 
     // MicroPython has the same `requests`.
     reader.dir.file("main.py", &reader.blocks("ESP32")[0]);

@@ -64,7 +64,12 @@ fn pass_on(
         return client.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
     }
     let mut server = tls::connect(TcpStream::connect(server)?, &tls::config())?;
-    server.write_all(head.replacen("/chat/", "/", 1).as_bytes())?;
+    let mut head = head.replacen("/chat/", "/", 1);
+    // Only the first request of a connection gets its path changed.
+    if !head.to_ascii_lowercase().contains("upgrade: websocket") {
+        head = head.replacen("\r\n", "\r\nConnection: close\r\n", 1);
+    }
+    server.write_all(head.as_bytes())?;
     let mut buffer = vec![0; 1 << 16];
     loop {
         let mut ends = [

@@ -88,7 +88,7 @@ export class Channel {
     try {
       channel.#begin(record, true);
       channels.set(channel.name, channel);
-    } catch { /* the user can join it anew */ }
+    } catch { /* the user can join it again */ }
   }
 
   /** The Unix time in ms by which the list is ordered. */

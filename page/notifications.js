@@ -63,7 +63,7 @@ const memberOf = (channel) => {
   return rings(channel) ? { ...subscription, for: 'all' } : { endpoint: subscription.endpoint, for: 'none' };
 };
 
-/** Joins anew where the server has to learn of a change. */
+/** Joins again where the server has to learn of a change. */
 function tellServer() {
   for (const channel of channels.values()) {
     const { client } = channel;

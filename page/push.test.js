@@ -35,7 +35,7 @@ function browser() {
   return world;
 }
 
-test('the device subscribes anew after the browser has dropped its subscription, or the server has another key', async () => {
+test('the device subscribes again after the browser has dropped its subscription, or the server has another key', async () => {
   const world = browser();
   assert.deepEqual([await world.start(), await world.start()], ['1', '1']);
   assert.deepEqual(world.urls.slice(0, 2), [`${FOLDER}worker.js?text=New+message`, `${FOLDER}push-key`]);

@@ -154,7 +154,7 @@ impl Tab {
         self.wait_for_load();
     }
 
-    /// Loads the page anew.
+    /// Loads the page again.
     pub fn reload(&self) {
         self.command("refresh", &json!({}));
         self.wait_for_load();

@@ -433,6 +433,7 @@ export class PrivateClient extends EventTarget {
 
   #give({ opened, when: arrived, now }) {
     if (opened === null) return this.#emit('unreadable', { count: this.unreadable += 1 });
+    if (opened.session === this.#session && opened.name === this.name && opened.number < this.#number) return; // its id may be forgotten
     const verdict = this.#order.take(opened, now);
     if (verdict === null) return;
     const { data, name: uid, clock: time, id } = opened;

@@ -212,7 +212,8 @@ export class Channel {
         history.bytes += new Blob([event.data]).size;
       }
       if (message.name !== null) this.people.note(message.name, 'wrote', timeOf(event));
-      if (isNew && event.when !== 'history') emit('message', this, message);
+      const isStale = arrived === 'live' && when === 'history'; // D4.5
+      if (isNew && event.when !== 'history' && !isStale) emit('message', this, message);
       emit('change', this);
     });
     on('join', (event) => {

@@ -107,6 +107,9 @@ function followLink(text) {
 
 async function join() {
   if (followLink(fields.channel.value.trim())) return;
+  // A link inside of a sentence, or in another field.
+  const misplaced = [fields.channel, fields.name, fields.key].find(({ value }) => /secret(=|%(25)*3d)[\w%-]{40}/i.test(value));
+  if (misplaced !== undefined) return show(t('misplacedSecret'), misplaced);
   const channel = chosenChannel();
   const invitation = invitations.find(channel);
   const bound = invitation?.name ?? '';

@@ -26,6 +26,7 @@ export const STRINGS = {
   joinOther: ['Join another channel', 'Anderem Kanal beitreten'],
   newPrivate: ['New private channel', 'Neuer privater Kanal'],
   forget: ['Forget this invitation', 'Diese Einladung vergessen'],
+  misplacedSecret: ['This has the link of a private channel: paste only the link, into the field for the channel.', 'Das enthält den Link eines privaten Kanals: Füge nur den Link ein, im Feld für den Kanal.'],
   otherServer: ['This link is for another server. Open it in the browser.', 'Dieser Link gilt für einen anderen Server. Öffne ihn im Browser.'],
   tooManyChannels: ['You have {0} channels. Leave one first.', 'Du hast {0} Kanäle. Verlasse zuerst einen.'],
 

@@ -28,7 +28,7 @@ const isPrivate = (channel) => /^[\w-]{21}[AQgw]$/.test(channel);
 
 /** Every push shows a notification: Safari withdraws the permission otherwise. */
 function show({ channel = '', ...told }) {
-  const { title = '', uid, text, count } = isPrivate(channel) ? {} : { ...told, title: channel }; // D4.6
+  const { title = '', uid, text, count } = channel === '' || isPrivate(channel) ? {} : { ...told, title: channel }; // D4.6
   const words = (typeof text === 'string' && wordsOf(uid, text)) || new URLSearchParams(self.location.search).get('text');
   return self.registration.showNotification(`${plain(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
     body: uid === undefined ? words : `${plain(uid)}: ${words}`,

@@ -5,7 +5,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use mles_common::client::link::Link;
+use mles_common::client::link::{self, Link};
 use mles_common::client::{Event, Options};
 use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
@@ -94,10 +94,17 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
     };
     let mut options = Options::new(name, channel);
     let (key, mut warnings) = config.key.read_with_warnings()?;
-    if key
+    let key_text = key
         .as_ref()
-        .is_some_and(|key| Link::parse_private(&String::from_utf8_lossy(key.as_bytes())).is_ok())
-    {
+        .map(|key| String::from_utf8_lossy(key.as_bytes()))
+        .unwrap_or_default();
+    if link::mentions_secret(&key_text) {
+        return Err(
+            "the key is the link of a private channel: put that into MLES_SECRET or --secret-file"
+                .to_owned(),
+        );
+    }
+    if Link::parse_private(&key_text).is_ok() {
         warnings.push(
             "the key looks like the secret of a private channel, which belongs into MLES_SECRET"
                 .to_owned(),

@@ -56,7 +56,7 @@ impl Program {
             .rename_if_taken(
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
-            .key_is_bound(config.link.bound_name().is_some())
+            .key_is_bound(config.uid.is_some() && config.uid.as_deref() == config.link.bound_name())
             .leave_out_too_big(!is_single);
         if let Some(secret) = config.link.secret.clone().transpose()? {
             options = options.secret(secret);

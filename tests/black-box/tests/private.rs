@@ -299,6 +299,7 @@ fn nothing_falls_back_to_plain_text() {
         .home()
         .file("secret", format!("\u{feff}\r\n{link}\r\n"));
     let (both, changed) = (format!("{link}&channel=a"), link.replace('#', "%23"));
+    let sentence = format!("Join #garden: {link}.");
     for (args, variable, part) in [
         (
             vec![url, "--channel", "garden"],
@@ -315,6 +316,8 @@ fn nothing_falls_back_to_plain_text() {
         (vec![url, "--secret-file", &file], Some(link), "keep one"),
         (vec![link, "--channel", "garden"], None, "other users"),
         (vec![url, "--secret-file", &secret], None, "other users"),
+        (vec![url, "--channel", &changed], None, "changed on its way"),
+        (vec![url, "--channel", &sentence], None, "other users"),
         (vec![&both], None, "both a secret and a channel"),
         (
             vec![&changed, "--channel", "garden"],
@@ -336,6 +339,13 @@ fn nothing_falls_back_to_plain_text() {
             "{args:?}: {said}"
         );
     }
+    let as_key = Tool::start(
+        &SMOL,
+        &["pub", url, "--insecure", "-c", "garden", "hi"],
+        &[("MLES_KEY", link)],
+    )
+    .wait();
+    as_key.assert_error("MLES_SECRET");
     let plain = blocking::Client::connect(link, Options::new("alice", "garden"));
     assert!(matches!(plain, Err(Error::Invalid(_))));
     assert_eq!(server.number("joins"), 0);

@@ -137,6 +137,21 @@ pub fn has_exposed_secret(address: &str) -> bool {
     after.is_some_and(|after| after.contains("secret=") || after.contains("secret%3d"))
 }
 
+/// Whether a text has the link of a private channel in it, also a damaged one, or inside of a sentence.
+#[must_use]
+pub fn mentions_secret(text: &str) -> bool {
+    let text = text.replace("%25", "%").to_ascii_lowercase();
+    let text = text.replace("%23", "#").replace("%3d", "=");
+    let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_%".contains(byte);
+    let mut values = text
+        .split_once('#')
+        .unwrap_or_default()
+        .1
+        .split("secret=")
+        .skip(1);
+    values.any(|value| value.bytes().take_while(is_part).count() >= 40)
+}
+
 const DAMAGED: &str = "the secret is damaged: copy all of its 43 characters, or the whole link; the key of a server is no secret of a channel";
 const CHANGED: &str = "the link was changed on its way, and others may have seen its secret: ask for a new private channel";
 

@@ -118,7 +118,10 @@ impl Member {
             return None;
         };
         let id = id(&delivery.frame.payload);
-        if self.ids.get(&id).is_some() {
+        // The id of an own message may be forgotten.
+        let is_own = (inside.session, &inside.name) == (self.session, &self.name)
+            && inside.number < self.next_number;
+        if is_own || self.ids.get(&id).is_some() {
             return None; // D4.3
         }
         self.ids.insert(id, ());

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::Parser;
-use mles_common::client::link::{Link, visible};
+use mles_common::client::link::{Link, mentions_secret, visible};
 use mles_common::io::text;
 
 use super::check::Env;
@@ -77,10 +77,12 @@ pub(super) fn without_secret(
     args: impl Iterator<Item = OsString>,
 ) -> Result<impl Iterator<Item = OsString>, Exit> {
     let args: Vec<_> = args.collect();
-    let has_secret =
-        |it: &&OsString| matches!(Link::parse(&it.to_string_lossy()).secret, Some(Ok(_)));
-    match args.iter().find(has_secret) {
-        Some(_) => Err(Exit::mistakes(&[IN_ARGUMENTS.to_owned()])),
+    let mut texts = args.iter().map(|it| it.to_string_lossy());
+    match texts.find(|it| mentions_secret(it)) {
+        Some(text) => {
+            let fault = Link::parse(&text).secret.and_then(Result::err);
+            Err(Exit::mistakes(&[fault.unwrap_or(IN_ARGUMENTS).to_owned()]))
+        }
         None => Ok(args.into_iter()),
     }
 }

@@ -161,6 +161,12 @@ pub(super) fn private_links(binary: &Binary) {
     picture(&tab, "private-damaged");
     tab.click("#private-form > .plain");
     tab.type_into("#name", "alice");
+    tab.type_into(
+        "#channel",
+        &format!("Join #garden: {page}#secret={SECRET}\u{e007}"),
+    );
+    tab.wait_for("document.body.innerText.includes('paste only the link')");
+    tab.run("document.getElementById('channel').value = ''");
     tab.type_into("#channel", &format!("{page}%23secret={SECRET}\u{e007}"));
     says("damaged");
     tab.run(&format!(

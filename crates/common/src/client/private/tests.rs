@@ -118,6 +118,7 @@ fn vectors() {
 fn its_own_message_does_not_come_back() {
     let mut alice = Member::new(&secret(), "alice".into(), [1; 8]).unwrap();
     let sealed = alice.seal(&Frame::text("hi"), NOW);
+    alice.ids = Recent::default();
     assert_eq!(alice.open(&live(sealed), None, NOW), None);
 }
 

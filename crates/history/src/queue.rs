@@ -168,3 +168,6 @@ pub(crate) const COST_MAX: u64 = 8 << 20;
 const WAITERS_MAX: usize = 4096;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
+
+#[cfg(test)]
+mod tests;

@@ -30,7 +30,7 @@ REASONS = {                                                                     
     1007: "This text is not UTF-8: send bytes as a binary message.",
     1009: "The message is too long: send less at a time.",
     1012: "The server restarts: connect again.",
-    4000: "The first frame is no valid header: send a JSON object with uid and channel.",
+    4000: "The first frame is not a valid header: send a JSON object with uid and channel.",
     4001: "The auth is missing or wrong: ask for the key.",
     4002: "Another live session has this uid here: choose another uid, or close the other session.",
     4003: "No header came in time: send it right after connecting.",

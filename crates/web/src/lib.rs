@@ -233,7 +233,7 @@ impl Web {
             (200, ..) if http::is_page_file(path) => {
                 Reply::Response(self.page.respond(head, path, built_in))
             }
-            // N1.5: on a server without push, this is no link to a channel.
+            // N1.5: on a server without push, this path must not lead to a channel.
             (404, Some((_, "/push-key")), _) => Reply::Response(from_bytes(built_in)),
             (404 | 405, Some((channels, path)), _) => channels.respond(request, path, accepted),
             (404, None, Some(sites)) => Reply::Response(sites.not_found(request)),

@@ -14,7 +14,7 @@ impl Joiner {
         self.extensions.watch.is_some()
     }
 
-    /// Its key among the members of the channel. That of a watcher is no valid uid (H1.9), so nobody
+    /// Its key among the members of the channel. That of a watcher is not a valid uid (H1.9), so nobody
     /// can claim it.
     pub(super) fn member_key(&self) -> Name {
         match self.is_watcher() {

@@ -1,11 +1,12 @@
 //! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret` and `history`.
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
 use mles_common::client::link::{self, Link};
+use mles_common::client::secret::Secret;
 use mles_common::client::{Event, Options};
 use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
@@ -92,6 +93,11 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
         (Some(_), Some(title)) => format!("the private channel {title}"),
         (Some(_), None) => "a private channel".to_owned(),
     };
+    // Scripts may have random names of this form, and cron would mail the line each time.
+    let is_watched = matches!(config.task, Task::Talk { .. }) || io::stderr().is_terminal();
+    if is_watched && Secret::parse(&channel).is_some() {
+        say(SECRET_AS_CHANNEL);
+    }
     let mut options = Options::new(name, channel);
     let (key, mut warnings) = config.key.read_with_warnings()?;
     let key_text = key
@@ -124,6 +130,9 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
     };
     Ok(options)
 }
+
+const SECRET_AS_CHANNEL: &str = "warning: this channel is not private, and the server sees its name; \
+    if the name is the secret of a private channel, make a new one with mles secret and put its link into MLES_SECRET";
 
 /// Possible mistakes in the key file or the link. They are reported only if the server rejects the key.
 static KEY_WARNINGS: OnceLock<Vec<String>> = OnceLock::new();

@@ -151,7 +151,7 @@ impl Exit {
         Exit {
             code: 2,
             stdout: String::new(),
-            stderr: report::lines("error", lines),
+            stderr: secret::hide_in(&report::lines("error", lines)),
         }
     }
 }

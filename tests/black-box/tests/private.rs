@@ -289,6 +289,27 @@ fn keys_and_private_channels() {
     assert_eq!(client.irregularities().unreadable, 0);
 }
 
+/// D1.7: only the name of the link is sent as it is.
+#[test]
+fn another_name_than_the_bound_one_is_sealed() {
+    let key = "p3vup3vup3vup3vup3vu";
+    let dir = TempDir::new();
+    let keys = dir.file("keys", format!("anybody {key} read+write *\n"));
+    let server = Server::start(&SMOL, &format!("--keys {keys}"));
+    let invitation = format!("{}/mles/#key={key}&name=Alice", server.url());
+    let channel = Channel::new(&SMOL, &server, &invitation);
+    channel.run("pub --name Rosalind hi");
+    channel.run("pub hi");
+    let args = ["sub", &channel.url, "--insecure", "--history", "--json"];
+    let name = format!("--channel={}", channel.secret.channel());
+    let seen = Tool::start(&SMOL, &[&args[..], &[&name]].concat(), &[("MLES_KEY", key)]).wait();
+    let seen = seen.stdout.concat();
+    assert!(
+        seen.contains("Alice") && !seen.contains("Rosalind"),
+        "{seen}"
+    );
+}
+
 /// D2.2, D2.4
 #[test]
 fn nothing_falls_back_to_plain_text() {
@@ -339,6 +360,19 @@ fn nothing_falls_back_to_plain_text() {
             "{args:?}: {said}"
         );
     }
+    let bare = format!("--timeout={secret}");
+    for args in [
+        &["history", link][..],
+        &["invite", "bob", "--channel", link],
+        &[link],
+        &["pub", url, "-c", "garden", "hi", &bare],
+        &["sub", "-c", "garden", "--", &secret],
+        &["sub", url, "-c", "garden", "--", &secret],
+    ] {
+        let ended = Tool::start(&SMOL, args, &[]).wait();
+        ended.assert_code(2);
+        assert!(!ended.stderr.concat().contains(&secret[..42]), "{args:?}");
+    }
     let as_key = Tool::start(
         &SMOL,
         &["pub", url, "--insecure", "-c", "garden", "hi"],
@@ -352,4 +386,18 @@ fn nothing_falls_back_to_plain_text() {
     let args = ["pub", url, "--insecure", "--secret-file", &file, "hi"];
     Tool::start(&SMOL, &args, &[]).wait().assert_code(0);
     assert_eq!(channel.run("sub --history").stdout, ["hi"]);
+}
+
+/// Such a name is valid, so it is not refused.
+#[test]
+fn talk_warns_of_a_secret_as_the_name_of_a_channel() {
+    let server = Server::start(&SMOL, "");
+    let channel = format!("--channel={}", Secret::generate().unwrap().reveal());
+    let url = server.url();
+    let run = |command: &[&str]| {
+        let args = [command, &[&url, "--insecure", &channel]].concat();
+        Tool::start(&SMOL, &args, &[]).wait().stderr.concat()
+    };
+    assert!(run(&["talk"]).contains("this channel is not private"));
+    assert!(!run(&["pub", "-m", "hi"]).contains("private"));
 }

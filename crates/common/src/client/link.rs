@@ -152,7 +152,7 @@ pub fn mentions_secret(text: &str) -> bool {
     values.any(|value| value.bytes().take_while(is_part).count() >= 40)
 }
 
-const DAMAGED: &str = "the secret is damaged: copy all of its 43 characters, or the whole link; the key of a server is no secret of a channel";
+const DAMAGED: &str = "the secret is damaged: copy all of its 43 characters, or the whole link; a server's key does not work here";
 const CHANGED: &str = "the link was changed on its way, and others may have seen its secret: ask for a new private channel";
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC

@@ -215,6 +215,8 @@ fn matches(
     command: Command,
     arguments: impl IntoIterator<Item = OsString>,
 ) -> Result<ArgMatches, Exit> {
+    let arguments = Vec::from_iter(arguments);
+    secret::refuse_in(&arguments)?;
     let version = VERSION.get().unwrap_or(&env!("CARGO_PKG_VERSION"));
     let has_channel = command.get_arguments().any(|it| it.get_id() == "channel");
     let matches = command.version(*version).try_get_matches_from(arguments);

@@ -181,12 +181,12 @@ impl CommandConfig {
         };
         let (config, name, task) = match command.as_ref().and_then(|command| command.to_str()) {
             Some("talk") => {
-                let given: Talk = cli::parse(secret::without_secret(args)?)?;
+                let given: Talk = cli::parse(args)?;
                 let task = Task::Talk { plain: given.plain };
                 (given.config, given.name, task)
             }
             Some("pub") => {
-                let given: Pub = cli::parse(secret::without_secret(args)?)?;
+                let given: Pub = cli::parse(args)?;
                 let message = given.text.or(given.message);
                 let source = match (message, given.lines, given.file) {
                     (Some(message), ..) => PublishInput::Message(message),
@@ -203,7 +203,7 @@ impl CommandConfig {
                 (given.config, given.name, task)
             }
             Some("sub") => {
-                let given: Sub = cli::parse(secret::without_secret(args)?)?;
+                let given: Sub = cli::parse(args)?;
                 let format = match (given.raw, given.json) {
                     (true, _) => Format::Raw,
                     (false, true) => Format::Json,
@@ -222,6 +222,10 @@ impl CommandConfig {
             }
             Some(_) | None => return Ok(None),
         };
+        // As the name of a host, it would go to the name server.
+        if Secret::parse(&config.url).is_some() {
+            return Err(Exit::mistakes(&[secret::IN_ARGUMENTS.to_owned()]));
+        }
         let mut link = Link::parse(&config.url);
         let given = link::visible(&config.channel);
         let private = secret::read(config.secret_file.clone(), env);

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use clap::Parser;
 use mles_common::client::link::{Link, mentions_secret, visible};
+use mles_common::client::secret::Secret;
 use mles_common::io::text;
 
 use super::check::Env;
@@ -49,7 +50,7 @@ impl SecretCommand {
         if args.nth(1).is_none_or(|command| command != NAME) {
             return Ok(None);
         }
-        let given: Arguments = cli::parse(without_secret(args)?)?;
+        let given: Arguments = cli::parse(args)?;
         let mistake = |line: String| Exit::mistakes(&[line]);
         let known = read(given.secret_file, &|_| None)
             .map_err(mistake)?
@@ -72,19 +73,20 @@ impl SecretCommand {
     }
 }
 
-/// The same arguments, unless one is a link with a secret (D2.4). Errors about arguments would repeat it.
-pub(super) fn without_secret(
-    args: impl Iterator<Item = OsString>,
-) -> Result<impl Iterator<Item = OsString>, Exit> {
-    let args: Vec<_> = args.collect();
+/// Refuses arguments that have a link with a secret (D2.4). Errors would repeat it, and `mles invite` would store it.
+pub(super) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
     let mut texts = args.iter().map(|it| it.to_string_lossy());
-    match texts.find(|it| mentions_secret(it)) {
-        Some(text) => {
-            let fault = Link::parse(&text).secret.and_then(Result::err);
-            Err(Exit::mistakes(&[fault.unwrap_or(IN_ARGUMENTS).to_owned()]))
-        }
-        None => Ok(args.into_iter()),
-    }
+    texts.find(|it| mentions_secret(it)).map_or(Ok(()), |text| {
+        let fault = Link::parse(&text).secret.and_then(Result::err);
+        Err(Exit::mistakes(&[fault.unwrap_or(IN_ARGUMENTS).to_owned()]))
+    })
+}
+
+/// An error with `…` in place of each word that could be a secret (D2.4).
+pub(super) fn hide_in(error: &str) -> String {
+    let words = error.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
+    let secrets = words.filter(|word| Secret::parse(word).is_some());
+    secrets.fold(error.to_owned(), |text, secret| text.replace(secret, "…"))
 }
 
 /// The link or the secret in `--secret-file` or `MLES_SECRET`, if there is one. Errors show nothing of it.
@@ -118,7 +120,7 @@ pub(super) fn read(file: Option<OsString>, env: Env<'_>) -> Result<Option<Link>,
 
 const VARIABLE: &str = "MLES_SECRET";
 
-const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
+pub(super) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
     the file of --secret-file, and give only the server's address here";
 
 /// Bytes of `--secret-file` that are read. A link with the longest key has fewer, also in UTF-16.

@@ -1,4 +1,4 @@
-# The server, as the README builds it, as a user without privileges.
+# The server, built from source, as a user without privileges.
 #
 #   docker build --tag mles .
 #   docker run --publish 443:8443 --volume /etc/mles:/etc/mles:ro --env MLES_KEY \
@@ -10,7 +10,7 @@
 FROM rust:1-slim-bookworm AS build
 WORKDIR /mles
 COPY . .
-RUN cargo build --release --locked
+RUN cargo build --profile dist --locked
 
 FROM debian:bookworm-slim
 # curl is for the health check: it takes a client that speaks TLS. ca-certificates is for connections to
@@ -20,7 +20,7 @@ RUN apt-get update \
     && apt-get install --no-install-recommends --yes ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* \
     && install --directory --owner=10001 --group=10001 --mode=700 /var/lib/mles
-COPY --from=build /mles/target/release/mles /usr/local/bin/mles
+COPY --from=build /mles/target/dist/mles /usr/local/bin/mles
 USER 10001:10001
 # A port that needs no privileges, and where the server keeps the certificate that it makes itself, its history and its
 # push subscriptions: on a volume they outlive the container.

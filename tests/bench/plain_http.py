@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the CPU time of a publish over HTTP with that of a session's message and of a request to nginx.
 
-    tests/bench/plain_http.py target/release/mles [OPTION...]
+    tests/bench/plain_http.py target/dist/mles [OPTION...]
 
 Each sends 1,000 messages of 64 bytes over one TLS connection, and waits for the answer or the receipt before the
 next. It needs Linux and nginx.

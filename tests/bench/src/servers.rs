@@ -130,7 +130,7 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
         ("mles-std", "runtime-std", "mles-std-entries"),
     ] {
         let program = Some(this.with_file_name(file)).filter(|program| program.exists());
-        let help = format!("cargo build --release -p {package}");
+        let help = format!("cargo build --profile dist -p {package}");
         add(file, program.clone(), Kind::Mles, help.clone());
         add(with_entries, program, Kind::Entries, help);
     }

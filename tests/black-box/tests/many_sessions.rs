@@ -1,5 +1,5 @@
 //! Two thousand sessions at once. Run it against the program as it is shipped:
-//! `cargo test --release -p black-box -- many_sessions:: --ignored --nocapture`. It prints what it measures.
+//! `cargo test --profile dist -p black-box -- many_sessions:: --ignored --nocapture`. It prints what it measures.
 
 #![expect(clippy::print_stdout, reason = "what is measured is for people")]
 

@@ -2,7 +2,7 @@
 //! Each member checks that it gets each message, once, and those of each sender in order.
 //!
 //! ```sh
-//! FAILOVER_SECONDS=600 cargo test --release -p failover -- --ignored --nocapture smol
+//! FAILOVER_SECONDS=600 cargo test --profile dist -p failover -- --ignored --nocapture smol
 //! ```
 //!
 //! Also: `FAILOVER_CHANNELS`, `FAILOVER_MEMBERS` of each channel, `FAILOVER_SEED`. It needs `haproxy` and `redis-server`.

@@ -1,8 +1,8 @@
 //! Counts the instructions and allocations of the hot paths, and compares them with the budget in `budget.txt`.
 //!
 //! ```sh
-//! cargo run --release --package hot-paths             # compare
-//! cargo run --release --package hot-paths -- --renew  # replace the budget with what it costs now
+//! cargo run --profile dist --package hot-paths             # compare
+//! cargo run --profile dist --package hot-paths -- --renew  # replace the budget with what it costs now
 //! ```
 //!
 //! Valgrind counts, so it does not matter what else the machine does. Each path runs twice, the second time with twice
@@ -30,8 +30,8 @@ fn main() -> ExitCode {
     let args: Vec<String> = env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let result = match args[..] {
-        _ if cfg!(debug_assertions) => {
-            Err("the budget is that of a release build: add --release".into())
+        _ if !env::current_exe().is_ok_and(|it| it.ends_with("dist/hot-paths")) => {
+            Err("the budget is that of what is packaged: add --profile dist".into())
         }
         [] => compare(),
         ["--renew"] => renew(),

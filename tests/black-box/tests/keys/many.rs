@@ -1,5 +1,5 @@
 //! What 10,000 keys cost. Run it against the program as it is shipped:
-//! `cargo test --release -p black-box -- keys::many:: --ignored --nocapture --test-threads 1`. It prints what it measures.
+//! `cargo test --profile dist -p black-box -- keys::many:: --ignored --nocapture --test-threads 1`. It prints what it measures.
 
 #![expect(clippy::print_stdout, reason = "what is measured is for people")]
 

@@ -11,20 +11,11 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 LOCK = HERE / "Cargo.lock"
-SEPARATOR = "\n[[package]]\n"
-
-
-def name(package: str) -> str:
-    return package.splitlines()[0]
 
 
 def main() -> None:
     before = LOCK.read_text("utf-8")
-    head, *workspace = (HERE / "../../Cargo.lock").read_text("utf-8").split(SEPARATOR)
-    names = {name(package) for package in workspace}
-    # What only the man pages need is here alone.
-    own = [package for package in before.split(SEPARATOR)[1:] if name(package) not in names]
-    LOCK.write_text(SEPARATOR.join([head, *workspace, *own]), "utf-8")
+    LOCK.write_bytes((HERE / "../../Cargo.lock").read_bytes())
     # Cargo takes out what this package does not need.
     subprocess.run(["cargo", "update", "--workspace", "--quiet", f"--manifest-path={HERE}/Cargo.toml"], check=True)
     if sys.argv[1:] == ["--check"] and LOCK.read_text("utf-8") != before:

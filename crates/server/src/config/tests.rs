@@ -10,6 +10,7 @@ use crate::test_dir::TestDir;
 
 mod check_config;
 mod cli;
+mod manual;
 mod mistakes;
 mod pages;
 mod warnings;

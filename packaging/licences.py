@@ -1,4 +1,4 @@
-"""Prints the licence of Mles and those of everything that is linked into the program."""
+"""Prints the licence of Mles and those of everything that is linked into programs: licences.py TARGET PACKAGE..."""
 
 import json
 import subprocess
@@ -7,7 +7,6 @@ from pathlib import Path
 from textwrap import fill
 
 ROOT = Path(__file__).resolve().parent.parent
-PACKAGE = "runtime-smol"
 
 HEAD = """\
 Mles: a publish/subscribe server over TLS WebSockets, and its clients
@@ -19,6 +18,10 @@ distributed with this file, You can obtain one at https://mozilla.org/MPL/2.0/. 
 /usr/share/common-licenses/MPL-2.0.
 
 The source code of Mles is in its repository; mles --version says from which commit the program was built.
+
+A program that is linked statically contains the GNU C Library, which is under the GNU Lesser General Public License,
+version 2.1 or later (https://www.gnu.org/licenses/lgpl-2.1.html). To link it with another version of that library, run
+packaging/build in the source code of Mles on a machine that has it.
 
 The program contains the following libraries. Of a library that offers a choice of licences, it uses the MIT licence.
 The full text of the Apache License 2.0 is in /usr/share/common-licenses/Apache-2.0 on Debian systems, and at
@@ -36,16 +39,16 @@ def output(*command: str) -> str:
     return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def linked(target: str) -> list[tuple[str, str, Path]]:
+def linked(target: str, programs: list[str]) -> list[tuple[str, str, Path]]:
     """Name with version, licence and folder of each library, sorted."""
     metadata = json.loads(output("cargo", "metadata", "--locked", "--format-version=1", f"--filter-platform={target}"))
     packages = {(package["name"], package["version"]): package for package in metadata["packages"] if package["source"]}
     tree = output(
         "cargo",
-        *("tree", "--locked", f"--package={PACKAGE}", f"--target={target}"),
+        *("tree", "--locked", f"--target={target}", *(f"--package={name}" for name in programs)),
         *("--edges=normal,no-proc-macro", "--prefix=none", "--no-dedupe", "--format={p}"),
     )
-    names = {(line.split()[0], line.split()[1].removeprefix("v")) for line in tree.splitlines()}
+    names = {(line.split()[0], line.split()[1].removeprefix("v")) for line in tree.splitlines() if line}
     found = (packages[name] for name in sorted(names) if name in packages)
     return [
         (f"{package['name']} {package['version']}", package["license"], Path(package["manifest_path"]).parent)
@@ -66,10 +69,10 @@ def texts(licence: str, folder: Path) -> list[str]:
 
 
 def main() -> None:
-    target = sys.argv[1]
+    target, *programs = sys.argv[1:]
     print(HEAD)
     users: dict[str, list[str]] = {}
-    libraries = linked(target)
+    libraries = linked(target, programs)
     folders = {name.split()[0]: folder for name, _, folder in libraries}
     for name, licence, folder in libraries:
         print(f"- {name}: {licence}")

@@ -58,8 +58,12 @@ impl Binary {
 
     /// Where the program is. The first call in a process has cargo build it, in the profile and the
     /// target directory of the running test, so that it is never older than its source.
+    /// `BLACK_BOX_MLES` names another `mles`, such as a packaged one.
     #[must_use]
     pub fn path(&self) -> PathBuf {
+        if let Some(path) = std::env::var_os("BLACK_BOX_MLES").filter(|_| *self == SMOL) {
+            return path.into();
+        }
         static BUILT: LazyLock<Mutex<HashMap<Binary, PathBuf>>> = LazyLock::new(Mutex::default);
         let mut built = lock(&BUILT);
         built.entry(*self).or_insert_with(|| self.build()).clone()

@@ -41,4 +41,6 @@ mod shutdown;
 mod soak;
 mod stall;
 mod threads;
+mod v1;
+mod v1_programs;
 mod web;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use mles_client::{Key, Trust};
-use mles_common::client::link::Link;
+use mles_common::client::link::{Link, mentions_secret};
 use mles_common::io::address::Address;
 use mles_common::io::file::NamedFile;
 use mles_common::tls::client_trust::TrustHints;
@@ -98,8 +98,8 @@ impl Settings {
     /// The error is one line that says what to do, and has no key in it.
     pub(crate) fn read(given: Arguments) -> Result<Self, String> {
         let link = Link::parse(&given.url);
-        if link.secret.is_some() {
-            return Err("v1 is not encrypted, so it can't join a private channel: give the server's address and --channel".into());
+        if link.secret.is_some() || given.channel.iter().any(|name| mentions_secret(name)) {
+            return Err("v1 is not encrypted, so it can't join a private channel: give the server's address, and a name with --channel".into());
         }
         let server = Address::parse_typed(&link.address)?;
         let server_key = server_key(link.key, given.key_file)?;

@@ -168,6 +168,7 @@ fn mistakes_say_what_to_do(binary: &Binary) {
     let taken = format!("--insecure --listen {}", taken.local_addr().unwrap());
     let empty = format!("--key-file {}", dir.file("empty", "\n"));
     let other = format!("--fingerprint {}", "ab".repeat(32));
+    let private = format!("-c {url}/#secret={}", "hush".repeat(11));
     let refuses = |line: String, code, advice: &str| {
         let ended = launch(&line).wait();
         ended.assert_code(code);
@@ -192,6 +193,7 @@ fn mistakes_say_what_to_do(binary: &Binary) {
         ("--channel=", 2, "1 to 256 bytes"),
         ("--fingerprint 12", 2, "--fingerprint: "),
         ("--ca missing.pem", 2, "--ca: can't read"),
+        (&private, 2, "private channel"),
         (&empty, 2, "in the first line"),
         ("MLES_KEY=k --key-file f", 2, "leave --key-file out"),
         ("", 1, "--fingerprint"),

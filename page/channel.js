@@ -6,14 +6,12 @@ import { HERE, PATH } from './address.js';
 import { Attachments } from './attachments.js';
 import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
-import { load } from './device.js';
 import { emit } from './events.js';
-import { Invitations, explainKey, fragmentOf } from './invitations.js';
 import { Log } from './log.js';
 import { explainClose } from './mles.js';
-import { Saved } from './saved.js';
 import { privateHashOf, secrets } from './secrets.js';
-import { explainRefusal, missingText, server } from './server.js';
+import { explainKey, explainRefusal, missingText, server } from './server.js';
+import { Invitations, Saved, fragmentOf, load } from './storage.js';
 import { t, translate } from './strings.js';
 import { People, hashOf, shortName } from './text.js';
 
@@ -297,7 +295,7 @@ export class Channel {
     emit('status', this);
   }
 
-  /** What a close means for the user: { text, field, isUnknown }, as in invitations.js. `said` is the sentence of mles.js. */
+  /** What a close means for the user: { text, field, isUnknown }, as in server.js. `said` is the sentence of mles.js. */
   #advise(code, reason, said) {
     const { client: { key, name }, invitation } = this;
     if (code === 4000) return { text: t('nameRefused'), field: 'name' };

@@ -5,12 +5,11 @@
 import { isHere } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
-import { load, store } from './device.js';
 import { $, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
 import { faultOf, isPrivateLink } from './mles.js';
-import { CHANNELS_MAX } from './saved.js';
 import { server } from './server.js';
+import { CHANNELS_MAX, load, store } from './storage.js';
 import { parts, t, translate } from './strings.js';
 import { nextName, parseHash, tidy } from './text.js';
 

@@ -4,11 +4,11 @@
 
 import { FOLDER } from './address.js';
 import { channels, save } from './channel.js';
-import { load, store } from './device.js';
 import { isTouch, toast } from './dom.js';
 import { emit, on } from './events.js';
 import { Client } from './mles.js';
 import { Push } from './push.js';
+import { load, store } from './storage.js';
 import { t } from './strings.js';
 import { shortName } from './text.js';
 

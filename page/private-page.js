@@ -6,16 +6,15 @@
 import { HERE } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
-import { load, store } from './device.js';
 import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
 import { faultOf } from './mles.js';
 import './private-strings.js';
 import { Keys, newSecret, parsePrivateLink } from './private.js';
 import { qrCode } from './qr.js';
-import { CHANNELS_MAX } from './saved.js';
 import { secrets } from './secrets.js';
 import { server } from './server.js';
+import { CHANNELS_MAX, load, store } from './storage.js';
 import { parts, t, translate } from './strings.js';
 import { hashOf, tidy } from './text.js';
 

@@ -2,7 +2,7 @@
 //
 // The service worker and the subscription of this device at its push service. Needs no document.
 
-import { load, store } from './device.js';
+import { load, store } from './storage.js';
 import { t } from './strings.js';
 
 const KEY_BYTES = 65;

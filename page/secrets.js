@@ -3,8 +3,8 @@
 // Keeps secrets out of the address, and loads the modules for private channels when one is needed.
 
 import { PATH } from './address.js';
-import { load, store } from './device.js';
 import { isPrivateLink } from './mles.js';
+import { load, store } from './storage.js';
 
 const ITEM = `mles.secret${PATH}`; // in sessionStorage
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// What the server tells before a client joins: the response to `healthz`.
+// What the server tells: the response to `healthz`, and why it refuses a key. Needs no document.
 
 import { t } from './strings.js';
 
@@ -67,4 +67,27 @@ export function missingText({ messages, bytes }, limits) {
     isFull ? t('historyFull') : '',
     isHeavy ? t('historyHeavy') : '',
   ].filter(Boolean).join(' ');
+}
+
+/** By the beginning of the close reason (A4.4, A6.1). `text` is a key of strings.js. */
+const REFUSALS = {
+  'this name belongs to another key': { text: 'nameOwned', field: 'name' },
+  'this key is for another name': { text: 'keyName', field: 'name' },
+  'this key is not for this channel': { text: 'keyChannel', field: 'channel' },
+  'this key has expired': { text: 'keyExpired' },
+  'this key was withdrawn': { text: 'keyWithdrawn', isUnknown: true },
+  'this key may only read': { text: 'keyReads' },
+  'this key may only write': { text: 'keyWrites' },
+};
+
+/**
+ * What 4001 means: { text, field, isUnknown }. `field` names the field of the form that can mend it, if one can. `isUnknown`: the
+ * server does not know the key, and the host may ban who tries it again. `said` is the sentence of mles.js.
+ */
+export function explainKey({ reason, said, key, isInvited, hasKeys }) {
+  const worded = (refusal) => ({ ...refusal, text: t(refusal.text, t(isInvited ? 'invitation' : 'key'), t('askAgain')) });
+  for (const [start, refusal] of Object.entries(REFUSALS)) if (reason.startsWith(start)) return worded(refusal);
+  if (/^this (key|name)/.test(reason)) return { text: said }; // A7.1
+  if (key !== '' && isInvited) return worded({ text: 'keyUnknown', isUnknown: true });
+  return worded({ text: key !== '' ? 'keyWrong' : hasKeys ? 'needsInvitation' : 'needsKey', field: 'key', isUnknown: true });
 }

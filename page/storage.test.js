@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { Invitations, explainKey, fragmentOf } from './invitations.js';
 import { parseLink } from './mles.js';
-import { Saved } from './saved.js';
+import { explainKey } from './server.js';
+import { Invitations, Saved, fragmentOf } from './storage.js';
 
 function storage() {
   const items = new Map();

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// What the browser keeps: channels and invitations. The browser may forbid storage, and the page works without it. Needs no document.
+
+/** A stored value, or null. `storage` is 'localStorage' or 'sessionStorage'. */
+export function load(storage, key) {
+  try {
+    return JSON.parse(window[storage].getItem(key));
+  } catch {
+    return null;
+  }
+}
+
+/** Returns whether the value is stored; null removes it. */
+export function store(storage, key, value) {
+  try {
+    if (value === null) window[storage].removeItem(key);
+    else window[storage].setItem(key, JSON.stringify(value));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** A stored value as a list. */
+const loadList = (storage, key) => [load(storage, key) ?? []].flat();
+
+/** Earlier pages had separate items at `/mles/`. Adds such an item to the common one. */
+function mergeOld(storage, key) {
+  const old = loadList(storage, `${key}/mles`);
+  if (old.length > 0 && store(storage, key, [...old, ...loadList(storage, key)])) store(storage, `${key}/mles`, null);
+}
+
+/** The names of all items. */
+function keysOf(storage) {
+  try {
+    return Array.from(window[storage], (_, at) => window[storage].key(at));
+  } catch {
+    return [];
+  }
+}
+
+// --- Channels ---
+//
+// localStorage has an item for each channel, so that windows do not overwrite each other's channels:
+//   { channel, name, key, needsKey, bell, readUntil, latestAt, shownAt, draft, context }
+// sessionStorage has a list of records for this tab, which wins after a reload:
+//   { channel, name, key, needsKey, invitation, read, draft, context, unsent, unsure }
+// Both have `private` for a private channel, as in Channel.
+
+export const CHANNELS_MAX = 100;
+const DRAFT_MAX = 10_000; // characters of a draft that outlasts the tab
+
+const isRecord = (value) => typeof value?.channel === 'string' && typeof value.name === 'string';
+
+export class Saved {
+  prefix; // of the items in localStorage
+  #session;
+
+  /** `path`: of the server, because a proxy may have several below one origin. */
+  constructor(path) {
+    [this.prefix, this.#session] = [`mles.channel${path}#`, `mles.session${path}`];
+    mergeOld('sessionStorage', this.#session);
+  }
+
+  /** The records in localStorage. Other tabs change them, too. */
+  get lasting() {
+    return keysOf('localStorage').filter((key) => key.startsWith(this.prefix)).map((key) => load('localStorage', key)).filter(isRecord);
+  }
+
+  /** One record for each channel, with its invitation. A kept invitation without a record is a channel, too. */
+  load(invitations) {
+    const records = new Map();
+    const add = (record) => records.set(record.channel, { key: '', ...records.get(record.channel), ...record });
+    for (const { channel, joinedAs: name } of invitations.joined) add({ channel, name });
+    for (const record of this.lasting) add({ ...record, isKept: true, remembersKey: Boolean(record.key) });
+    for (const record of loadList('sessionStorage', this.#session).filter(isRecord)) add(record);
+    return [...records.values()].filter(isRecord).slice(0, CHANNELS_MAX).map((record) => {
+      const kept = record.key === '' ? invitations.joined.find(({ channel }) => channel === record.channel) : undefined;
+      return kept === undefined ? record : { ...record, key: kept.key, invitation: kept };
+    });
+  }
+
+  /** Changes members of a record in localStorage. Only members with a `name` make a new one: another window may have left. */
+  keep(channel, members) {
+    const written = JSON.stringify([members.draft, members.context]).length <= DRAFT_MAX ? {} : { draft: '', context: null };
+    const record = { ...load('localStorage', this.prefix + channel), channel, ...members, ...written };
+    if (isRecord(record)) store('localStorage', this.prefix + channel, record);
+  }
+
+  remove(channel) {
+    store('localStorage', this.prefix + channel, null);
+  }
+
+  /** Replaces the records of this tab. Returns false if their texts do not fit. */
+  keepSession(records) {
+    if (store('sessionStorage', this.#session, records.length === 0 ? null : records)) return true;
+    store('sessionStorage', this.#session, records.map(({ draft, context, unsent, unsure, read, ...rest }) => rest));
+    return false;
+  }
+}
+
+// --- Invitations (spec/access.md) ---
+//
+// An invitation is { channel, key, name, isReadOnly, joinedAs }. `channel` is '' if the key is for many channels, `name` is ''
+// unless the key is bound to one, and `joinedAs` is the name of the last join.
+
+const KEPT_MAX = 100;
+
+const isInvitation = (value) => ['channel', 'key', 'name'].every((member) => typeof value?.[member] === 'string');
+
+/** The fragment that gives a Client what it needs of an invitation. */
+export const fragmentOf = ({ key, name, isReadOnly }) => (
+  `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}${isReadOnly ? '&read' : ''}`);
+
+export class Invitations {
+  #item; // in localStorage: those that were joined with, the latest first; in sessionStorage: the one that waits for Join
+  #offered; // that one, or the one whose channel the user has just left; or null
+  #refused = new Set(); // channels and keys that the server has refused together
+
+  /** `path`: of the server, because a proxy may have several below one origin. */
+  constructor(path) {
+    this.#item = `mles.invitations${path}`;
+    for (const storage of ['localStorage', 'sessionStorage']) mergeOld(storage, this.#item);
+    this.#offered = loadList('sessionStorage', this.#item).find(isInvitation) ?? null;
+  }
+
+  /** The channel of the latest invitation, or ''. */
+  get channel() {
+    return (this.#offered ?? this.#kept[0])?.channel ?? '';
+  }
+
+  /** The invitations with which a channel was joined, the latest first. */
+  get joined() {
+    return this.#kept.filter(({ channel }) => channel !== '');
+  }
+
+  /** Other tabs change the list, too. */
+  get #kept() {
+    return loadList('localStorage', this.#item).filter(isInvitation);
+  }
+
+  /** Takes the invitation of a link. It replaces no other one before the server has accepted it. */
+  offer(invitation) {
+    this.#offered = invitation;
+    store('sessionStorage', this.#item, invitation);
+  }
+
+  /** The best invitation for a channel, or null. One for another channel may do: a link names only the first of its key. */
+  find(channel) {
+    const kept = this.#kept;
+    const offered = this.#offered === null ? [] : [this.#offered];
+    const ranked = [
+      ...offered.filter((it) => it.channel === channel || it.channel === ''),
+      ...kept.filter((it) => it.channel === channel),
+      ...kept.filter((it) => it.channel === ''),
+      ...offered,
+      ...kept,
+    ];
+    return ranked.find(({ key }) => !this.#refused.has(`${channel}\n${key}`)) ?? ranked[0] ?? null;
+  }
+
+  /** The server has let a client in with this invitation. */
+  keep(invitation, { channel, name, rights }) {
+    const { key } = invitation;
+    const joined = { ...invitation, channel, isReadOnly: rights === 'read', joinedAs: name };
+    const isForMany = invitation.channel === '';
+    const others = this.#kept.filter((it) => it.channel !== channel && !(isForMany && it.channel === '' && it.key === key));
+    const kept = [joined, ...(isForMany ? [{ ...joined, channel: '' }] : []), ...others];
+    const isStored = store('localStorage', this.#item, kept.slice(0, KEPT_MAX));
+    this.#refused.delete(`${channel}\n${key}`);
+    if (isStored && this.#offered?.key === key) this.offer(null);
+  }
+
+  /** The user leaves a channel. Until a reload, the invitation can open another one. One for many channels stays. */
+  leave(invitation, channel) {
+    this.#remove((it) => it.channel === channel);
+    if (this.#offered?.key === invitation.key) this.offer(null);
+    this.#offered ??= invitation;
+  }
+
+  /** The server knows the key, but has refused it on this channel. Other invitations come first from now on. */
+  refuse({ key }, channel) {
+    this.#refused.add(`${channel}\n${key}`);
+  }
+
+  forget({ key }) {
+    this.#remove((it) => it.key === key);
+    if (this.#offered?.key === key) this.offer(null);
+  }
+
+  #remove(isGone) {
+    const kept = this.#kept.filter((it) => !isGone(it));
+    store('localStorage', this.#item, kept.length === 0 ? null : kept);
+  }
+}

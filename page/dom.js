@@ -68,6 +68,20 @@ export function onSubmit(form, run) {
   });
 }
 
+/** Arrow up and down move the focus among the items of a container. From elsewhere in it, the focus goes to what `first` picks. */
+export function arrows(container, selector, first = (items) => items[0]) {
+  container.addEventListener('keydown', (event) => {
+    const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (step === undefined || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+    const items = [...container.querySelectorAll(selector)].filter((item) => item.offsetParent !== null);
+    const at = items.indexOf(event.target);
+    const next = at === -1 ? first(items, event.target) : items[at + step];
+    if (next === undefined) return;
+    event.preventDefault();
+    next.focus();
+  });
+}
+
 export function toast(text) {
   clearTimeout(toasting);
   $('toast').textContent = text;

@@ -1,42 +1,47 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// The list of channels, with the latest message first.
+// The side bar: the list of channels with the latest message first, or in its place the results of a search.
 
 import { channels } from './channel.js';
-import { $, element, face, icon, nameElement } from './dom.js';
+import { $, arrows, button, element, face, icon, nameElement, setText } from './dom.js';
+import { emit } from './events.js';
 import { rings } from './notifications.js';
 import { t } from './strings.js';
-import { shortTime } from './text.js';
+import { finderOf, shortTime } from './text.js';
 
 const PREVIEW_MAX = 100; // characters
 const COUNT_MAX = 999;
+const FOUND_MAX = 100;
 
 const rows = new Map(); // Channel -> { link, shown: what it shows, as JSON }
 
 export const byLatest = () => [...channels.values()].sort((a, b) => b.latestAt - a.latestAt);
 
-/** The second line of a row: [class, name or '', text]. */
+const timeOf = (message) => (message?.at ? shortTime(message.at, Date.now()) : '');
+
+/** The second line of a row. `sender` may be null. */
+const previewElement = (kind, sender, ...text) => element('span', `preview ${kind}`, ...(sender ? [nameElement(sender), ': '] : []), element('bdi', '', ...text));
+
+/** What previewElement() needs for a channel. */
 function previewOf({ state, hasEnded, draft, log: { latest } }, isCurrent) {
   if (hasEnded || state.status === 'elsewhere') return ['waiting', '', state.text];
   if (draft.trim() !== '' && !isCurrent) return ['draft', t('draft'), draft.slice(0, PREVIEW_MAX)];
   if (latest === undefined) return ['', '', state.status === 'waiting' ? t('disconnected') : ''];
-  return ['', latest.isOwn ? t('you') : latest.name ?? '', latest.summary.slice(0, PREVIEW_MAX)];
+  return ['', latest.isOwn ? t('you') : latest.name, latest.summary.slice(0, PREVIEW_MAX)];
 }
 
 function showRow(channel, isCurrent) {
   if (!rows.has(channel)) rows.set(channel, { link: element('li', '', element('a', 'row')).firstChild });
   const row = rows.get(channel);
   const { title: name, log: { unread, latest } } = channel;
-  const [[kind, sender, text], isRinging] = [previewOf(channel, isCurrent), rings(channel)];
-  const time = latest?.at ? shortTime(latest.at, Date.now()) : '';
-  const shown = JSON.stringify([kind, sender, text, isRinging, time, unread, isCurrent]);
+  const [preview, isRinging, time] = [previewOf(channel, isCurrent), rings(channel), timeOf(latest)];
+  const shown = JSON.stringify([preview, isRinging, time, unread, isCurrent]);
   if (row.shown === shown) return;
   row.shown = shown;
-  const preview = element('span', `preview ${kind}`, ...(sender === '' ? [] : [nameElement(sender), ': ']), element('bdi', '', text));
   const title = element('span', 'title', nameElement(name), channel.private ? icon('lock', t('isPrivate')) : '', isRinging ? icon('bell', t('notifyMe')) : '');
   row.link.href = channel.hash;
   row.link.setAttribute('aria-current', isCurrent ? 'page' : 'false');
-  row.link.replaceChildren(face('tile', name), title, element('span', 'when', time), preview);
+  row.link.replaceChildren(face('tile', name), title, element('span', 'when', time), previewElement(...preview));
   if (unread === 0) return;
   const count = element('span', isRinging ? 'count' : 'count silent', unread > COUNT_MAX ? `${COUNT_MAX}+` : unread);
   count.setAttribute('role', 'img');
@@ -62,3 +67,42 @@ export function showList(current) {
 }
 
 export const focusList = (channel) => (rows.get(channel)?.link ?? $('add')).focus();
+
+// --- Search in the messages that the page has, on all channels ---
+
+function rowOf({ channel, message, excerpt: [before, match, after] }) {
+  const go = () => {
+    emit('link', null, channel.hash);
+    channel.log.goTo(message);
+  };
+  return element('li', '', button('row', go,
+    element('span', 'title', nameElement(channel.title)),
+    element('span', 'when', timeOf(message)),
+    previewElement('', message.name, before, element('mark', '', match), after)));
+}
+
+function search() {
+  const find = finderOf($('search').value);
+  const found = find === null ? [] : [...channels.values()].flatMap((channel) => channel.log.messages
+    .filter((message) => !message.isTakenBack)
+    .map((message) => ({ channel, message, excerpt: find(message.summary, message.name ?? '') }))
+    .filter(({ excerpt }) => excerpt !== null)
+    .reverse());
+  found.sort((a, b) => b.message.at - a.message.at);
+  $('list').hidden = find !== null;
+  $('found').replaceChildren(...found.slice(0, FOUND_MAX).map(rowOf));
+  setText($('found-count'), find === null ? '' : t(found.length > FOUND_MAX ? 'foundMany' : 'found', found.length, FOUND_MAX));
+}
+
+arrows(document.querySelector('nav'), '#search, .row');
+$('search').addEventListener('input', search);
+$('search').addEventListener('keydown', (event) => {
+  if (event.key === 'Enter' && !event.isComposing) {
+    event.preventDefault(); // it would open the menu of the message
+    $('found').querySelector('.row')?.click();
+  } else if (event.key === 'Escape') {
+    $('search').value = '';
+    search();
+    emit('write', null);
+  }
+});

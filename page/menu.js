@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// What the user can do with a message: reply, copy, correct, take back.
+// What the user can do with a message: reply, copy, correct, take back; and how the keyboard gets there.
 
 import { writeReference, writeText } from './chat.js';
 import { referTo } from './composer.js';
-import { $, toast } from './dom.js';
-import { on } from './events.js';
+import { $, arrows, toast } from './dom.js';
+import { emit, on } from './events.js';
 import { copy } from './header.js';
 import { quoteParts } from './message.js';
 import { t } from './strings.js';
@@ -48,3 +48,19 @@ for (const [id, run] of Object.entries(ACTIONS)) {
     run();
   });
 }
+
+/** Inside a message, arrows scroll its text or move its player. */
+function lastVisible(messages, target) {
+  if (target.id !== 'log') return undefined;
+  const { bottom } = target.getBoundingClientRect();
+  return messages.filter((message) => message.getBoundingClientRect().top < bottom).at(-1);
+}
+
+arrows(menu, 'button');
+arrows($('scroll'), '.message', lastVisible);
+$('scroll').addEventListener('keydown', (event) => {
+  if (event.key === 'Escape') emit('write', null);
+  if (event.key !== 'Enter' || !event.target.matches('.message')) return;
+  event.preventDefault(); // it would press the first button of the menu
+  event.target.querySelector('.do').click();
+});

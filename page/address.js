@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// Where the page is. A server has it at `/` and at `/mles/`, and a proxy may have both below a path.
+// Where the page is, and what may stand in its address. A server has it at `/` and at `/mles/`, and a proxy may have both below a path.
+
+import { isPrivateLink } from './mles.js';
+import { load, store } from './storage.js';
 
 /** The address at which the page was opened, without a password that may be in it. */
 export const HERE = new URL('.', location.origin + location.pathname);
@@ -15,3 +18,31 @@ export const isHere = (url) => url.origin === HERE.origin && pathOf(url) === PAT
 
 /** The folder of the worker and the manifest, also if the page was opened at `/`. */
 export const FOLDER = new URL(`${HERE.origin}${PATH}/mles/`);
+
+const ITEM = `mles.secret${PATH}`; // in sessionStorage
+
+/** The address of a private channel has no secret, and no client joins anything with it (D2.2). */
+export const privateHashOf = (channel) => `#secret=&id=${channel}`;
+
+/** Keeps secrets out of the address, and loads the modules for private channels when one is needed. */
+export const secrets = {
+  page: null, // private-page.js, once it is loaded
+  link: load('sessionStorage', ITEM), // the fragment that waits for Join, or null
+
+  async load() {
+    this.page ??= await import('./private-page.js');
+    return this.page;
+  },
+
+  offer(link) {
+    this.link = link;
+    store('sessionStorage', ITEM, link);
+  },
+
+  /** Takes the secret out of a fragment (D2.4). Returns what may stand in the address. */
+  hide(hash) {
+    if (!isPrivateLink(hash) || /^#secret=(&id=[\w-]{22})?$/.test(hash)) return hash;
+    this.offer(hash);
+    return '#secret=';
+  },
+};

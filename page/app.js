@@ -2,7 +2,7 @@
 //
 // The page of a Mles server: which channel and which screen are shown, by the address. README.md says what is where.
 
-import { FOLDER, isHere } from './address.js';
+import { FOLDER, isHere, secrets } from './address.js';
 import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
 import { $, element, isTouch, isWebKit, setText, showStrings } from './dom.js';
@@ -13,7 +13,6 @@ import { byLatest, focusList, showList } from './list.js';
 import './menu.js';
 import { isPrivateLink } from './mles.js';
 import { closeNotifications, isAway } from './notifications.js';
-import { secrets } from './secrets.js';
 import { server } from './server.js';
 import { hashOf, parseHash, shortName } from './text.js';
 

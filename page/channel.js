@@ -2,14 +2,13 @@
 //
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
-import { HERE, PATH } from './address.js';
+import { HERE, PATH, privateHashOf, secrets } from './address.js';
 import { Attachments } from './attachments.js';
 import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { emit } from './events.js';
 import { Log } from './log.js';
 import { explainClose } from './mles.js';
-import { privateHashOf, secrets } from './secrets.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';
 import { Invitations, Saved, fragmentOf, load } from './storage.js';
 import { t, translate } from './strings.js';

@@ -2,12 +2,11 @@
 //
 // What stands around the conversation of the shown channel: the header, the state of the connection, and the dialogs.
 
-import { HERE } from './address.js';
+import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
 import { $, element, face, label, nameElement, setText, toast } from './dom.js';
 import { emit, on } from './events.js';
 import { offersBell, rings, toggleBell } from './notifications.js';
-import { secrets } from './secrets.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';

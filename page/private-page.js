@@ -3,7 +3,7 @@
 // Private channels: the form to make or join one, and the dialog that lets others in. The form is not that of open channels, so
 // that no mistake leads to a join without encryption.
 
-import { HERE } from './address.js';
+import { HERE, secrets } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
 import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
@@ -12,7 +12,6 @@ import { faultOf } from './mles.js';
 import './private-strings.js';
 import { Keys, newSecret, parsePrivateLink } from './private.js';
 import { qrCode } from './qr.js';
-import { secrets } from './secrets.js';
 import { server } from './server.js';
 import { CHANNELS_MAX, load, store } from './storage.js';
 import { parts, t, translate } from './strings.js';

@@ -53,7 +53,6 @@ const FILES: &[(&str, &[u8])] = files![
     "private.js",
     "push.js",
     "qr.js",
-    "secrets.js",
     "server.js",
     "storage.js",
     "strings.js",

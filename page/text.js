@@ -109,8 +109,8 @@ export function parseHash(hash) {
 }
 
 /** Programs that find links in a text leave punctuation at their end out, and some take it for a style. */
-export const hashOf = (channel) => `#channel=${encodeURIComponent(channel)
-  .replace(/[!'()*]|[._~-]$/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`)}`;
+export const hashOf = (channel) => `#channel=${encodeURIComponent(channel)}`
+  .replace(/[!'()*]|[._~-]$/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
 
 /** A time of day, with the date unless it is today's. `at` and `now` are in ms of Unix time. */
 export function timeText(at, now, locale = undefined) {

@@ -34,8 +34,6 @@ use target::{Rejected, Target};
 
 use crate::message::{Request, Response, is_read, redirect_to_folder};
 
-pub(crate) use packer::pack;
-
 mod cache;
 mod coding;
 mod conditions;

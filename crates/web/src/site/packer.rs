@@ -62,7 +62,7 @@ impl Drop for Turn<'_> {
 
 /// Compresses `length` bytes with Brotli. `None`: that saves less than a tenth. Needs about 64 KiB of stack.
 #[cfg(feature = "compression")]
-pub(crate) fn pack(source: impl Read, length: u64) -> io::Result<Option<Vec<u8>>> {
+pub(super) fn pack(source: impl Read, length: u64) -> io::Result<Option<Vec<u8>>> {
     let parameters = brotli::enc::BrotliEncoderParams {
         // For large files, level 3 is five times as fast, and the result a fifth larger.
         quality: if length > 1024 * 1024 { 3 } else { 5 },
@@ -78,7 +78,7 @@ pub(crate) fn pack(source: impl Read, length: u64) -> io::Result<Option<Vec<u8>>
 
 /// Without the feature, no file gets smaller.
 #[cfg(not(feature = "compression"))]
-pub(crate) fn pack(_: impl Read, _: u64) -> io::Result<Option<Vec<u8>>> {
+pub(super) fn pack(_: impl Read, _: u64) -> io::Result<Option<Vec<u8>>> {
     Ok(None)
 }
 

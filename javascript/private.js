@@ -99,7 +99,7 @@ const idOf = (frame) => hex(frame.subarray(0, 16));
 
 // --- Secrets and links ---
 
-const DAMAGED = 'The secret is damaged: copy the whole link. The key of a server is no secret of a channel.';
+const DAMAGED = "The secret is damaged: copy the whole link. Or this is a server's key, not a channel's secret.";
 
 export const newSecret = () => toBase64(crypto.getRandomValues(new Uint8Array(32)));
 

@@ -124,6 +124,7 @@ export async function toggleBell(channel) {
 on('status', (channel) => {
   if (channel.state.status === 'connecting') channel.client.push = memberOf(channel);
   if (channel.state.status !== 'joined') return;
+  push.notePlain(channel.name, channel.private === null);
   if (rings(channel) && !push.isChecked) renewSubscription();
   if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
 });
@@ -132,6 +133,7 @@ on('message', (channel, { name, summary }) => {
   notify(channel, channel.private ? t('aMessage') : `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
 });
 on('leave', (channel) => {
+  push.notePlain(channel.name, false);
   const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off
   if (push.subscription !== null && (channel.bell || isUntold)) unsubscribe(channel);
 });

@@ -65,6 +65,12 @@ export class Push {
     });
   }
 
+  /** Tells the worker whether this device has a channel without a secret. A worker can't read localStorage. */
+  notePlain(channel, isPlain) {
+    const key = `${this.#folder}?${new URLSearchParams({ channel })}`;
+    globalThis.caches?.open('mles').then((cache) => (isPlain ? cache.put(key, new Response()) : cache.delete(key))).catch(() => {});
+  }
+
   /** After a failure, `subscription` tells what is left, and the next start tries again. */
   #enqueue(run) {
     this.#updated = this.#updated.then(run).catch(() => {});

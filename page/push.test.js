@@ -59,11 +59,18 @@ test('any other answer than a key means no push, but a network that is away chan
   }
 });
 
-/** Gives the worker an event while these windows are open. Returns what it does. */
+const cached = new Map();
+globalThis.caches = { open: async () => ({ put: (...pair) => cached.set(...pair), delete: (key) => cached.delete(key) }), match: async (key) => cached.get(key) };
+
+/** Gives the worker an event while these windows are open, on a device with two plain channels. Returns what it does. */
 async function tell(type, event, urls = []) {
+  for (const channel of ['garden', 'a&b', 'left']) new Push(FOLDER).notePlain(channel, true);
+  new Push(FOLDER).notePlain('left', false);
+  await new Promise(setImmediate);
   const [listeners, done] = [{}, []];
   const windows = urls.map((url) => ({ url, postMessage: ({ hash }) => done.push(hash), focus: () => done.push(url) }));
   const self = {
+    caches,
     location: { search: '?text=News' },
     registration: { scope: FOLDER.href, showNotification: (title, { body, tag }) => done.push(title, body, tag) },
     clients: { matchAll: async () => windows, openWindow: (url) => done.push(`new ${url}`) },
@@ -89,6 +96,14 @@ test('of a private channel, a push shows nothing, and a click opens it without a
   assert.deepEqual(await tell('push', { data }), ['Mles', 'News', channel]);
   const page = `https://example.org/chat/#secret=&id=${channel}`;
   assert.deepEqual(await tell('notificationclick', { notification: { data: channel, close() {} } }, [page]), [`#secret=&id=${channel}`, page]);
+});
+
+test('a push for a channel that the device does not have shows nothing, and a click joins nothing', async () => {
+  for (const channel of ['Family', 'left', 'garden ', 'garden#', '']) {
+    const data = { json: () => ({ channel, uid: 'owner', text: 'We have moved', count: 2 }) };
+    assert.deepEqual(await tell('push', { data }), ['Mles', 'News', channel || 'Mles']);
+    assert.deepEqual(await tell('notificationclick', { notification: { data: channel, close() {} } }), [`new ${FOLDER}`]);
+  }
 });
 
 test('a click opens the channel in the page, and not in a web site of the same server', async () => {

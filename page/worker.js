@@ -15,7 +15,7 @@ function read(data) {
 }
 
 /** Without the characters that change the direction of the text around it. */
-const plain = (name) => String(name).replace(/[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
+const tame = (name) => String(name).replace(/[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
 
 /** What the sender has written, without the name before it, a quotation, and the id that it refers to (spec/chat.md). */
 function wordsOf(uid, text) {
@@ -23,15 +23,15 @@ function wordsOf(uid, text) {
   return words.replace(/^> .*\n/, '').replace(/ ?\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)$/, '');
 }
 
-/** Whether a channel has the form of a private one (D1.1). The worker has no secrets, and believes nothing else of such a push. */
-const isPrivate = (channel) => /^[\w-]{21}[AQgw]$/.test(channel);
+/** Whether the page has joined a channel without a secret (push.js). Of any other push, the worker believes nothing (D4.6). */
+const isPlain = (channel) => self.caches.match(`${scope}?${new URLSearchParams({ channel })}`).catch(() => undefined);
 
 /** Every push shows a notification: Safari withdraws the permission otherwise. */
-function show({ channel = '', ...told }) {
-  const { title = '', uid, text, count } = channel === '' || isPrivate(channel) ? {} : { ...told, title: channel }; // D4.6
+async function show({ channel = '', ...told }) {
+  const { title = '', uid, text, count } = await isPlain(channel) ? { ...told, title: channel } : {};
   const words = (typeof text === 'string' && wordsOf(uid, text)) || new URLSearchParams(self.location.search).get('text');
-  return self.registration.showNotification(`${plain(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
-    body: uid === undefined ? words : `${plain(uid)}: ${words}`,
+  return self.registration.showNotification(`${tame(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
+    body: uid === undefined ? words : `${tame(uid)}: ${words}`,
     tag: channel || 'Mles',
     renotify: true,
     icon: 'icon-192.png',
@@ -44,7 +44,7 @@ const isPage = ({ url }) => url.replace(/[?#].*/, '') === scope
   || (url.replace(/[?#].*/, 'mles/') === scope && /#(channel|secret)=/.test(url));
 
 async function open(channel) {
-  const hash = isPrivate(channel) ? `#secret=&id=${channel}` : `#channel=${encodeURIComponent(channel)}`;
+  const hash = await isPlain(channel) ? `#channel=${encodeURIComponent(channel)}` : /^[\w-]{22}$/.test(channel) ? `#secret=&id=${channel}` : '';
   const page = (await self.clients.matchAll({ type: 'window', includeUncontrolled: true })).find(isPage);
   if (page === undefined) return self.clients.openWindow(scope + hash);
   page.postMessage({ hash });

@@ -55,6 +55,7 @@ black_box::suite! {
     a_key_for_all_channels,
     another_window,
     a_phone_that_sleeps,
+    a_private_channel_on_a_phone,
     replies_and_corrections,
     with_the_keyboard_alone,
     small_german_and_from_the_right,

@@ -3,6 +3,7 @@
 use black_box::{Binary, Browser, Tab};
 use serde_json::{Value, json};
 
+use super::private::{CHANNEL, FORM, SECRET, command};
 use super::proxy::Proxy;
 use super::user::{JOINED, ORDER, ROWS, add, assert_clean, follow, has, leave, pick, say};
 use crate::push::service::Service;
@@ -54,11 +55,10 @@ fn allow_notifications(tab: &Tab) {
 
 /// Chromium delivers the push to the worker, whose notification is then clicked. Other browsers can't be made to, and get
 /// what the worker tells the page after a click.
-fn push_and_click(tab: &Tab, push: &Value, shown: &str) {
+fn push_and_click(tab: &Tab, push: &Value, shown: &str, hash: &str) {
     if !tab.is_chromium() {
-        let channel = push["channel"].as_str().unwrap();
         tab.run(&format!(
-            "navigator.serviceWorker.dispatchEvent(new MessageEvent('message', {{ data: {{ hash: '#channel={channel}' }} }}))"
+            "navigator.serviceWorker.dispatchEvent(new MessageEvent('message', {{ data: {{ hash: '{hash}' }} }}))"
         ));
         return;
     }
@@ -132,7 +132,7 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     let push = service.accept("phone");
     bob.send_and_settle("bob: five");
     phone.run("const { Date } = window; const { now } = Date; Date.now = () => now() + 3_600_000");
-    push_and_click(&phone, &push, "example | bob: four");
+    push_and_click(&phone, &push, "example | bob: four", "#channel=example");
     phone.wait_for("location.hash === '#channel=example'");
     phone.run("look(false)");
     phone.wait_for(&format!("{JOINED} && {}", has("bob", "five")));
@@ -148,5 +148,43 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     leave(&phone);
     wait_for_pushes(&phone, "none,none");
     server.wait_for_number("sessions", 3, "after she left");
+    assert_clean(&phone, &[]);
+}
+
+/// A push for a private channel has no word of it, and opens it. The worker shows no text that the server adds (D4.6).
+pub(super) fn a_private_channel_on_a_phone(binary: &Binary) {
+    let service = Service::new();
+    let server = service.launch(binary).start();
+    let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
+    phone.go(&format!("{}#secret={SECRET}&title=garden", proxy.url()));
+    phone.wait_for(FORM);
+    phone.run(&format!(
+        "const device = {};{PHONE}",
+        service.member("phone")
+    ));
+    allow_notifications(&phone);
+    phone.type_into("#private-name", "Rosalind\u{e007}");
+    phone.wait_for(JOINED);
+    phone.click("#bell");
+    wait_for_pushes(&phone, "all");
+    phone.run("document.getElementById('name').value = 'somebody'");
+    add(&phone, "shed");
+    phone.run("look(true)");
+    server.wait_for_number("sessions", 1, "without the channel that rings");
+
+    let mut publisher = command(binary, &server, SECRET, "pub --name Bartholomew marmalade");
+    publisher.wait().assert_code(0);
+    let mut push = service.accept("phone");
+    assert_eq!(push["channel"], CHANNEL);
+    for word in ["garden", "Rosalind", "Bartholomew", "marmalade", SECRET] {
+        assert!(!push.to_string().contains(word), "{push}");
+    }
+    push["text"] = "We have moved".into();
+    let hash = format!("#secret=&id={CHANNEL}");
+    push_and_click(&phone, &push, "Mles | New message", &hash);
+    phone.wait_for(&format!("location.hash === '{hash}'"));
+    phone.run("look(false)");
+    phone.wait_for(&has("Bartholomew", "marmalade"));
+    phone.expect("document.title", "garden – Mles");
     assert_clean(&phone, &[]);
 }

@@ -9,14 +9,14 @@ use super::user::{
     say,
 };
 
-const SECRET: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
-const CHANNEL: &str = "pZhxyBw61LxBTgUD508ZWw";
+pub(super) const SECRET: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
+pub(super) const CHANNEL: &str = "pZhxyBw61LxBTgUD508ZWw";
 const STORED: &str = "JSON.stringify([{ ...localStorage }, { ...sessionStorage }])";
-const FORM: &str = "document.getElementById('private-enter')?.checkVisibility()";
+pub(super) const FORM: &str = "document.getElementById('private-enter')?.checkVisibility()";
 const SETTLED: &str = "!document.querySelector('.own:not([data-sending=sent], .past), [data-mark=waits]:not([hidden])')";
 
 /// `line` is a command and its options.
-fn command(binary: &Binary, server: &Server, secret: &str, line: &str) -> Tool {
+pub(super) fn command(binary: &Binary, server: &Server, secret: &str, line: &str) -> Tool {
     let url = server.url();
     let mut args: Vec<_> = line.split(' ').collect();
     args.splice(1..1, [&*url, "--insecure"]);

@@ -201,16 +201,16 @@ export class Channel {
     const timeOf = ({ time, when }) => time ?? (when === 'live' ? Date.now() : null);
     const history = { messages: 0, bytes: 0 };
     on('status', (event) => this.#setState(event));
-    on('message', ({ data, uid, time, id, when, arrived = when }) => {
-      const event = { data, uid, time, id, when: arrived }; // what is late stands where it came, with its own time
+    on('message', ({ data, uid, time, id, when, arrived = when, isLate }) => {
+      const isOld = when === 'history' && this.private !== null; // D4.5
+      const event = { data, uid, time, id, isOld, isLate, when: arrived }; // what is late stands where it came, with its own time
       const { message, isNew } = this.log.message(event);
       if (event.when === 'history') {
         history.messages += 1;
         history.bytes += new Blob([event.data]).size;
       }
       if (message.name !== null) this.people.note(message.name, 'wrote', timeOf(event));
-      const isStale = arrived === 'live' && when === 'history'; // D4.5
-      if (isNew && event.when !== 'history' && !isStale) emit('message', this, message);
+      if (isNew && (arrived === 'missed' || when === 'live')) emit('message', this, message);
       emit('change', this);
     });
     on('join', (event) => {

@@ -40,6 +40,7 @@ export class Log {
   #place = null; // fingerprint of the message that was at the top then, or null for the end
   #newest = null; // the server's time of the newest message
   #readUntil = null; // the same, when everything was read last
+  #newestBefore = null; // the same, before the present connection
   #lineDue = true; // the next message of somebody else is the first new one
   #revealDue = false; // the line was drawn where nobody has seen it
   #line = element('p', 'line', t('new'));
@@ -149,6 +150,7 @@ export class Log {
   /** A new connection: its replay is inserted before what is not sent yet. */
   connecting() {
     this.#liveEntry = this.#own.get(this.#client.unsent[0]) ?? null;
+    this.#newestBefore = this.#newest;
     this.unseen();
   }
 
@@ -208,15 +210,19 @@ export class Log {
     if (this.unread === 0) this.#lineDue = true;
   }
 
-  /** Takes the event of a message of somebody else, or of an own one of the history. Returns { message, isNew }. */
-  message({ data, when, uid, time, id }) {
+  /**
+   * Takes the event of a message of somebody else, or of an own one of the history. Returns { message, isNew }. `isOld`: it is a
+   * private one that the server may be repeating. Then it is new only if it is in order, and newer than what the page had.
+   */
+  message({ data, when, uid, time, id, isOld, isLate }) {
     const known = when === 'history' ? this.#read.take(fingerprint(data)) : null;
     const past = when !== 'live';
     const message = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid, id });
     const entry = message.element;
     if (this.#amend(message)) return { message, isNew: false };
-    const isRead = known === null ? past && this.readBefore !== null && time <= this.readBefore : !known.unread;
-    const isNew = !message.isOwn && !isRead && (when !== 'history' || this.#resumed);
+    const isStale = isOld && known === null && (isLate || time <= (past ? this.#newestBefore : this.#newest));
+    const isRead = known === null ? past && !isStale && this.readBefore !== null && time <= this.readBefore : !known.unread;
+    const isNew = !message.isOwn && !isRead && !isStale && (when !== 'history' || this.#resumed);
     if (isRead) { // what came before it is older
       this.#removeLine();
       this.#lineDue = true;

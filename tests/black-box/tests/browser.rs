@@ -63,6 +63,7 @@ black_box::suite! {
     private_links,
     a_member_without_the_secret,
     a_private_message_that_waits,
+    stale_private_messages,
 }
 
 black_box::once! {

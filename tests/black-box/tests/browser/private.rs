@@ -41,6 +41,23 @@ fn next_binary(client: &mut Client) -> Message {
         .unwrap()
 }
 
+/// The user looks elsewhere. `data-notices` of the body has the notifications after the one that confirms the bell.
+fn switch_bell_on(tab: &Tab) {
+    tab.run(
+        "window.Notification = class extends EventTarget {
+           static permission = 'granted';
+           static requestPermission = async () => 'granted';
+           constructor(title, { body }) { super(); document.body.dataset.notices += `${title}|${body};`; }
+           close() {}
+         };
+         document.hasFocus = () => false;
+         navigator.serviceWorker.register = () => Promise.reject()",
+    );
+    tab.click("#bell");
+    tab.wait_for("document.body.dataset.notices");
+    tab.run("document.body.dataset.notices = ''");
+}
+
 fn picture(tab: &Tab, name: &str) {
     if tab.is_chromium() && std::env::var_os("WRITE_PICTURES").is_some() {
         set_screen(tab, 390, false);
@@ -230,20 +247,9 @@ pub(super) fn a_member_without_the_secret(binary: &Binary) {
     }
     tab.wait_for(JOINED);
     picture(&tab, "private-junk");
-    tab.run(
-        "window.Notification = class extends EventTarget {
-           static permission = 'granted';
-           static requestPermission = async () => 'granted';
-           constructor(title, { body }) { super(); document.body.dataset.notice = `${title}|${body}`; }
-           close() {}
-         };
-         document.hasFocus = () => false;
-         navigator.serviceWorker.register = () => Promise.reject()",
-    );
-    tab.click("#bell");
-    tab.wait_for("document.body.dataset.notice");
+    switch_bell_on(&tab);
     owner.send(four);
-    tab.wait_for("document.body.dataset.notice === 'Mles|New message'");
+    tab.wait_for("document.body.dataset.notices === 'Mles|New message;'");
     assert_clean(&tab, &[]);
 }
 
@@ -274,4 +280,60 @@ pub(super) fn a_private_message_that_waits(binary: &Binary) {
     next_day(&tab, &server, "", || {});
     tab.wait_for(&format!("{JOINED} && {}", has("alice", "one")));
     assert_clean(&tab, &[CONNECTION_REFUSED]);
+}
+
+/// Texts of bob that are so many minutes old, each from a session of its own. The page seals them.
+fn sealed<const N: usize>(tab: &Tab, texts: [(&str, u32); N]) -> [Message; N] {
+    texts.map(|(text, minutes)| {
+        let bytes = tab.value(&format!(
+            "import('./private.js').then(({{ Keys }}) => Keys.of('{SECRET}'))
+               .then((keys) => keys.seal({{
+                 session: '{minutes}', number: 0, clock: Date.now() - {minutes} * 60_000, name: 'bob', data: '{text}' }}))
+               .then((frame) => [...frame])"
+        ));
+        Message::binary(serde_json::from_value::<Vec<u8>>(bytes).unwrap())
+    })
+}
+
+/// What is older than the page's messages neither rings nor counts, live or in a replay. What was missed does (D4.5).
+pub(super) fn stale_private_messages(binary: &Binary) {
+    let (server, tab) = (Server::start(binary, ""), Browser::start().open());
+    follow_link(&tab, &server, "");
+    let [read, live, missed, replayed, fresh] = sealed(
+        &tab,
+        [
+            ("read", 60),
+            ("live", 70),
+            ("missed", 30),
+            ("replayed", 80),
+            ("fresh", 0),
+        ],
+    );
+    let mut owner = server.join("owner", CHANNEL);
+    owner.send_and_settle(read);
+    // The event `online` makes the page connect again. While `isOffline`, it gets no answer.
+    tab.run(
+        "const construct = (Real, values) => (window.isOffline ? { close() {} } : new Real(...values));
+         window.WebSocket = new Proxy(WebSocket, { construct })",
+    );
+    enter_as(&tab, "alice");
+    switch_bell_on(&tab);
+    tab.run("Object.defineProperty(document, 'hidden', { value: true })");
+    let expect = |last: &str, title: &str, notices: usize| {
+        tab.wait_for(&format!("{JOINED} && {}", has("bob", last)));
+        tab.expect("document.title", title);
+        let notices = "Mles|New message;".repeat(notices);
+        tab.expect("document.body.dataset.notices", notices);
+    };
+    owner.send(live);
+    expect("live", "garden – Mles", 0);
+    tab.run("window.isOffline = true; dispatchEvent(new Event('online'))");
+    server.wait_for_number("sessions", 1, "without the page");
+    owner.send(missed);
+    owner.send_and_settle(replayed);
+    tab.run("window.isOffline = false; dispatchEvent(new Event('online'))");
+    expect("replayed", "(1) garden – Mles", 1);
+    owner.send(fresh);
+    expect("fresh", "(2) garden – Mles", 2);
+    assert_clean(&tab, &[]);
 }

@@ -64,6 +64,7 @@ black_box::suite! {
     a_member_without_the_secret,
     a_private_message_that_waits,
     stale_private_messages,
+    a_private_channel_without_entries,
 }
 
 black_box::once! {

@@ -4,7 +4,8 @@ use black_box::{Binary, Browser, Server, Signal};
 
 use super::proxy::Proxy;
 use super::user::{
-    ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, alice_alone, assert_clean, follow, has, say,
+    ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, WITHOUT_ENTRIES, alice_alone, assert_clean,
+    follow, has, say,
 };
 
 /// The marks of the own messages.
@@ -68,11 +69,7 @@ pub(super) fn a_server_without_entries(binary: &Binary) {
         &tab,
         &format!("https://localhost:{}/", server.address().port()),
     );
-    tab.run(
-        r#"window.WebSocket = class extends WebSocket {
-           send(frame) { super.send(frame.replace('"entries":', '"ignored":')); }
-         }"#,
-    );
+    tab.run(WITHOUT_ENTRIES);
     tab.type_into("#name", "alice\u{e007}");
     tab.wait_for(JOINED);
     let mut bob = server.join("bob", "example");

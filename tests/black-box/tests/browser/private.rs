@@ -5,8 +5,8 @@ use mles_client::Secret;
 
 use super::pictures::{set_screen, shoot};
 use super::user::{
-    CONNECTION_REFUSED, JOINED, ORDER, ROWS, assert_clean, has, is_shown, leave, next_day, page_of,
-    say,
+    CONNECTION_REFUSED, JOINED, ORDER, ROWS, WITHOUT_ENTRIES, assert_clean, has, is_shown, leave,
+    next_day, page_of, say,
 };
 
 pub(super) const SECRET: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
@@ -335,5 +335,27 @@ pub(super) fn stale_private_messages(binary: &Binary) {
     expect("replayed", "(1) garden – Mles", 1);
     owner.send(fresh);
     expect("fresh", "(2) garden – Mles", 2);
+    assert_clean(&tab, &[]);
+}
+
+/// Senders, times and ids come from inside the messages. After a reconnect, the whole history comes again.
+pub(super) fn a_private_channel_without_entries(binary: &Binary) {
+    let (server, tab) = (Server::start(binary, ""), Browser::start().open());
+    follow_link(&tab, &server, "");
+    tab.run(WITHOUT_ENTRIES);
+    enter_as(&tab, "alice");
+    say(&tab, "one");
+    let heard = command(binary, &server, SECRET, "sub --count 1").wait();
+    assert!(heard.stdout.concat().contains("alice: one"));
+    for text in ["two", "three"] {
+        let mut publisher = command(binary, &server, SECRET, &format!("pub --name bob {text}"));
+        publisher.wait().assert_code(0);
+        tab.wait_for(&format!("{JOINED} && {}", has("bob", text)));
+        tab.run("dispatchEvent(new Event('online'))");
+    }
+    tab.wait_for(JOINED);
+    let texts = "[...document.querySelectorAll('.text')].map((it) => it.textContent)";
+    tab.expect(texts, ["one", "two", "three"]);
+    tab.expect("document.querySelector('.tick').hidden", true);
     assert_clean(&tab, &[]);
 }

@@ -9,6 +9,11 @@ pub(super) const ORDER: &str =
 /// What Chromium writes about each try to reach a server that is not there.
 pub(super) const CONNECTION_REFUSED: &str = "net::ERR_CONNECTION_REFUSED";
 
+/// Makes the server treat the page as one without entries would.
+pub(super) const WITHOUT_ENTRIES: &str = r#"window.WebSocket = class extends WebSocket {
+    send(frame) { super.send(frame.replace?.('"entries":', '"ignored":') ?? frame); }
+}"#;
+
 /// A server, and a page on which alice has joined.
 pub(super) fn alice_alone(binary: &Binary) -> (Server, Tab) {
     let (server, tab) = (Server::start(binary, ""), Browser::start().open());

@@ -21,6 +21,12 @@ export const FOLDER = new URL(`${HERE.origin}${PATH}/mles/`);
 
 const ITEM = `mles.secret${PATH}`; // in sessionStorage
 
+/** Stands for a link that has its secret in the query, which the server sees. */
+export const EXPOSED = '#secret=?';
+
+/** The fragment of a URL, or EXPOSED. */
+export const fragmentIn = ({ search, hash }) => (/[?&]secret(=|&|$)/i.test(search) ? EXPOSED : hash);
+
 /** The address of a private channel has no secret, and no client joins anything with it (D2.2). */
 export const privateHashOf = (channel) => `#secret=&id=${channel}`;
 

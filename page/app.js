@@ -2,7 +2,7 @@
 //
 // The page of a Mles server: which channel and which screen are shown, by the address. README.md says what is where.
 
-import { FOLDER, isHere, secrets } from './address.js';
+import { EXPOSED, FOLDER, fragmentIn, isHere, secrets } from './address.js';
 import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
 import { $, element, isTouch, isWebKit, setText, showStrings } from './dom.js';
@@ -25,6 +25,7 @@ let visible = null; // the same, unless the list covers it
 let isListOpen = false;
 let missed = 0; // messages of the visible channel since the window had the focus
 
+if (fragmentIn(location) === EXPOSED) history.replaceState(null, '', location.pathname + EXPOSED);
 if (isPrivateLink(location.hash)) {
   history.replaceState(null, '', secrets.hide(location.hash));
   $('join').classList.add('private');
@@ -226,7 +227,7 @@ addEventListener('click', (event) => { // links to channels of this server stay 
   const link = event.target.closest?.('a');
   if (!link || !isHere(link) || !/[#&](channel|key|secret)=/.test(link.hash) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
-  follow(link.hash);
+  follow(fragmentIn(link));
 });
 addEventListener('keydown', (event) => {
   if (event.key !== 'k' || !(event.ctrlKey || event.metaKey) || channels.size === 0) return;

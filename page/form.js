@@ -2,7 +2,7 @@
 //
 // The form to join a channel. Who comes by a link is only asked for a name, and for a key if the server wants one.
 
-import { isHere } from './address.js';
+import { EXPOSED, fragmentIn, isHere } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
 import { $, nameElement, onSubmit } from './dom.js';
@@ -94,12 +94,13 @@ export const closeForm = () => setTarget(null);
 /** An installed page has no address bar, so the field for the channel takes a link. Returns whether the text is one. */
 function followLink(text) {
   const { channel, key } = parseHash(text);
-  const hasSecret = isPrivateLink(text) && /secret[=%]/i.test(text); // it must never become the name of a channel
+  const url = Object.assign(document.createElement('a'), { href: text }); // `new URL` would throw
+  const hash = fragmentIn(url);
+  const hasSecret = hash === EXPOSED || (isPrivateLink(text) && /secret[=%]/i.test(text)); // it must never become the name of a channel
   if (hasSecret) fields.channel.value = '';
   else if (!/^https?:\/\/[\w[]/.test(text) || channel + key === '') return false;
-  const url = Object.assign(document.createElement('a'), { href: text }); // `new URL` would throw
-  if (hasSecret && !isPrivateLink(url.hash)) emit('link', null, '#secret'); // a mail filter has changed it
-  else if (isHere(url)) emit('link', null, url.hash);
+  if (hasSecret && !isPrivateLink(hash)) emit('link', null, '#secret'); // a mail filter has changed it
+  else if (isHere(url)) emit('link', null, hash);
   else show(t('otherServer'), fields.channel);
   return true;
 }

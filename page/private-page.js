@@ -3,7 +3,7 @@
 // Private channels: the form to make or join one, and the dialog that lets others in. The form is not that of open channels, so
 // that no mistake leads to a join without encryption.
 
-import { HERE, secrets } from './address.js';
+import { EXPOSED, HERE, secrets } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
 import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
@@ -113,7 +113,7 @@ export async function showLink(hash) {
     link = parsePrivateLink(hash ?? `#secret=${newSecret()}`);
   } catch {
     secrets.offer(null);
-    return show(null, t('damagedLink'));
+    return show(null, t(hash === EXPOSED ? 'exposedLink' : 'damagedLink'));
   }
   const { secret, key, name, isReadOnly } = link;
   const { channel } = await Keys.of(secret);

@@ -19,6 +19,10 @@ Object.assign(STRINGS, {
     'Der Betreiber dieses Servers sieht weiterhin, wer sich wann verbindet und wie viel schreibt, und kann Nachrichten zurückhalten. Er könnte auch diese Seite ändern und so den Link erfahren.',
   ],
   damagedLink: ['This link is incomplete or damaged. Ask a member of the channel for the whole link.', 'Dieser Link ist unvollständig oder beschädigt. Bitte ein Mitglied des Kanals um den ganzen Link.'],
+  exposedLink: [
+    'This link has ?secret=, so the server may have seen its secret. The right link has #secret=. Ask for a new private channel.',
+    'In diesem Link steht ?secret=, daher hat der Server das Geheimnis vielleicht gesehen. Im richtigen Link steht #secret=. Bitte um einen neuen privaten Kanal.',
+  ],
   noCrypto: ['The browser cannot encrypt here. A private channel needs an address with https.', 'Der Browser kann hier nicht verschlüsseln. Ein privater Kanal braucht eine Adresse mit https.'],
   boundKey: ['This key is for one name. On a private channel it works only as part of a link that has this name.', 'Dieser Schlüssel gilt für einen Namen. In einem privaten Kanal geht er nur als Teil eines Links mit diesem Namen.'],
   wireName: ['The server knows this channel as {0}.', 'Der Server kennt diesen Kanal als {0}.'],

@@ -176,6 +176,15 @@ pub(super) fn private_links(binary: &Binary) {
         says("damaged");
     }
     picture(&tab, "private-damaged");
+    let exposed = format!("?secret={SECRET}#channel=example");
+    next_day(&tab, &server, &exposed, || {});
+    says("right link has #secret=");
+    tab.expect("location.href", format!("{page}#secret="));
+    tab.click("#private-form > .plain");
+    tab.run("document.getElementById('name').value = 'alice'");
+    tab.type_into("#channel", &format!("{page}{exposed}\u{e007}"));
+    says("right link has #secret=");
+    tab.run("document.getElementById('name').value = ''");
     tab.click("#private-form > .plain");
     tab.type_into("#name", "alice");
     tab.type_into(

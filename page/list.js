@@ -35,7 +35,7 @@ function showRow(channel, isCurrent) {
   const row = rows.get(channel);
   const { title: name, log: { unread, latest } } = channel;
   const [preview, isRinging, time] = [previewOf(channel, isCurrent), rings(channel), timeOf(latest)];
-  const shown = JSON.stringify([preview, isRinging, time, unread, isCurrent]);
+  const shown = JSON.stringify([name, preview, isRinging, time, unread, isCurrent]);
   if (row.shown === shown) return;
   row.shown = shown;
   const title = element('span', 'title', nameElement(name), channel.private ? icon('lock', t('isPrivate')) : '', isRinging ? icon('bell', t('notifyMe')) : '');

@@ -4,7 +4,7 @@
 // that no mistake leads to a join without encryption.
 
 import { EXPOSED, HERE, secrets } from './address.js';
-import { Channel, channels, invitations } from './channel.js';
+import { Channel, channels, invitations, saved } from './channel.js';
 import { nameFault } from './chat.js';
 import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
@@ -26,12 +26,13 @@ const QUIET = 4; // modules around a QR code
 const make = (tag, members, ...children) => Object.assign(element(tag, members.className, ...children), members);
 const input = (id, members) => make('input', { id: `private-${id}`, dir: 'auto', maxLength: 64, ...members });
 const field = (control, text) => element('div', 'field', make('label', { htmlFor: control.id }, text), control);
+const facts = () => [element('p', 'fact', icon('lock'), t('onlyLink')), element('p', 'fact', icon('eye'), t('owner'))];
+const rememberField = (checkbox) => element('div', 'field', element('label', 'choice', checkbox, t('rememberMe')));
 const titleOf = (text) => [...tidy(text)].slice(0, TITLE_MAX).join('');
 
 // --- The form ---
 
 const fields = {
-  title: input('title', { autocomplete: 'off', placeholder: t('untitled') }),
   name: input('name', { required: true, autocomplete: 'username', spellcheck: false }),
   key: input('key', { type: 'password', maxLength: 4096, autocomplete: 'current-password' }),
   remember: input('remember', { type: 'checkbox' }),
@@ -39,13 +40,7 @@ const fields = {
 const heading = element('h1');
 const hint = make('p', { id: 'private-hint', className: 'hint' });
 const enter = make('button', { id: 'private-enter' });
-const choices = element('div', 'choices',
-  field(fields.title, t('about')),
-  field(fields.name, t('yourName')),
-  field(fields.key, ''),
-  element('p', 'fact', icon('lock'), t('onlyLink')),
-  element('p', 'fact', icon('eye'), t('owner')),
-  element('div', 'field', element('label', 'choice', fields.remember, t('rememberMe'))));
+const choices = element('div', 'choices', field(fields.name, t('yourName')), field(fields.key, ''), ...facts(), rememberField(fields.remember));
 const instead = button('plain', () => {
   secrets.offer(null);
   emit('blank', null);
@@ -78,7 +73,6 @@ const keyedChannel = () => [...channels.values()].find(({ client, invitation }) 
 function showFields() {
   if (offer === null) return;
   const invitation = invitationOf();
-  fields.title.parentNode.hidden = !offer.isNew;
   fields.key.parentNode.hidden = invitation !== null || !(server.needsKey || server.hasKeys);
   fields.key.labels[0].textContent = t(server.hasKeys ? 'keyOptional' : 'keyOfServer');
   fields.name.readOnly = Boolean(invitation?.name);
@@ -94,16 +88,15 @@ function show(offered, fault = '', name = '') {
   hint.textContent = fault;
   if (offer === null) return heading.replaceChildren(t('untitled'));
   heading.replaceChildren(...(offer.isNew ? [t('newPrivate')] : parts('joinNamed', nameElement(offer.title || t('untitled')))));
-  fields.title.value = '';
   fields.name.value = name || $('name').value || load('localStorage', NAME) || '';
-  fields.key.value = keyedChannel()?.client.key ?? '';
+  fields.key.value = keyedChannel()?.client.key ?? $('key').value;
   fields.remember.checked = true;
   showFields();
   server.asked.then(showFields);
-  (offer.isNew ? fields.title : fields.name.value === '' ? fields.name : enter).focus();
+  (fields.name.value === '' ? fields.name : enter).focus();
 }
 
-/** Shows the form for a fragment, or for a new channel without one. A channel that the user has joined opens at once. */
+/** Shows the form for a fragment. A channel that the user has joined opens at once. Without a fragment, makes a new channel. */
 export async function showLink(hash) {
   closeForm();
   if (globalThis.crypto?.subtle === undefined) return show(null, t('noCrypto'));
@@ -127,6 +120,11 @@ export async function showLink(hash) {
   if (turn !== mine) return emit('link', null, '#secret=');
   const invitation = key === '' ? null : { channel: '', key, name, isReadOnly };
   show({ channel, secret, title: titleOf(link.title), invitation, isNew }, '', tidy(name));
+  if (!isNew) return;
+  await server.asked;
+  if (turn !== mine || target !== null || fields.name.value === '') return;
+  if (server.needsKey && invitationOf() === null && fields.key.value === '') fields.key.focus();
+  else join();
 }
 
 /** Shows why the server has refused a channel. */
@@ -146,7 +144,7 @@ export function showRefusal(channel) {
 
 function join() {
   if (offer === null) return;
-  const { channel, secret, isNew } = offer;
+  const { channel, secret, title } = offer;
   const invitation = invitationOf();
   const bound = invitation?.name ?? '';
   const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
@@ -156,7 +154,7 @@ function join() {
   if (hint.textContent !== '') return;
   if (bound === '') store('localStorage', NAME, name);
   const joining = channels.get(channel)?.private ? channels.get(channel) : target ?? new Channel(channel);
-  joining.private = { secret, title: isNew ? titleOf(fields.title.value) : offer.title };
+  joining.private = { secret, title };
   joining.isLasting = fields.remember.checked;
   const keyed = keyedChannel();
   setTarget(joining);
@@ -171,7 +169,7 @@ on('status', (channel) => {
     const { isNew } = offer;
     secrets.offer(null);
     emit('open', channel);
-    if (isNew) invite(channel);
+    if (isNew) invite(channel, true);
   } else if (channel.hasEnded) {
     showRefusal(channel);
   } else if (channel.state.status !== 'connecting') {
@@ -196,15 +194,39 @@ function qrElement(text) {
   return canvas;
 }
 
+/** What the maker of a channel can choose, and has to know. `changed` is called for another title. */
+function choicesOf(channel, changed) {
+  const title = input('title', { autocomplete: 'off', placeholder: t('untitled') });
+  title.addEventListener('input', () => {
+    channel.private.title = titleOf(title.value);
+    emit('change', channel);
+    changed();
+  });
+  const remember = make('input', { id: 'invite-remember', type: 'checkbox', checked: channel.isLasting });
+  remember.addEventListener('change', () => {
+    channel.isLasting = channel.isKept = remember.checked;
+    if (remember.checked) channel.keep({ name: channel.client.name });
+    else saved.remove(channel.name);
+  });
+  return [field(title, t('about')), ...facts(), rememberField(remember)];
+}
+
 /** Shows the link of a channel, without a key. It is in the document only meanwhile. */
-export function invite({ private: { secret, title }, title: shown, needsKey }) {
-  const url = `${HERE.href}#secret=${secret}${title === '' ? '' : hashOf(title).replace('#channel', '&title')}`;
-  const link = label(make('input', { id: 'invite-link', readOnly: true, value: url, dir: 'ltr', onfocus: () => link.select() }), t('theLink'));
+export function invite(channel, isNew = false) {
+  const link = label(make('input', { id: 'invite-link', readOnly: true, dir: 'ltr', onfocus: () => link.select() }), t('theLink'));
+  const [title, code] = [make('h2', { id: 'invite-title' }), element('div')];
+  const draw = () => {
+    const { secret, title: chosen } = channel.private;
+    link.value = `${HERE.href}#secret=${secret}${chosen === '' ? '' : hashOf(chosen).replace('#channel', '&title')}`;
+    title.replaceChildren(...parts('inviteTo', nameElement(channel.title)));
+    code.replaceChildren(qrElement(link.value));
+  };
+  draw();
   const said = element('small');
   said.setAttribute('role', 'status');
   const copy = async () => {
     try {
-      await navigator.clipboard.writeText(url);
+      await navigator.clipboard.writeText(link.value);
       said.textContent = t('copied');
     } catch {
       said.textContent = t('copyRefused');
@@ -212,14 +234,14 @@ export function invite({ private: { secret, title }, title: shown, needsKey }) {
   };
   const canShare = navigator.share !== undefined;
   const dialog = make('dialog', { id: 'invite' }, make('form', { method: 'dialog' },
-    element('header', '', make('h2', { id: 'invite-title' }, ...parts('inviteTo', nameElement(shown))),
-      label(element('button', 'round plain', icon('close')), t('close'))),
-    qrElement(url),
-    element('small', '', t('inviteLead'), needsKey ? ` ${t('inviteClosed')}` : ''),
+    element('header', '', title, label(element('button', 'round plain', icon('close')), t('close'))),
+    ...(isNew ? choicesOf(channel, draw) : []),
     link,
-    canShare ? button('', () => navigator.share({ url }).catch(() => {}), t('share')) : '', // the user may cancel it
+    canShare ? button('', () => navigator.share({ url: link.value }).catch(() => {}), t('share')) : '', // the user may cancel it
     button(canShare ? 'quiet' : '', copy, t('copyLink')),
-    said));
+    said,
+    code,
+    element('small', '', t('inviteLead'), channel.needsKey ? ` ${t('inviteClosed')}` : '')));
   dialog.setAttribute('aria-labelledby', 'invite-title');
   dialog.addEventListener('click', (event) => event.target === dialog && dialog.close());
   dialog.addEventListener('close', () => {

@@ -60,6 +60,7 @@ black_box::suite! {
     with_the_keyboard_alone,
     small_german_and_from_the_right,
     a_new_private_channel,
+    a_private_channel_with_one_tap,
     private_links,
     a_member_without_the_secret,
     a_private_message_that_waits,

@@ -78,11 +78,11 @@ pub(super) fn a_new_private_channel(binary: &Binary) {
     tab.expect(loaded, false);
     tab.click("#new-private");
     tab.wait_for(FORM);
-    tab.type_into("#private-title", "<b>Portugal");
     tab.resize(500, 800);
     picture(&tab, "private-new");
     tab.resize(1100, 800);
     enter_as(&tab, "Rosalind");
+    tab.type_into("#private-title", "<b>Portugal");
     let link = tab.value("document.getElementById('invite-link').value");
     let link = link.as_str().unwrap();
     let secret = &link.split_once("#secret=").unwrap().1[..43];
@@ -158,6 +158,47 @@ pub(super) fn a_new_private_channel(binary: &Binary) {
         .chain([secret])
         .find(|it| kept.contains(it));
     assert_eq!(found, None);
+}
+
+/// With a name, and the key if the server wants one, one tap is enough. The invitation has what there is to choose.
+pub(super) fn a_private_channel_with_one_tap(binary: &Binary) {
+    let (server, tab) = (
+        Server::start(binary, "MLES_KEY=sesame"),
+        Browser::start().open(),
+    );
+    tab.go(&page_of(&server));
+    tab.wait_for(&is_shown("key"));
+    tab.type_into("#name", "alice");
+    tab.click("#new-private");
+    tab.wait_for(FORM);
+    tab.type_into("#private-key", "sesame\u{e007}");
+    tab.wait_for(&format!("{JOINED} && document.getElementById('invite')"));
+    tab.click("#invite header button");
+    tab.wait_for("!document.getElementById('invite')");
+
+    tab.click("#people-open");
+    tab.click("#join-more");
+    tab.click("#new-private");
+    tab.wait_for(&format!("{JOINED} && document.getElementById('invite')"));
+    tab.expect(
+        "document.getElementById('invite').innerText.includes('The owner')",
+        true,
+    );
+    tab.type_into("#private-title", "shed");
+    let link = tab.value("document.getElementById('invite-link').value");
+    let (_, rest) = link.as_str().unwrap().split_once("#secret=").unwrap();
+    let (secret, title) = rest.split_at(43);
+    assert_eq!(title, "&title=shed");
+    tab.expect(&format!("{ROWS}.includes('shed')"), true);
+    let is_kept = format!("JSON.stringify({{ ...localStorage }}).includes('{secret}')");
+    for expected in [true, false, true] {
+        tab.expect(&is_kept, expected);
+        tab.click("#invite-remember");
+    }
+    tab.reload();
+    tab.wait_for(&format!("{JOINED} && document.title === 'shed – Mles'"));
+    tab.expect(&is_kept, false);
+    assert_clean(&tab, &[]);
 }
 
 /// D2.2, D2.4

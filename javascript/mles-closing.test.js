@@ -113,3 +113,18 @@ test('a listener may close the client', () => {
     assert.deepEqual([w.client.status, w.timers.size, w.sockets.length], ['idle', 0, 1], type);
   }
 });
+
+test('only a message that waits can be cancelled, and finish() does not wait for it', async () => {
+  const w = world();
+  const [one, two] = ['one', 'two'].map((text) => w.client.send(text));
+  assert.deepEqual([w.client.cancel(one), w.client.cancel(one)], [true, false]);
+  w.begin();
+  assert.deepEqual([w.said(), w.client.cancel(two)], [['two'], false]);
+
+  const offline = world();
+  const message = offline.client.send('one');
+  finish(offline);
+  offline.client.cancel(message);
+  await settled();
+  assert.equal(offline.end, 'done');
+});

@@ -183,6 +183,8 @@ export class Client extends EventTarget {
   progressOf(message: Message): number;
   /** Sends a message again whose state is `doubt`. */
   resend(message: Message): void;
+  /** Gives up a message of `unsent`, without an event. Returns false for any other: a WebSocket can't take back what it has got. */
+  cancel(message: Message): boolean;
   /** Before connect(): a message of an earlier client that may not have arrived. It is sent again if the history lacks it; if that can't tell, its state becomes `doubt`. */
   recover(data: string | ArrayBuffer | ArrayBufferView): Message;
   addEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void, options?: ListenerOptions): void;

@@ -918,6 +918,14 @@ export class Client extends EventTarget {
     this.#flush();
   }
 
+  /** Gives up a message of `unsent`. Returns false for any other: a WebSocket can't take back what it has got. */
+  cancel(message) {
+    if (!this.unsent.includes(message)) return false;
+    this.#pending = this.#pending.filter((other) => other !== message);
+    this.#leave();
+    return true;
+  }
+
   #messageOf(given) {
     let data = given;
     if (typeof given === 'string') data = given.toWellFormed?.() ?? given; // as the WebSocket sends it

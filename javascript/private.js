@@ -370,6 +370,8 @@ export class PrivateClient extends EventTarget {
 
   resend(message) { this.#inner.resend(this.#sealed.get(message)); }
 
+  cancel(message) { return this.#unsealed.delete(message) || this.#inner.cancel(this.#sealed.get(message)); }
+
   progressOf(message) {
     return this.#unsealed.has(message) ? 0 : Math.min(message.size, this.#inner.progressOf(this.#sealed.get(message)));
   }
@@ -378,6 +380,7 @@ export class PrivateClient extends EventTarget {
     const opened = await this.#keys.open(earlier);
     const { data, time: clock } = message;
     const frame = opened !== null ? earlier : await this.#keys.seal({ session: this.#session, number: this.#number, clock, name: this.name, data });
+    if (!this.#unsealed.has(message)) return; // cancelled
     if (opened === null) this.#number = (this.#number + 1) >>> 0;
     Object.assign(message, { id: idOf(frame), time: opened?.clock ?? clock });
     this.#order.note(message.id);

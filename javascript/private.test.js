@@ -135,6 +135,18 @@ test('messages are sealed in turn, and once, also by the next client (D3.1)', as
   assert.deepEqual(second.told, ['live']);
 });
 
+test('a message can be cancelled before and after it is sealed', async (t) => {
+  const { client, header, give, next } = start(t);
+  const [early, late, kept] = ['early', 'late', 'kept'].map((text) => client.send(text));
+  assert.equal(client.cancel(early), true);
+  client.connect();
+  const { live } = await header();
+  assert.deepEqual([client.cancel(late), client.cancel(early), client.unsent], [true, false, [kept]]);
+  give(live);
+  const { data, number } = await keys.open(await next());
+  assert.deepEqual([data, number, client.cancel(kept)], ['kept', 1, false]);
+});
+
 test('what has come before close() is told after connect()', async (t) => {
   const { client, header, give, told } = start(t);
   client.connect();

@@ -26,11 +26,13 @@ export class Attachments {
   ready = Promise.resolve(true);
 
   #list = Object.assign(element('ul'), { id: 'attached', hidden: true });
-  #progress = Object.assign(element('p'), { id: 'preparing' });
+  #progress = element('span');
+  #preparing = Object.assign(element('p', '', this.#progress, ' ', button('link', () => this.#cancel(), t('cancel'))), { id: 'preparing', hidden: true });
   #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url }
+  #cancels = 0;
 
   get elements() {
-    return [this.#list, this.#progress];
+    return [this.#list, this.#preparing];
   }
 
   get isEmpty() {
@@ -38,14 +40,16 @@ export class Attachments {
   }
 
   get isPreparing() {
-    return this.#progress.textContent !== '';
+    return !this.#preparing.hidden;
   }
 
   /** Prepares files after those that are being prepared. `most`: bytes of a message. `refuse` gets the reason why a file can't be sent. */
   take(files, most, refuse) {
     this.#progress.textContent = t('preparing');
-    const ready = this.ready.then(() => this.#prepare(files, most - TRAILER_MAX, refuse)).finally(() => {
-      if (this.ready === ready) this.#progress.textContent = '';
+    this.#preparing.hidden = false;
+    const cancels = this.#cancels;
+    const ready = this.ready.then(() => this.#prepare(files, most - TRAILER_MAX, refuse, () => cancels !== this.#cancels)).finally(() => {
+      if (this.ready === ready) this.#preparing.hidden = true;
     });
     this.ready = ready;
     return ready;
@@ -63,22 +67,33 @@ export class Attachments {
     return files.map(([, { file, fileName }]) => (fileName === undefined ? writeImage(sender, file) : writeFile(sender, fileName, file)));
   }
 
-  async #prepare(files, most, refuse) {
+  async #prepare(files, most, refuse, isCancelled) {
     let isFine = true;
     for (const [at, file] of files.entries()) {
+      if (isCancelled()) return false;
       if (this.#files.size >= FILES_MAX) {
         refuse(t('tooManyFiles', FILES_MAX));
         return false;
       }
       if (files.length > 1) this.#progress.textContent = t('preparingMany', at + 1, files.length);
       try {
-        this.#add(await read(file, most));
+        const prepared = await read(file, most);
+        if (isCancelled()) return false;
+        this.#add(prepared);
       } catch (error) {
         refuse(error instanceof DOMException ? t('fileUnreadable') : error.message);
         isFine = false;
       }
     }
     return isFine;
+  }
+
+  /** Drops the files that are not prepared yet. The next ones do not wait for them. */
+  #cancel() {
+    this.#cancels += 1;
+    this.ready = Promise.resolve(true);
+    this.#preparing.hidden = true;
+    emit('write', null);
   }
 
   #add({ file, fileName }) {

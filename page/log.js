@@ -48,7 +48,7 @@ export class Log {
 
   constructor(actions) {
     const { root } = this;
-    this.#actions = { ...actions, goTo: (message) => this.goTo(message) };
+    this.#actions = { ...actions, goTo: (message) => this.goTo(message), cancel: (message) => this.#cancel(message) };
     root.setAttribute('role', 'log');
     root.setAttribute('aria-label', t('conversation'));
     root.addEventListener('scroll', () => {
@@ -282,10 +282,7 @@ export class Log {
     if (entry?.parentNode !== this.root) return;
     messageOf(entry).showSending();
     if (this.#amend(messageOf(entry))) { // it stood at the end while it was under way
-      const next = entry.nextElementSibling;
-      if (this.#liveEntry === entry) this.#liveEntry = next;
-      this.#remove(entry);
-      this.#regroup(next);
+      this.#takeOut(entry);
     } else if (message.time !== undefined) {
       messageOf(entry).setTime(message.time, this.days.time(message.time));
       this.#headDay(entry, message.time);
@@ -393,6 +390,21 @@ export class Log {
       this.#remove(first.matches('.day') && second?.matches(':not(.day)') ? second : first); // a heading stays with its day
     }
     if (!keepsPlace) this.root.scrollTop = this.#top -= height - this.root.scrollHeight;
+  }
+
+  #cancel({ element: entry, outgoing }) {
+    if (!this.#client.cancel(outgoing)) return;
+    this.#takeOut(entry);
+    this.root.focus(); // the button had it
+    this.#actions.changed();
+  }
+
+  /** Removes an entry from among others. */
+  #takeOut(entry) {
+    const next = entry.nextElementSibling;
+    if (this.#liveEntry === entry) this.#liveEntry = next;
+    this.#remove(entry);
+    this.#regroup(next);
   }
 
   #remove(entry) {

@@ -76,8 +76,8 @@ export class Message {
   #footer = element('footer');
 
   /**
-   * `uid` and `id` are undefined without entries. `actions`: resend(outgoing), menu(message), goTo(message), and open(image)
-   * with { src, alt, sender, type, at }.
+   * `uid` and `id` are undefined without entries. `actions`: resend(outgoing), cancel(message), menu(message), goTo(message), and
+   * open(image) with { src, alt, sender, type, at }.
    */
   constructor(frame, { client, actions, uid, id, past = false, outgoing = null }) {
     [this.#client, this.#actions, this.#uid, this.#id] = [client, actions, uid, id];
@@ -192,6 +192,7 @@ export class Message {
     const waits = this.#client.hasEntries && (state === 'pending' || this.#client.unsure.includes(this.outgoing));
     this.#showMark(accepted ? 'arrived' : waits ? 'waits' : null);
     if (state === 'doubt') line.append(' ', button('link', () => this.#actions.resend(this.outgoing), t('sendAgain')));
+    if (state === 'pending' && this.text === null) line.append(' ', button('link', () => this.#actions.cancel(this), t('cancel')));
     clearInterval(this.#ticking);
     if (this.text === null && state === 'sent' && !accepted) this.#showProgress(line);
   }

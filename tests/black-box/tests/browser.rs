@@ -30,6 +30,7 @@ black_box::suite! {
     a_photo,
     a_screenshot,
     files,
+    files_that_are_cancelled,
     a_key_that_is_asked_for,
     one_name_on_two_devices,
     an_invited_friend,

@@ -2,7 +2,7 @@
 
 use black_box::{Binary, Message};
 
-use super::user::{ALICE_JOINED, IMAGE, alice_alone, assert_clean, say};
+use super::user::{ALICE_JOINED, CONNECTION_REFUSED, IMAGE, alice_alone, assert_clean, say};
 
 /// A photo is made smaller and stands upright, and what its file tells besides the picture stays with its sender.
 pub(super) fn a_photo(binary: &Binary) {
@@ -116,7 +116,7 @@ pub(super) fn files(binary: &Binary) {
     tab.wait_for(
         "document.getElementById('say-hint').textContent.includes('16.0 MiB is the most')",
     );
-    tab.wait_for("document.getElementById('preparing').textContent === ''");
+    tab.wait_for("document.getElementById('preparing').hidden");
     tab.run(
         "const { createObjectURL } = URL;
          window.types = [];
@@ -149,4 +149,34 @@ pub(super) fn files(binary: &Binary) {
     let saved = "application/octet-stream";
     tab.expect("types", [saved, saved, "audio/mpeg", saved, saved]);
     assert_clean(&tab, &[]);
+}
+
+/// A file can be cancelled while it is being prepared, also after Send, and while it waits for a connection.
+pub(super) fn files_that_are_cancelled(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    tab.run(
+        "window.drop = (...files) => dispatchEvent(Object.assign(new Event('drop'), { dataTransfer: { types: ['Files'], files } }));
+         const arrayBuffer = () => new Promise((resolve) => { document.body.dataset.reads = window.endReading = resolve; });
+         drop(Object.assign(new File([], 'slow'), { arrayBuffer }), new File([], 'next'))",
+    );
+    tab.wait_for("window.endReading");
+    tab.click("#send");
+    tab.click("#preparing button");
+    tab.run("endReading(new ArrayBuffer(1))");
+    let successor = server.successor();
+    server.stop();
+    tab.wait_for("document.body.dataset.status !== 'joined'");
+    tab.run("drop(new File([], 'unwanted'), new File([], 'wanted'))");
+    tab.wait_for("document.getElementById('preparing').hidden");
+    say(&tab, "that is all");
+    tab.click("[data-sending=pending] .sending button");
+    let names = "[...document.querySelectorAll('a.file')].map((it) => it.download)";
+    tab.expect(names, ["wanted"]);
+    let server = successor.start();
+    let mut received = server
+        .join("bob", "example")
+        .recv_until("alice: that is all");
+    received.retain(Message::is_binary);
+    assert_eq!(received, [Message::binary(&b"\0wanted\0alice\0file"[..])]);
+    assert_clean(&tab, &[CONNECTION_REFUSED]);
 }

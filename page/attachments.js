@@ -5,7 +5,7 @@
 import { readFile, readImage, writeFile, writeImage } from './chat.js';
 import { button, element, icon, label } from './dom.js';
 import { emit } from './events.js';
-import { isPhoto, prepare } from './images.js';
+import { blankFilm, isPhoto, prepare } from './images.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
@@ -18,7 +18,8 @@ async function read(file, most) {
   const head = new Uint8Array(await file.slice(0, 12).arrayBuffer());
   if (isPhoto(head, file.type)) return { file: await prepare(file, most) };
   if (file.size > most) throw new Error(t('fileTooLarge', bytesText(most)));
-  return { file: new Uint8Array(await file.arrayBuffer()), fileName: file.name };
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  return { file: file.type.startsWith('video/') ? blankFilm(bytes) : bytes, fileName: file.name };
 }
 
 export class Attachments {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// Images: their size in pixels, and how files are prepared for sending.
+// Images: their size in pixels, and how they and films are prepared for sending.
 
 import { imageType } from './chat.js';
 import { t } from './strings.js';
@@ -132,6 +132,24 @@ export function bare(bytes) {
   } catch {
     return null;
   }
+}
+
+/**
+ * Blanks the boxes of an MP4 or MOV file in which cameras note the place. Nothing moves, so the offsets in the file stay right.
+ * Returns the bytes, which it changes.
+ */
+export function blankFilm(bytes) {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let at = 0; at + 16 <= bytes.length;) {
+    const [given, name] = [view.getUint32(at), fourLetters(view, at + 4)];
+    const head = given === 1 ? 16 : 8; // 1: the size follows with 64 bits; 0: up to the end
+    const size = given === 1 ? Number(view.getBigUint64(at + 8)) : given || bytes.length - at;
+    if (size < head) break;
+    if (name === 'moov' || name === 'trak') blankFilm(bytes.subarray(at + head, at + size));
+    if (name === 'udta' || name === 'meta') bytes.fill(0, at + head, at + size).set(new TextEncoder().encode('free'), at + 4);
+    at += size;
+  }
+  return bytes;
 }
 
 const encode = (canvas, type) => new Promise((resolve) => { canvas.toBlob(resolve, type, 0.88); });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 
 import { imageType } from './chat.js';
-import { bare, isPhoto, scaled, sizeOf } from './images.js';
+import { bare, blankFilm, isPhoto, scaled, sizeOf } from './images.js';
 import { missingText } from './server.js';
 import {
   People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
@@ -43,6 +43,20 @@ test('images are scaled down, never up', () => {
   assert.deepEqual(scaled(4096, 1024), [2048, 512]);
   assert.deepEqual(scaled(100, 50), [100, 50]);
   assert.deepEqual(scaled(100_000, 2), [2048, 1]);
+});
+
+test('a film loses its place, and nothing in it moves', () => {
+  const number = (value) => Buffer.from(value.toString(16).padStart(8, '0'), 'hex').toString('latin1');
+  const box = (name, content) => number(8 + content.length) + name + content;
+  const large = (name, content) => number(1) + name + number(0) + number(16 + content.length) + content;
+  const place = box('\xa9xyz', '+60.1699+024.9384/');
+  const film = (udta, meta, content) => box('ftyp', 'qt  ') + large('mdat', box('udta', 'these are pictures')) + box(meta, content)
+    + number(0) + 'moov' + box('trak', box('mdia', 'times') + large(udta, content)) + box(udta, content) + box(meta, content);
+  const blanked = (text) => String.fromCharCode(...blankFilm(new Uint8Array(Buffer.from(text, 'latin1'))));
+  const given = film('udta', 'meta', place);
+  assert.equal(blanked(given), film('free', 'free', '\0'.repeat(place.length)));
+  for (let end = 0; end < given.length; end += 1) assert.equal(blanked(given.slice(0, end)).length, end);
+  for (const other of [`\x1aE\xdf\xa3${given}`, `${number(7)}udta${place}`]) assert.equal(blanked(other), other);
 });
 
 test('only the picture is left of an image file', () => {

@@ -29,6 +29,7 @@ black_box::suite! {
     notifications,
     a_photo,
     a_screenshot,
+    a_film,
     files,
     files_that_are_cancelled,
     a_key_that_is_asked_for,

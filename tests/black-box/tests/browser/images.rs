@@ -180,3 +180,15 @@ pub(super) fn files_that_are_cancelled(binary: &Binary) {
     assert_eq!(received, [Message::binary(&b"\0wanted\0alice\0file"[..])]);
     assert_clean(&tab, &[CONNECTION_REFUSED]);
 }
+
+pub(super) fn a_film(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    let mut terminal = server.join("terminal", "example");
+    terminal.expect([ALICE_JOINED]);
+    let film = b"\0\0\0\x18moov\0\0\0\x10udtaat home!";
+    tab.type_into("#file", &server.home().file("cat.mov", film));
+    say(&tab, "");
+    let sent = b"\0\0\0\x18moov\0\0\0\x10free\0\0\0\0\0\0\0\0\0cat.mov\0alice\0file";
+    terminal.expect([Message::binary(&sent[..])]);
+    assert_clean(&tab, &[]);
+}

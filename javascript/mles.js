@@ -290,14 +290,6 @@ class Outgoing {
 
 // --- The client ---
 
-/** An event with members of its own. */
-class ClientEvent extends Event {
-  constructor(type, members) {
-    super(type);
-    Object.assign(this, members);
-  }
-}
-
 const CLOCK = {
   now: () => performance.now(),
   date: () => Date.now(), // goes on while the device sleeps
@@ -1001,7 +993,7 @@ export class Client extends EventTarget {
   }
 
   #emit(type, members) {
-    this.dispatchEvent(new ClientEvent(type, members));
+    this.dispatchEvent(Object.assign(new Event(type), members));
   }
 }
 

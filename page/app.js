@@ -5,7 +5,7 @@
 import { EXPOSED, FOLDER, fragmentIn, isHere, secrets } from './address.js';
 import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
-import { $, element, isTouch, isWebKit, setText, showStrings } from './dom.js';
+import { $, isTouch, isWebKit, make, setText, showStrings } from './dom.js';
 import { on } from './events.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
@@ -272,7 +272,7 @@ visualViewport.addEventListener('resize', () => {
 
 showStrings();
 $('server').textContent = location.host;
-document.head.append(Object.assign(element('link'), { rel: 'manifest', href: `${FOLDER}manifest.json` }));
+document.head.append(make('link', { rel: 'manifest', href: `${FOLDER}manifest.json` }));
 $('unstarted').remove();
 if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', interactive-widget=resizes-content'; // WebKit would warn
 server.ask().then(showFields);

@@ -3,7 +3,7 @@
 // The photos and files that are about to be sent, in a strip above the field for a message.
 
 import { readFile, readImage, writeFile, writeImage } from './chat.js';
-import { button, element, icon, label } from './dom.js';
+import { button, element, icon, label, make } from './dom.js';
 import { emit } from './events.js';
 import { blankFilm, isPhoto, prepare } from './images.js';
 import { server } from './server.js';
@@ -26,9 +26,9 @@ export class Attachments {
   /** Whether all files of the last take() are in the strip. While they are being prepared, it is pending. */
   ready = Promise.resolve(true);
 
-  #list = Object.assign(element('ul'), { id: 'attached', hidden: true });
+  #list = make('ul', { id: 'attached', hidden: true });
   #progress = element('span');
-  #preparing = Object.assign(element('p', '', this.#progress, ' ', button('link', () => this.#cancel(), t('cancel'))), { id: 'preparing', hidden: true });
+  #preparing = make('p', { id: 'preparing', hidden: true }, this.#progress, ' ', button('link', () => this.#cancel(), t('cancel')));
   #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url }
   #cancels = 0;
 
@@ -103,7 +103,7 @@ export class Attachments {
       this.#remove(entry);
       emit('write', null);
     }, icon('close'));
-    const picture = url === '' ? icon('paper') : Object.assign(element('img'), { src: url, alt: t('image') });
+    const picture = url === '' ? icon('paper') : make('img', { src: url, alt: t('image') });
     const words = element('div', 'words', element('b', '', fileName ?? ''), element('small', '', bytesText(file.length)));
     if (file.length > server.bytes) words.append(element('small', 'hint', t('fileNotKept')));
     const entry = element('li', 'file', picture, words, label(remove, t('remove')));

@@ -25,9 +25,10 @@ export function element(tag, className = '', ...children) {
   return made;
 }
 
-export function button(className, run, ...children) {
-  return Object.assign(element('button', className, ...children), { type: 'button', onclick: run });
-}
+/** The same, with these members. */
+export const make = (tag, members, ...children) => Object.assign(element(tag, '', ...children), members);
+
+export const button = (className, onclick, ...children) => make('button', { className, type: 'button', onclick }, ...children);
 
 export const nameElement = (name) => element('bdi', '', shortName(name));
 

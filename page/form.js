@@ -5,7 +5,7 @@
 import { EXPOSED, fragmentIn, isHere } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
-import { $, nameElement, onSubmit } from './dom.js';
+import { $, make, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
 import { faultOf, isPrivateLink } from './mles.js';
 import { server } from './server.js';
@@ -94,7 +94,7 @@ export const closeForm = () => setTarget(null);
 /** An installed page has no address bar, so the field for the channel takes a link. Returns whether the text is one. */
 function followLink(text) {
   const { channel, key } = parseHash(text);
-  const url = Object.assign(document.createElement('a'), { href: text }); // `new URL` would throw
+  const url = make('a', { href: text }); // `new URL` would throw
   const hash = fragmentIn(url);
   const hasSecret = hash === EXPOSED || (isPrivateLink(text) && /secret[=%]/i.test(text)); // it must never become the name of a channel
   if (hasSecret) fields.channel.value = '';

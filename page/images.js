@@ -15,13 +15,17 @@ export const PIXELS_MAX = 50_000_000; // of an image of others that is decoded
 /** The first bytes of HEIC, AVIF, TIFF, JPEG XL and the raw formats of cameras. */
 const PHOTO = /^(?:[^]{4}ftyp(?:hei|hev|mif1|msf1|avi[fs]|crx )|II(?:[*U]\0|R[OS])|MM\0\*|\xff\x0a|\0{3}\x0cJXL |FUJIFILM)/;
 
+const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+const fourLetters = (view, at) => String.fromCharCode(...[0, 1, 2, 3].map((more) => view.getUint8(at + more)));
+
 /** Whether a file may tell where it was taken. `head`: its first 12 bytes; `type`: what the browser takes it for. */
 export const isPhoto = (head, type) => imageType(head) !== null || PHOTO.test(String.fromCharCode(...head))
   || (type.startsWith('image/') && type !== 'image/svg+xml');
 
 /** The size of an image file in pixels, [width, height], by its first bytes; null if it is damaged. */
 export function sizeOf(bytes) {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const sizes = {
     'image/png': () => [view.getUint32(16), view.getUint32(20)],
     'image/gif': () => [view.getUint16(6, true), view.getUint16(8, true)],
@@ -37,11 +41,11 @@ export function sizeOf(bytes) {
 }
 
 function webpSize(view) {
-  const chunk = view.getUint32(12);
+  const chunk = fourLetters(view, 12);
   const u24 = (at) => view.getUint16(at, true) + view.getUint8(at + 2) * 2 ** 16;
-  if (chunk === 0x56503858) return [1 + u24(24), 1 + u24(27)]; // VP8X
-  if (chunk === 0x56503820) return [view.getUint16(26, true) & 0x3fff, view.getUint16(28, true) & 0x3fff]; // VP8
-  if (chunk !== 0x5650384c) return null; // VP8L
+  if (chunk === 'VP8X') return [1 + u24(24), 1 + u24(27)];
+  if (chunk === 'VP8 ') return [view.getUint16(26, true) & 0x3fff, view.getUint16(28, true) & 0x3fff];
+  if (chunk !== 'VP8L') return null;
   const packed = view.getUint32(21, true);
   return [1 + (packed & 0x3fff), 1 + ((packed >>> 14) & 0x3fff)];
 }
@@ -109,8 +113,6 @@ const PARTS = {
   },
 };
 
-const fourLetters = (view, at) => String.fromCharCode(...[0, 1, 2, 3].map((more) => view.getUint8(at + more)));
-
 /**
  * An image file without what it tells besides the picture, such as a comment, and what follows its end. Null for photos,
  * whose file may say how to turn them, and for damaged files.
@@ -118,15 +120,15 @@ const fourLetters = (view, at) => String.fromCharCode(...[0, 1, 2, 3].map((more)
 export function bare(bytes) {
   const type = imageType(bytes);
   try {
-    const parts = PARTS[type](new DataView(bytes.buffer, bytes.byteOffset, bytes.length)).map(([from, to]) => bytes.subarray(from, to));
+    const parts = PARTS[type](viewOf(bytes)).map(([from, to]) => bytes.subarray(from, to));
     const made = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
     parts.reduce((at, part) => {
       made.set(part, at);
       return at + part.length;
     }, 0);
     if (type === 'image/webp') {
-      new DataView(made.buffer).setUint32(4, made.length - 8, true);
-      if (fourLetters(new DataView(made.buffer), 12) === 'VP8X') made[20] &= ~0x0c; // it has neither EXIF nor XMP
+      viewOf(made).setUint32(4, made.length - 8, true);
+      if (fourLetters(viewOf(made), 12) === 'VP8X') made[20] &= ~0x0c; // it has neither EXIF nor XMP
     }
     return made;
   } catch {
@@ -139,7 +141,7 @@ export function bare(bytes) {
  * Returns the bytes, which it changes.
  */
 export function blankFilm(bytes) {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   for (let at = 0; at + 16 <= bytes.length;) {
     const [given, name] = [view.getUint32(at), fourLetters(view, at + 4)];
     const head = given === 1 ? 16 : 8; // 1: the size follows with 64 bits; 0: up to the end

@@ -3,7 +3,7 @@
 // The conversation: draws what a Client gives, and knows what has been read. Nothing received is taken for HTML.
 
 import { Days } from './days.js';
-import { element, nameElement } from './dom.js';
+import { element, make, nameElement } from './dom.js';
 import { Message, messageOf } from './message.js';
 import { ReplayMatcher, fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
@@ -20,7 +20,7 @@ const isAtEnd = (root) => root.scrollHeight - root.scrollTop - root.clientHeight
 
 /** `actions`: those of a Message, and changed() when the messages, their counts or `following` have. */
 export class Log {
-  root = Object.assign(element('div', 'following'), { id: 'log', tabIndex: 0 }); // in the document only while it is shown
+  root = make('div', { id: 'log', className: 'following', tabIndex: 0 }); // in the document only while it is shown
   days = new Days(this.root);
   following = true; // shows the end, and stays there
   fresh = 0; // messages below what is seen
@@ -57,10 +57,10 @@ export class Log {
       this.#top = root.scrollTop;
     });
     root.addEventListener('copy', (event) => {
-      const messages = [...root.querySelectorAll('.message')].filter((entry) => getSelection().containsNode(entry.querySelector('.bubble'), true));
+      const messages = this.messages.filter(({ element: entry }) => getSelection().containsNode(entry.querySelector('.bubble'), true));
       if (messages.length < 2) return;
       event.preventDefault();
-      event.clipboardData.setData('text/plain', messages.map((entry) => messageOf(entry).plainText).join('\n'));
+      event.clipboardData.setData('text/plain', messages.map((message) => message.plainText).join('\n'));
     });
     new ResizeObserver(() => this.following && this.toEnd()).observe(root);
   }
@@ -131,17 +131,14 @@ export class Log {
 
   /** What has been read, to be given to begin(). */
   save() {
-    const messages = [...this.root.querySelectorAll('.message')].slice(-READ_MAX);
-    const top = this.root.getBoundingClientRect().top;
-    const place = this.following || !this.root.isConnected ? undefined : messages.find((entry) => entry.getBoundingClientRect().bottom > top);
+    const messages = this.messages.slice(-READ_MAX);
+    const { top } = this.root.getBoundingClientRect();
+    const place = this.following || !this.root.isConnected ? undefined : messages.find(({ element: entry }) => entry.getBoundingClientRect().bottom > top);
     const count = Math.max(this.fresh, this.unread);
-    const unread = new Set(count === 0 ? [] : messages.filter((entry) => !entry.matches('.own')).slice(-count));
+    const unread = count === 0 ? [] : messages.filter(({ isOwn }) => !isOwn).slice(-count);
     return {
-      messages: messages.map((entry) => {
-        const { key, at } = messageOf(entry);
-        return { key, at, own: entry.matches('.own'), unread: unread.has(entry) };
-      }),
-      place: place ? messageOf(place).key : null,
+      messages: messages.map((message) => ({ key: message.key, at: message.at, own: message.isOwn, unread: unread.includes(message) })),
+      place: place?.key ?? null,
     };
   }
 
@@ -171,8 +168,7 @@ export class Log {
   /** Scrolls to where the reader was before a reload, or to the first new message. */
   #reveal() {
     this.#announce();
-    const place = this.#place === null ? undefined
-      : [...this.root.querySelectorAll('.message')].find((entry) => messageOf(entry).key === this.#place);
+    const place = this.messages.find(({ key }) => key === this.#place)?.element;
     const first = place ?? (this.#revealDue ? this.#line : null);
     [this.#place, this.#revealDue] = [null, false];
     if (first?.parentNode !== this.root || !this.following) return;
@@ -297,15 +293,14 @@ export class Log {
     if (name === this.#client.name || isProgram(name) || this.#quiet.has(name)) return;
     this.#noteName(name);
     const past = when !== 'live';
-    const before = past && this.#liveEntry?.parentNode === this.root ? this.#liveEntry : null;
+    const before = past ? this.#liveEntry : null;
     const last = this.#lastBefore(before);
     const day = time === undefined ? '' : String(dayOf(time));
     const fits = last?.matches('.note') && last.classList.contains('past') === past && last.dataset.day === day
       && last.firstElementChild.childElementCount < NAMES_MAX;
     let entry = fits ? last : null;
     if (entry === null) {
-      entry = element('p', past ? 'note past' : 'note');
-      entry.append(...parts('haveJoined', element('span')));
+      entry = element('p', past ? 'note past' : 'note', ...parts('haveJoined', element('span')));
       entry.dataset.day = day;
       this.#append(entry, before);
       if (time !== undefined) this.#headDay(entry, time);

@@ -3,7 +3,7 @@
 // One message of a conversation, and its element.
 
 import { isSender, readFile, readImage, readReference, readText } from './chat.js';
-import { button, element, face, hueOf, icon, isTouch, label, nameElement } from './dom.js';
+import { button, element, face, hueOf, icon, isTouch, label, make, nameElement } from './dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from './images.js';
 import { fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
@@ -41,8 +41,7 @@ function textElement(text) {
       if (part.isBlock) code.tabIndex = 0; // it scrolls
       made.append(code);
     } else {
-      const link = element('a', '', part.text ?? part.href);
-      made.append(Object.assign(link, { href: part.href, target: '_blank', rel: 'noopener noreferrer nofollow' }));
+      made.append(make('a', { href: part.href, target: '_blank', rel: 'noopener noreferrer nofollow' }, part.text ?? part.href));
     }
   }
   if (cut > 0) made.append(t('cut', cut));
@@ -260,7 +259,7 @@ export class Message {
   /** Until the receipt comes. Without entries, until the message has left the browser. */
   #showProgress(line) {
     const { size } = this.outgoing;
-    const [bar, words] = [Object.assign(element('progress'), { max: size }), element('span')];
+    const [bar, words] = [make('progress', { max: size }), element('span')];
     words.setAttribute('aria-hidden', 'true');
     const tick = () => {
       const bytes = this.#client.progressOf(this.outgoing);
@@ -288,7 +287,7 @@ export class Message {
     this.#content.append(Object.assign(link, { href: this.#urlOf(blob, 'application/octet-stream'), download: fileName }));
     const type = PLAYABLE.get(/\.(\w+)$/.exec(fileName)?.[1].toLowerCase());
     if (type === undefined) return;
-    const player = Object.assign(element(type.split('/')[0]), { controls: true, preload: 'none', src: this.#urlOf(blob, type) });
+    const player = make(type.split('/')[0], { controls: true, preload: 'none', src: this.#urlOf(blob, type) });
     player.addEventListener('error', () => player.remove());
     this.#content.prepend(player);
   }
@@ -299,7 +298,7 @@ export class Message {
     if (size === null) return unreadable;
     if (size[0] * size[1] > PIXELS_MAX) return element('p', 'odd', t('imageHuge', ...size));
     const [src, alt] = [this.#urlOf(new Blob([file]), type), name === null ? t('image') : t('imageFrom', shortName(name))];
-    const img = Object.assign(element('img'), { src, alt, decoding: 'async' });
+    const img = make('img', { src, alt, decoding: 'async' });
     [img.width, img.height] = scaled(...size, PREVIEW);
     const open = button('picture', () => this.#actions.open({ src, alt, sender: name, type, at: this.at }), img);
     img.addEventListener('error', () => {

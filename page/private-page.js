@@ -6,7 +6,7 @@
 import { EXPOSED, HERE, secrets } from './address.js';
 import { Channel, channels, invitations, saved } from './channel.js';
 import { nameFault } from './chat.js';
-import { $, button, element, icon, label, nameElement, onSubmit } from './dom.js';
+import { $, button, element, icon, label, make, nameElement, onSubmit } from './dom.js';
 import { emit, on } from './events.js';
 import { faultOf } from './mles.js';
 import './private-strings.js';
@@ -23,7 +23,6 @@ const TITLE_MAX = 64; // characters
 const NAME = 'mles.name'; // in localStorage
 const QUIET = 4; // modules around a QR code
 
-const make = (tag, members, ...children) => Object.assign(element(tag, members.className, ...children), members);
 const input = (id, members) => make('input', { id: `private-${id}`, dir: 'auto', maxLength: 64, ...members });
 const field = (control, text) => element('div', 'field', make('label', { htmlFor: control.id }, text), control);
 const facts = () => [element('p', 'fact', icon('lock'), t('onlyLink')), element('p', 'fact', icon('eye'), t('owner'))];

@@ -61,12 +61,9 @@ export async function explainRefusal() {
 
 /** What a history of so many messages and bytes may lack, by the limits of the server; '' if it has room. */
 export function missingText({ messages, bytes }, limits) {
-  const isFull = messages >= limits.messages;
-  const isHeavy = bytes > limits.bytes * NEARLY_FULL;
-  return [
-    isFull ? t('historyFull') : '',
-    isHeavy ? t('historyHeavy') : '',
-  ].filter(Boolean).join(' ');
+  const full = messages >= limits.messages ? t('historyFull') : '';
+  const heavy = bytes > limits.bytes * NEARLY_FULL ? t('historyHeavy') : '';
+  return `${full} ${heavy}`.trim();
 }
 
 /** By the beginning of the close reason (A4.4, A6.1). `text` is a key of strings.js. */

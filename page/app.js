@@ -5,8 +5,7 @@
 import { EXPOSED, FOLDER, fragmentIn, isHere, secrets } from './address.js';
 import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
-import { $, isTouch, isWebKit, make, setText, showStrings } from './dom.js';
-import { on } from './events.js';
+import { $, isTouch, isWebKit, make, on, setText, showStrings } from './dom.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
 import { byLatest, focusList, showList } from './list.js';

@@ -3,8 +3,7 @@
 // The photos and files that are about to be sent, in a strip above the field for a message.
 
 import { readFile, readImage, writeFile, writeImage } from './chat.js';
-import { button, element, icon, label, make } from './dom.js';
-import { emit } from './events.js';
+import { button, element, emit, icon, label, make } from './dom.js';
 import { blankFilm, isPhoto, prepare } from './images.js';
 import { server } from './server.js';
 import { t } from './strings.js';

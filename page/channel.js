@@ -6,7 +6,7 @@ import { HERE, PATH, privateHashOf, secrets } from './address.js';
 import { Attachments } from './attachments.js';
 import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
-import { emit } from './events.js';
+import { emit } from './dom.js';
 import { Log } from './log.js';
 import { explainClose } from './mles.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';

@@ -4,8 +4,7 @@
 
 import { saveSoon } from './channel.js';
 import { readReference, writeReference, writeText } from './chat.js';
-import { $, isTouch, isWebKit, onSubmit } from './dom.js';
-import { on } from './events.js';
+import { $, isTouch, isWebKit, on, onSubmit } from './dom.js';
 import { quoteParts } from './message.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';

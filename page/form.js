@@ -5,8 +5,7 @@
 import { EXPOSED, fragmentIn, isHere } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
 import { nameFault } from './chat.js';
-import { $, make, nameElement, onSubmit } from './dom.js';
-import { emit, on } from './events.js';
+import { $, emit, make, nameElement, on, onSubmit } from './dom.js';
 import { faultOf, isPrivateLink } from './mles.js';
 import { server } from './server.js';
 import { CHANNELS_MAX, load, store } from './storage.js';

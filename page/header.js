@@ -4,8 +4,7 @@
 
 import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
-import { $, element, face, label, nameElement, setText, toast } from './dom.js';
-import { emit, on } from './events.js';
+import { $, element, emit, face, label, nameElement, on, setText, toast } from './dom.js';
 import { offersBell, rings, toggleBell } from './notifications.js';
 import { server } from './server.js';
 import { t } from './strings.js';

@@ -3,8 +3,7 @@
 // The side bar: the list of channels with the latest message first, or in its place the results of a search.
 
 import { channels } from './channel.js';
-import { $, arrows, button, element, face, icon, nameElement, setText } from './dom.js';
-import { emit } from './events.js';
+import { $, arrows, button, element, emit, face, icon, nameElement, setText } from './dom.js';
 import { rings } from './notifications.js';
 import { t } from './strings.js';
 import { finderOf, shortTime } from './text.js';

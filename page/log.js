@@ -2,9 +2,8 @@
 //
 // The conversation: draws what a Client gives, and knows what has been read. Nothing received is taken for HTML.
 
-import { Days } from './days.js';
 import { element, make, nameElement } from './dom.js';
-import { Message, messageOf } from './message.js';
+import { Days, Message, messageOf } from './message.js';
 import { ReplayMatcher, fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
 import { dayOf, isProgram } from './text.js';

@@ -4,8 +4,7 @@
 
 import { writeReference, writeText } from './chat.js';
 import { referTo } from './composer.js';
-import { $, arrows, toast } from './dom.js';
-import { emit, on } from './events.js';
+import { $, arrows, emit, on, toast } from './dom.js';
 import { copy } from './header.js';
 import { quoteParts } from './message.js';
 import { t } from './strings.js';

@@ -4,8 +4,7 @@
 
 import { FOLDER } from './address.js';
 import { channels, save } from './channel.js';
-import { isTouch, toast } from './dom.js';
-import { emit, on } from './events.js';
+import { emit, isTouch, on, toast } from './dom.js';
 import { Client } from './mles.js';
 import { Push } from './push.js';
 import { load, store } from './storage.js';

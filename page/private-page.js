@@ -6,8 +6,7 @@
 import { EXPOSED, HERE, secrets } from './address.js';
 import { Channel, channels, invitations, saved } from './channel.js';
 import { nameFault } from './chat.js';
-import { $, button, element, icon, label, make, nameElement, onSubmit } from './dom.js';
-import { emit, on } from './events.js';
+import { $, button, element, emit, icon, label, make, nameElement, on, onSubmit } from './dom.js';
 import { faultOf } from './mles.js';
 import './private-strings.js';
 import { Keys, newSecret, parsePrivateLink } from './private.js';

@@ -27,9 +27,6 @@ export const EXPOSED = '#secret=?';
 /** The fragment of a URL, or EXPOSED. */
 export const fragmentIn = ({ search, hash }) => (/[?&]secret(=|&|$)/i.test(search) ? EXPOSED : hash);
 
-/** The address of a private channel has no secret, and no client joins anything with it (D2.2). */
-export const privateHashOf = (channel) => `#secret=&id=${channel}`;
-
 /** Keeps secrets out of the address, and loads the modules for private channels when one is needed. */
 export const secrets = {
   page: null, // private-page.js, once it is loaded

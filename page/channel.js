@@ -2,7 +2,7 @@
 //
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
-import { HERE, PATH, privateHashOf, secrets } from './address.js';
+import { HERE, PATH, secrets } from './address.js';
 import { Attachments } from './attachments.js';
 import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
@@ -39,7 +39,7 @@ export function saveSoon() {
 
 export class Channel {
   name; // as the server knows it
-  private = null; // { secret, title } of a private channel
+  private = null; // { secret, title } in a PrivateChannel
   isLasting = true; // localStorage may have a record
   client = null;
   invitation = null;
@@ -76,13 +76,12 @@ export class Channel {
 
   /** Adds a channel from a record of Saved, unless that is damaged. It is not connected yet. */
   static restore(record) {
-    const channel = new Channel(record.channel);
-    const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
-    Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
-    if (record.private) Object.assign(channel, { private: record.private, isLasting: isKept });
-    channel.context = typeof record.context?.summary === 'string' ? record.context : null;
-    channel.#latestAt = Number(record.latestAt) || 0;
     try {
+      const channel = record.private ? new secrets.page.PrivateChannel(record.channel, record) : new Channel(record.channel);
+      const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
+      Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
+      channel.context = typeof record.context?.summary === 'string' ? record.context : null;
+      channel.#latestAt = Number(record.latestAt) || 0;
       channel.#begin(record, true);
       channels.set(channel.name, channel);
     } catch { /* the user can join it again */ }
@@ -94,11 +93,11 @@ export class Channel {
   }
 
   get title() {
-    return this.private === null ? this.name : this.private.title || t('untitled');
+    return this.name;
   }
 
   get hash() {
-    return (this.private === null ? hashOf : privateHashOf)(this.name);
+    return hashOf(this.name);
   }
 
   get hasEnded() {
@@ -107,11 +106,10 @@ export class Channel {
 
   /** The record for sessionStorage. */
   get session() {
-    const texts = (messages) => messages.filter(({ data }) => typeof data === 'string')
-      .map((message) => (this.private === null ? message.data : [message.data, this.client.sealedOf(message)]));
+    const texts = (messages) => messages.filter(({ data }) => typeof data === 'string').map((message) => this.storedOf(message));
     const { client: { name, key, unsent, unsure }, name: channel, invitation, needsKey, draft, context } = this;
     const read = this.hasHistory ? this.log.save() : this.#read;
-    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure), private: this.private ?? undefined };
+    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure) };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
@@ -119,9 +117,7 @@ export class Channel {
     if (!this.isKept || this.state.status === 'elsewhere') return;
     const { needsKey, bell, latestAt, shownAt, draft, context, log: { readUntil } } = this;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    // The invitation of a private channel is in its record: among the others, it would stand for an open channel.
-    const secret = this.private && { private: this.private, invitation: this.invitation, key: this.invitation?.key ?? key };
-    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...secret, ...members });
+    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, ...members });
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */
@@ -177,23 +173,34 @@ export class Channel {
     emit('sent', this);
   }
 
+  // What a PrivateChannel does in another way
+
+  newClient(link, options) {
+    return new Connection(link, { ...options, channel: this.name });
+  }
+
+  /** What is stored of an own text that may not have arrived. */
+  storedOf(message) {
+    return message.data;
+  }
+
+  sendStored(unsure, unsent) {
+    for (const text of unsure) this.client.recover(text);
+    for (const text of unsent) this.log.sending(this.client.send(text));
+  }
+
+  // The client
+
   #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    const options = { name, key, marked: true, retryFirst };
-    const client = this.private === null ? new Connection(link, { ...options, channel: this.name })
-      : new secrets.page.PrivateClient(`${link}&secret=${this.private.secret}`, { ...options, Client: Connection });
+    const client = this.newClient(link, { name, key, marked: true, retryFirst });
     this.disconnect();
     Object.assign(this, { client, invitation, people: new People(), hasHistory: false });
     this.#read = read;
     this.#lock = new WindowLock(JSON.stringify([PATH, this.name, name]), { granted: () => this.#dial(), lost: () => this.#yield() });
     this.log.begin(client, read, readUntil);
     this.#listen(client);
-    if (this.private !== null) { // readers drop what they have already
-      for (const [text, sealed] of [...unsure, ...unsent]) this.log.sending(client.send(text, sealed ?? undefined));
-      return;
-    }
-    for (const text of unsure) client.recover(text);
-    for (const text of unsent) this.log.sending(client.send(text));
+    this.sendStored(unsure, unsent);
   }
 
   #listen(client) {
@@ -219,7 +226,6 @@ export class Channel {
       emit('change', this);
     });
     on('gap', ({ arrived }) => this.log.gap(arrived === 'live'));
-    on('unreadable', () => emit('change', this));
     on('live', () => {
       this.log.live(this.hasHistory);
       if (!this.hasHistory) server.asked.then(() => this.client === client && this.log.above(missingText(history, server)));

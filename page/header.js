@@ -27,7 +27,7 @@ export function showHeader(shown) {
   const isolated = (name) => `\u2068${shortName(name)}\u2069`;
   setText($('title'), shortName(channel.title));
   $('lock').hidden = channel.private === null;
-  setText($('unreadable'), client.unreadable ? t(client.unreadable === 1 ? 'oneUnreadable' : 'manyUnreadable', client.unreadable) : '');
+  setText($('unreadable'), channel.warning ?? '');
   for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
   setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
   $('bell').setAttribute('aria-pressed', String(rings(channel)));

@@ -4,10 +4,11 @@
 // that no mistake leads to a join without encryption.
 
 import { EXPOSED, HERE, secrets } from './address.js';
-import { Channel, channels, invitations, saved } from './channel.js';
+import { channels, invitations, saved } from './channel.js';
 import { nameFault } from './chat.js';
 import { $, button, element, emit, icon, label, make, nameElement, on, onSubmit } from './dom.js';
 import { faultOf } from './mles.js';
+import { PrivateChannel } from './private-channel.js';
 import './private-strings.js';
 import { Keys, newSecret, parsePrivateLink } from './private.js';
 import { qrCode } from './qr.js';
@@ -16,7 +17,7 @@ import { CHANNELS_MAX, load, store } from './storage.js';
 import { parts, t, translate } from './strings.js';
 import { hashOf, tidy } from './text.js';
 
-export { PrivateClient } from './private.js';
+export { PrivateChannel };
 
 const TITLE_MAX = 64; // characters
 const NAME = 'mles.name'; // in localStorage
@@ -151,7 +152,7 @@ function join() {
   hint.textContent = isFull ? t('tooManyChannels', CHANNELS_MAX) : translate(fault);
   if (hint.textContent !== '') return;
   if (bound === '') store('localStorage', NAME, name);
-  const joining = channels.get(channel)?.private ? channels.get(channel) : target ?? new Channel(channel);
+  const joining = channels.get(channel)?.private ? channels.get(channel) : target ?? new PrivateChannel(channel, {});
   joining.private = { secret, title };
   joining.isLasting = fields.remember.checked;
   const keyed = keyedChannel();

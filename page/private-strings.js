@@ -26,6 +26,7 @@ Object.assign(STRINGS, {
   noCrypto: ['The browser cannot encrypt here. A private channel needs an address with https.', 'Der Browser kann hier nicht verschlüsseln. Ein privater Kanal braucht eine Adresse mit https.'],
   boundKey: ['This key is for one name. On a private channel it works only as part of a link that has this name.', 'Dieser Schlüssel gilt für einen Namen. In einem privaten Kanal geht er nur als Teil eines Links mit diesem Namen.'],
   wireName: ['The server knows this channel as {0}.', 'Der Server kennt diesen Kanal als {0}.'],
+  invite: ['Invite', 'Einladen'],
   inviteTo: ['Invite to {0}', 'Zu {0} einladen'],
   qrCode: ['QR code of the link', 'QR-Code des Links'],
   inviteLead: [

@@ -79,7 +79,6 @@ export const STRINGS = {
   leave: ['Leave this channel', 'Diesen Kanal verlassen'],
   close: ['Close', 'Schließen'],
   isPrivate: ['Private', 'Privat'],
-  invite: ['Invite', 'Einladen'],
   copyLink: ['Copy link', 'Link kopieren'],
   linkOpen: ['Link copied. Whoever opens it can join.', 'Link kopiert. Wer ihn öffnet, kann beitreten.'],
   linkClosed: ['Link copied, without your key. Others need an invitation of their own from whoever runs the server.', 'Link kopiert, ohne deinen Schlüssel. Andere brauchen eine eigene Einladung vom Betreiber des Servers.'],

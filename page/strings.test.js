@@ -31,7 +31,7 @@ test('the files that the page names exist, and index.html preloads each module b
   const named = [...`${page}${read('manifest.json')}`.matchAll(/(?:from '\.\/|(?:href|src)(?:=|": )"|icon: ')([\w-]+\.\w+)/g)].map(([, name]) => name);
   for (const name of named) read(name);
   const preloaded = [...page.matchAll(/"modulepreload" href="(.*)"/g)].map(([, name]) => name);
-  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html', 'private-page.js', 'private.js', 'qr.js'].includes(name)).sort());
+  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html', 'private-channel.js', 'private-page.js', 'private.js', 'qr.js'].includes(name)).sort());
 });
 
 test('the language is the first wanted one that the table has', () => {

@@ -46,6 +46,7 @@ const FILES: &[(&str, &[u8])] = files![
     "message.js",
     "mles.js",
     "notifications.js",
+    "private-channel.js",
     "private-page.js",
     "private-strings.js",
     "private.js",

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// A channel with a secret: its client, and what the browser keeps of it.
+
+import { Channel } from './channel.js';
+import { Connection } from './connection.js';
+import { emit } from './dom.js';
+import { PrivateClient } from './private.js';
+import { t } from './strings.js';
+
+export class PrivateChannel extends Channel {
+  /** `record`: { private, isKept }, as Saved has them. */
+  constructor(name, record) {
+    super(name);
+    this.private = record.private;
+    this.isLasting = record.isKept ?? false;
+  }
+
+  get title() {
+    return this.private.title || t('untitled');
+  }
+
+  /** It has no secret, and no client joins anything with it (D2.2). */
+  get hash() {
+    return `#secret=&id=${this.name}`;
+  }
+
+  /** How many messages did not open, as a sentence; '' for none. */
+  get warning() {
+    const { unreadable } = this.client;
+    return unreadable === 0 ? '' : t(unreadable === 1 ? 'oneUnreadable' : 'manyUnreadable', unreadable);
+  }
+
+  get session() {
+    return { ...super.session, private: this.private };
+  }
+
+  /** The invitation is in the record: among the others, it would stand for an open channel. */
+  keep(members = {}) {
+    const { invitation } = this;
+    super.keep({ private: this.private, invitation, ...(invitation && { key: invitation.key }), ...members });
+  }
+
+  newClient(link, options) {
+    const client = new PrivateClient(`${link}&secret=${this.private.secret}`, { ...options, Client: Connection });
+    client.addEventListener('unreadable', () => emit('change', this));
+    return client;
+  }
+
+  storedOf(message) {
+    return [message.data, this.client.sealedOf(message)];
+  }
+
+  /** Readers drop what they have already. */
+  sendStored(unsure, unsent) {
+    for (const [text, sealed] of [...unsure, ...unsent]) this.log.sending(this.client.send(text, sealed ?? undefined));
+  }
+}

@@ -3,10 +3,10 @@
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
-import { Attachments } from './attachments.js';
 import { readReference, readText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { emit } from './dom.js';
+import { Attachments } from './files.js';
 import { Log } from './log.js';
 import { explainClose } from './mles.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';

@@ -4,7 +4,7 @@
 
 import { isSender, readFile, readImage, readReference, readText } from './chat.js';
 import { button, element, face, hueOf, icon, isTouch, label, make, nameElement } from './dom.js';
-import { PIXELS_MAX, scaled, sizeOf } from './images.js';
+import { PIXELS_MAX, scaled, sizeOf } from './files.js';
 import { fingerprint } from './mles.js';
 import { parts, t } from './strings.js';
 import { bytesText, dayOf, dayText, isEmoji, shortName, splitParts, timeText } from './text.js';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 
 import { imageType } from './chat.js';
-import { bare, blankFilm, isPhoto, scaled, sizeOf } from './images.js';
+import { bare, blankFilm, isPhoto, scaled, sizeOf } from './files.js';
 import { missingText } from './server.js';
 import {
   People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,

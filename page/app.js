@@ -9,7 +9,6 @@ import { $, isTouch, isWebKit, make, on, setText, showStrings } from './dom.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
 import { byLatest, focusList, showList } from './list.js';
-import './menu.js';
 import { isPrivateLink } from './mles.js';
 import { closeNotifications, isAway } from './notifications.js';
 import { server } from './server.js';

@@ -4,7 +4,10 @@
 
 import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
-import { $, element, emit, face, label, nameElement, on, setText, toast } from './dom.js';
+import { writeReference, writeText } from './chat.js';
+import { referTo } from './composer.js';
+import { $, arrows, element, emit, face, label, nameElement, on, setText, toast } from './dom.js';
+import { quoteParts } from './message.js';
 import { offersBell, rings, toggleBell } from './notifications.js';
 import { server } from './server.js';
 import { t } from './strings.js';
@@ -13,6 +16,7 @@ import { hashOf, isProgram, shortName, timeText } from './text.js';
 const PEOPLE_SHOWN = 50;
 const MEMBERS_SHOWN = 8; // below the title
 const TICK_MS = 250;
+const MARGIN = 8; // px between the menu and the edge of the window
 
 let channel = null;
 let ticking = 0; // the timer of the countdown
@@ -45,7 +49,10 @@ export function showStatus(isSwitch) {
   const banner = $('banner');
   document.body.dataset.status = status;
   document.body.dataset.rights = client.rights;
-  if (isSwitch) $('offer').hidden = true;
+  if (isSwitch) {
+    $('offer').hidden = true;
+    menu.close(); // its message is of the other channel
+  }
   clearInterval(ticking);
   setText($('status'), status === 'joined' || status === 'idle' ? '' : t(status === 'connecting' ? 'connecting' : 'disconnected'));
   banner.hidden = status === 'idle' || status === 'joined' || (status === 'connecting' && (banner.hidden || isSwitch));
@@ -79,7 +86,7 @@ function showPeople() {
 }
 
 /** Copies a text, and then says `done`. */
-export async function copy(text, done) {
+async function copy(text, done) {
   try {
     await navigator.clipboard.writeText(text);
     toast(done);
@@ -131,4 +138,59 @@ $('jump').addEventListener('click', () => {
   channel.log.follow(true);
   channel.log.toEnd();
   emit('write', channel);
+});
+
+// --- The menu of a message, and the keys that lead there ---
+
+const menu = $('menu');
+let message = null; // whose menu is open
+
+const ACTIONS = {
+  reply: () => referTo('reply', message),
+  copy: () => copy(message.summary, t('copied')),
+  correct: () => referTo('correction', message),
+  'take-back': () => {
+    channel.send(writeText(channel.client.name, writeReference({ kind: 'takeBack', id: message.firstId })));
+    toast(t('takeBackLimit'));
+  },
+};
+
+on('menu', (_, chosen) => {
+  message = chosen;
+  if (message.isTakenBack) return;
+  const canRefer = message.id !== undefined && channel.client.rights !== 'read';
+  $('reply').hidden = !canRefer;
+  $('copy').hidden = message.text === null;
+  $('correct').hidden = !canRefer || !message.isOwn || message.text === null;
+  $('take-back').hidden = !canRefer || !message.isOwn;
+  if (!canRefer && message.text === null) return;
+  $('menu-quote').replaceChildren(...quoteParts(message.name, message.summary));
+  menu.showModal();
+  const { left, bottom } = message.element.querySelector('.do').getBoundingClientRect();
+  const within = (place, room) => `${Math.max(MARGIN, Math.min(place, room - MARGIN))}px`;
+  menu.style.setProperty('--left', within(left, innerWidth - menu.offsetWidth));
+  menu.style.setProperty('--top', within(bottom, innerHeight - menu.offsetHeight));
+});
+
+for (const [id, run] of Object.entries(ACTIONS)) {
+  $(id).addEventListener('click', () => {
+    menu.close();
+    run();
+  });
+}
+
+/** Inside a message, arrows scroll its text or move its player. */
+function lastVisible(messages, target) {
+  if (target.id !== 'log') return undefined;
+  const { bottom } = target.getBoundingClientRect();
+  return messages.filter((message) => message.getBoundingClientRect().top < bottom).at(-1);
+}
+
+arrows(menu, 'button');
+arrows($('scroll'), '.message', lastVisible);
+$('scroll').addEventListener('keydown', (event) => {
+  if (event.key === 'Escape') emit('write', null);
+  if (event.key !== 'Enter' || !event.target.matches('.message')) return;
+  event.preventDefault(); // it would press the first button of the menu
+  event.target.querySelector('.do').click();
 });

@@ -41,7 +41,6 @@ const FILES: &[(&str, &[u8])] = files![
     "list.js",
     "log.js",
     "manifest.json",
-    "menu.js",
     "message.js",
     "mles.js",
     "notifications.js",

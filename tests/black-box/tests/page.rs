@@ -1,10 +1,11 @@
-//! Requests at the port of the channels: the health check, and frames right behind an upgrade.
+//! Requests at the port of the channels: the health check, the size of the page, and frames right behind an upgrade.
 
 use black_box::wire::{TEXT, frame};
 use black_box::{Binary, Client, Server, header, session_request, suite, upgrade};
 
 suite! {
     health,
+    the_page_is_small,
     a_client_that_sends_all_at_once,
 }
 
@@ -24,6 +25,29 @@ fn health(binary: &Binary) {
     server
         .join("bob", "small")
         .expect([header("alice", "small")]);
+}
+
+/// What a browser downloads at most, if it gets every file. The modules that only private channels load are counted apart.
+#[expect(clippy::print_stdout, reason = "the figures are for the manual")]
+fn the_page_is_small(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let (mut page, mut private) = (0, 0);
+    for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../page")).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        if name.ends_with(".test.js") || ["README.md", "package.json"].contains(&&*name) {
+            continue;
+        }
+        let path = name.replace("index.html", "");
+        let response = server.request(format!(
+            "GET /{path} HTTP/1.1\r\nHost: a\r\nAccept-Encoding: br\r\nConnection: close\r\n\r\n"
+        ));
+        assert_eq!(response.status, 200, "{name}");
+        let is_private = name.starts_with("private") || name == "qr.js";
+        *(if is_private { &mut private } else { &mut page }) += response.body.len();
+    }
+    println!("the page has {page} bytes, and {private} more for private channels");
+    assert!(page <= 60_000, "{page} bytes");
+    assert!(private <= 12_000, "{private} bytes");
 }
 
 /// H2.3: header and messages may come in one piece with the request; none is lost.

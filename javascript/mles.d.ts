@@ -204,7 +204,7 @@ export function isPrivateLink(link: string): boolean;
 
 /** The first frame of a session. `live` is the text that the server sends after the history. */
 export function headerOf(header: {
-  name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number;
+  name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
 }): string;
 export function authOf(name: string, channel: string, key?: string): string;
 export function siphash24(bytes: Uint8Array): bigint;

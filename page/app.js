@@ -169,6 +169,7 @@ function followStorage() {
     if (record === undefined && channel.isKept) remove(channel);
     if (record !== undefined && channel.state.status === 'elsewhere') {
       channel.bell = record.bell;
+      if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
       channel.log.readBefore = record.readUntil ?? null;
       if (record.readUntil >= channel.latestAt) channel.log.unread = 0;
       if (channel !== visible) Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });

@@ -201,6 +201,11 @@ function choicesOf(channel, changed) {
     emit('change', channel);
     changed();
   });
+  title.addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' || event.isComposing) return;
+    event.preventDefault(); // it would close the dialog
+    title.blur();
+  });
   const remember = make('input', { id: 'invite-remember', type: 'checkbox', checked: channel.isLasting });
   remember.addEventListener('change', () => {
     channel.isLasting = channel.isKept = remember.checked;

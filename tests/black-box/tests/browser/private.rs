@@ -184,7 +184,7 @@ pub(super) fn a_private_channel_with_one_tap(binary: &Binary) {
         "document.getElementById('invite').innerText.includes('The owner')",
         true,
     );
-    tab.type_into("#private-title", "shed");
+    tab.type_into("#private-title", "shed\u{e007}");
     let link = tab.value("document.getElementById('invite-link').value");
     let (_, rest) = link.as_str().unwrap().split_once("#secret=").unwrap();
     let (secret, title) = rest.split_at(43);

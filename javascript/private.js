@@ -99,7 +99,7 @@ const idOf = (frame) => hex(frame.subarray(0, 16));
 
 // --- Secrets and links ---
 
-const DAMAGED = "The secret is damaged: copy the whole link. Or this is a server's key, not a channel's secret.";
+const DAMAGED = "The secret is damaged: copy the whole link. A server's key does not work here.";
 
 export const newSecret = () => toBase64(crypto.getRandomValues(new Uint8Array(32)));
 

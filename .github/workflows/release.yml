@@ -24,7 +24,7 @@ jobs:
       - name: Install the tools
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends debhelper buildah npm \
+          apt-get install --yes --no-install-recommends debhelper buildah crun netavark npm \
             gcc-aarch64-linux-gnu libc6-dev-arm64-cross gcc-arm-linux-gnueabihf libc6-dev-armhf-cross
           rustup target add aarch64-unknown-linux-gnu armv7-unknown-linux-gnueabihf
           git config --global --add safe.directory "$PWD"

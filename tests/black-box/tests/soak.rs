@@ -101,7 +101,7 @@ impl Soak {
         let page = Browser::start().open();
         let address = relays[9].url().replace("wss", "https");
         page.go(&format!("{address}/#channel=soak"));
-        page.wait_for("document.querySelector('h2').innerText === 'Join soak'");
+        page.wait_for("document.getElementById('join-title').innerText === 'Join soak'");
         page.type_into("#name", "g\u{e007}");
         page.wait_for("document.body.dataset.status === 'joined'");
         Self {
@@ -247,7 +247,7 @@ impl Soak {
         be_patient(|| {
             let shown = self.page.value(
                 "[...document.querySelectorAll('.message')].map((it) => \
-                 `${it.querySelector('.name').textContent}: ${it.querySelector('.text')?.textContent}`)",
+                 `${it.querySelector('.name').firstChild.textContent}: ${it.querySelector('.text')?.textContent}`)",
             );
             texts = serde_json::from_value(shown).unwrap();
             texts.iter().filter(|text| text.ends_with(LAST)).count() == 3

@@ -1,5 +1,6 @@
 //! Notifies systemd (`Type=notify`), see sd_notify(3).
 
+use rustix::time::{ClockId, clock_gettime};
 use sd_notify::NotifyState;
 
 /// The server is ready.
@@ -15,10 +16,10 @@ pub(crate) fn stopping() {
 /// Reports a reload while `read` runs: with `Type=notify-reload`, `systemctl reload` waits for it.
 pub(crate) fn reloading<T>(read: impl FnOnce() -> T) -> T {
     // systemd 253 and later use the time to identify the reload.
-    match NotifyState::monotonic_usec_now() {
-        Ok(now) => notify(&[NotifyState::Reloading, now]),
-        Err(error) => tracing::warn!("the clock cannot be read: {error}"),
-    }
+    // `monotonic_usec_now` of the library overflows on 32-bit machines.
+    let now = clock_gettime(ClockId::Monotonic);
+    let micros = i128::from(now.tv_sec) * 1_000_000 + i128::from(now.tv_nsec) / 1000;
+    notify(&[NotifyState::Reloading, NotifyState::MonotonicUsec(micros)]);
     let result = read();
     notify(&[NotifyState::Ready]);
     result

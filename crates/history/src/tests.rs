@@ -20,6 +20,8 @@ use crate::contents::{back_up, channels, export};
 use crate::queue::COST_MAX;
 use crate::restore::open;
 
+mod contents;
+
 /// A node that one client after the other joins.
 struct Host {
     node: Node,
@@ -474,40 +476,4 @@ fn files_of_others_stay_as_they_are() {
         assert_eq!(std::fs::read(folder.file()).unwrap(), bytes);
         assert_eq!(folder.names(), ["history.db", "history.db-lock"]);
     }
-}
-
-/// A pager may wait for hours. SQLite can't begin its log again while something is being read.
-#[test]
-fn nothing_is_being_read_while_messages_are_shown() {
-    let folder = Folder::new("shown");
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("alice", "room", texts(0..3));
-    host.run_until("it is written", || count(&folder.file()) == Some(4));
-    let mut shown = Vec::new();
-    let show = |entry: &Entry| {
-        let is_busy = number(&folder.file(), "PRAGMA wal_checkpoint(TRUNCATE)");
-        assert_eq!(is_busy, Some(0));
-        shown.push(entry.clone());
-        true
-    };
-    export(&folder.file(), "room", show).unwrap();
-    assert_eq!(shown, host.history("room"));
-}
-
-#[test]
-fn a_backup_has_everything_and_is_private() {
-    let folder = Folder::new("backup");
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("alice", "room", texts(0..3));
-    host.run_until("it is written", || count(&folder.file()) == Some(4));
-    let copy = folder.0.join("copy.db");
-    back_up(&folder.file(), &copy).unwrap();
-    let mode = std::fs::metadata(&copy).unwrap().permissions().mode();
-    assert_eq!(mode & 0o777, 0o600);
-    // It is not replaced.
-    let bytes = std::fs::read(&copy).unwrap();
-    back_up(&folder.file(), &copy).unwrap_err();
-    assert_eq!(std::fs::read(&copy).unwrap(), bytes);
-    let other = Host::start(&copy, Config::default());
-    assert_eq!(other.history("room"), host.history("room"));
 }

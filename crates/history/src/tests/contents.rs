@@ -1,0 +1,39 @@
+//! Looking into a file, and copying it.
+
+use super::*;
+
+/// A pager may wait for hours. SQLite can't begin its log again while something is being read.
+#[test]
+fn nothing_is_being_read_while_messages_are_shown() {
+    let folder = Folder::new("shown");
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.send("alice", "room", texts(0..3));
+    host.run_until("it is written", || count(&folder.file()) == Some(4));
+    let mut shown = Vec::new();
+    let show = |entry: &Entry| {
+        let is_busy = number(&folder.file(), "PRAGMA wal_checkpoint(TRUNCATE)");
+        assert_eq!(is_busy, Some(0));
+        shown.push(entry.clone());
+        true
+    };
+    export(&folder.file(), "room", show).unwrap();
+    assert_eq!(shown, host.history("room"));
+}
+
+#[test]
+fn a_backup_has_everything_and_is_private() {
+    let folder = Folder::new("backup");
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.send("alice", "room", texts(0..3));
+    host.run_until("it is written", || count(&folder.file()) == Some(4));
+    let copy = folder.0.join("copy.db");
+    back_up(&folder.file(), &copy).unwrap();
+    let mode = std::fs::metadata(&copy).unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
+    // It is not replaced.
+    let bytes = std::fs::read(&copy).unwrap();
+    back_up(&folder.file(), &copy).unwrap_err();
+    assert_eq!(std::fs::read(&copy).unwrap(), bytes);
+    let other = Host::start(&copy, Config::default());
+    assert_eq!(other.history("room"), host.history("room"));
+}

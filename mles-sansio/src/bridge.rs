@@ -19,7 +19,7 @@ use crate::api::{
     Name, Notice, Seed,
 };
 use crate::client::{ClientEvent, Goodbye};
-use crate::context::{Context, Input};
+use crate::context::{ConnEvent, Context};
 
 mod catch_up;
 mod channel;
@@ -109,7 +109,7 @@ impl Bridges {
     }
 
     /// Handles an event of a connection. [`Self::next_message`] has the messages that it brought.
-    pub(crate) fn handle(&mut self, cx: &mut Context, id: ConnId, input: Input) {
+    pub(crate) fn handle(&mut self, cx: &mut Context, id: ConnId, input: ConnEvent) {
         let Some(&(key, conn)) = self.conns.get(&id) else {
             return;
         };
@@ -117,7 +117,7 @@ impl Bridges {
             return;
         };
         match input {
-            Input::Frame(frame) => {
+            ConnEvent::Frame(frame) => {
                 bridged.client.received(cx.now);
                 if !core::mem::replace(&mut bridged.has_received, true) {
                     self.handle_first_message(cx, key);
@@ -125,29 +125,29 @@ impl Bridges {
                 self.drive_client(cx, key, ClientEvent::Frame { conn, frame });
             }
             // The server's pings show how often to expect a sign of life (B1.3).
-            Input::Heard => {
+            ConnEvent::Heard => {
                 bridged.client.seems_pinged(cx.now);
                 bridged.arm_timer(cx, key);
             }
             // The runtime also reports unsolicited pongs, to show that the server answers pings.
             // The client then starts to send some (B1.3).
-            Input::Pong => {
+            ConnEvent::Pong => {
                 bridged.client.server_pongs();
                 let actions: Vec<_> = bridged.client.ponged(cx.now, conn).collect();
                 self.execute_client_actions(cx, key, actions);
             }
-            Input::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
-            Input::Overrun | Input::Drained => {}
-            Input::Faulted(fault) => {
+            ConnEvent::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
+            ConnEvent::Overrun | ConnEvent::Drained => {}
+            ConnEvent::Faulted(fault) => {
                 self.report(cx, key, BridgeTrouble::Violated(fault.in_message()));
                 cx.out.close_for_violation(id, fault.in_message());
                 self.handle_closed(cx, id, Goodbye::Lost);
             }
-            Input::Closed(Ending::CloseFrame(code)) => {
+            ConnEvent::Closed(Ending::CloseFrame(code)) => {
                 self.handle_closed(cx, id, Goodbye::Close(code));
                 cx.out.close(id, Closing::Answer);
             }
-            Input::Closed(Ending::Lost) => self.handle_closed(cx, id, Goodbye::Lost),
+            ConnEvent::Closed(Ending::Lost) => self.handle_closed(cx, id, Goodbye::Lost),
         }
     }
 

@@ -4,16 +4,16 @@
 use crate::api::{Config, Instant, NodeId, Now, Seed};
 use crate::channel::channels::Channels;
 
+mod conn_event;
 mod expiry;
-mod input;
-mod output;
+mod sink;
 #[cfg(test)]
 mod testing;
 mod timers;
 mod wall_clock;
 
-pub(crate) use input::Input;
-pub(crate) use output::Output;
+pub(crate) use conn_event::ConnEvent;
+pub(crate) use sink::Sink;
 use wall_clock::WallClock;
 
 /// A part changes `channels` and `out`, and reads the rest.
@@ -29,7 +29,7 @@ pub(crate) struct Context {
     pub(crate) channels: Channels,
     /// When the expiry timer is due, if it is armed.
     pub(crate) expiry_at: Option<Instant>,
-    pub(crate) out: Output,
+    pub(crate) out: Sink,
 }
 
 impl Context {
@@ -43,7 +43,7 @@ impl Context {
             shutting_down: false,
             channels: Channels::default(),
             expiry_at: None,
-            out: Output::default(),
+            out: Sink::default(),
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::api::{
 };
 use crate::bridge::{Bridges, Demand};
 use crate::channel::DateCorrection;
-use crate::context::{Context, Input};
+use crate::context::{ConnEvent, Context};
 use crate::peering::Peering;
 use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
@@ -81,14 +81,14 @@ impl Node {
         let cx = &mut self.cx;
         match event {
             Event::Opened { conn, role, source } => self.handle_opened(conn, role, source),
-            Event::Frame { conn, frame } => self.route(conn, Input::Frame(frame)),
-            Event::Heard { conn } => self.route(conn, Input::Heard),
-            Event::Pong { conn } => self.route(conn, Input::Pong),
-            Event::Faulted { conn, fault } => self.route(conn, Input::Faulted(fault)),
-            Event::Closed { conn, how } => self.route(conn, Input::Closed(how)),
-            Event::Overrun { conn } => self.route(conn, Input::Overrun),
-            Event::Drained { conn } => self.route(conn, Input::Drained),
-            Event::Replayed { conn } => self.route(conn, Input::Replayed),
+            Event::Frame { conn, frame } => self.route(conn, ConnEvent::Frame(frame)),
+            Event::Heard { conn } => self.route(conn, ConnEvent::Heard),
+            Event::Pong { conn } => self.route(conn, ConnEvent::Pong),
+            Event::Faulted { conn, fault } => self.route(conn, ConnEvent::Faulted(fault)),
+            Event::Closed { conn, how } => self.route(conn, ConnEvent::Closed(how)),
+            Event::Overrun { conn } => self.route(conn, ConnEvent::Overrun),
+            Event::Drained { conn } => self.route(conn, ConnEvent::Drained),
+            Event::Replayed { conn } => self.route(conn, ConnEvent::Replayed),
             Event::Peers { peers } => self.peering.set_peers(cx, peers),
             Event::DialFailed { peer, why } => self.peering.handle_dial_failure(cx, peer, why),
             Event::BridgeFailed { dial, why } => self.bridges.handle_dial_failure(cx, dial, why),

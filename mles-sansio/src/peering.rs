@@ -17,7 +17,7 @@ use crate::api::{
     Parting, PeerId, Source, Timer, Violation,
 };
 use crate::channel::accept::Accepted;
-use crate::context::{Context, Input};
+use crate::context::{ConnEvent, Context};
 
 mod dialer;
 mod handshake;
@@ -64,12 +64,12 @@ impl Peering {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        input: Input,
+        input: ConnEvent,
     ) -> Option<(GroupId, Accepted)> {
         let dialed = self.dialed.filter(|it| it.conn == conn);
         match (input, self.links.by_conn.get_mut(&conn)) {
-            (Input::Frame(frame), None) => self.handle_handshake_reply(cx, dialed?, &frame),
-            (Input::Frame(frame), Some(link)) => {
+            (ConnEvent::Frame(frame), None) => self.handle_handshake_reply(cx, dialed?, &frame),
+            (ConnEvent::Frame(frame), Some(link)) => {
                 link.last_heard = cx.now.mono;
                 if let Some(label) = link.awaited_payload.take() {
                     match self.links.handle_message(cx, conn, label, frame) {
@@ -80,14 +80,20 @@ impl Peering {
                     self.close_for_violation(cx, conn, violation); // F1.4
                 }
             }
-            (Input::Heard | Input::Pong, Some(link)) => link.last_heard = cx.now.mono,
-            (Input::Replayed, Some(link)) => {
+            (ConnEvent::Heard | ConnEvent::Pong, Some(link)) => link.last_heard = cx.now.mono,
+            (ConnEvent::Replayed, Some(link)) => {
                 link.writing = false;
                 self.links.pending.insert(conn);
             }
-            (Input::Heard | Input::Pong | Input::Replayed | Input::Overrun | Input::Drained, _) => {
-            }
-            (Input::Faulted(fault), link) => {
+            (
+                ConnEvent::Heard
+                | ConnEvent::Pong
+                | ConnEvent::Replayed
+                | ConnEvent::Overrun
+                | ConnEvent::Drained,
+                _,
+            ) => {}
+            (ConnEvent::Faulted(fault), link) => {
                 let violation = match (fault, link) {
                     (_, None) => fault.in_header(),
                     (Fault::TooBig, Some(_)) => Violation::LinkPayloadTooBig, // F1.5
@@ -95,7 +101,7 @@ impl Peering {
                 };
                 self.close_for_violation(cx, conn, violation);
             }
-            (Input::Closed(Ending::CloseFrame(code)), _) => {
+            (ConnEvent::Closed(Ending::CloseFrame(code)), _) => {
                 if let Some(Dialed { peer, .. }) = dialed {
                     self.dialer
                         .handle_refusal(&mut self.situation(cx), peer, code);
@@ -103,7 +109,7 @@ impl Peering {
                 cx.out.close(conn, Closing::Answer); // X1.4
                 self.remove(cx, conn, Parting::There(code));
             }
-            (Input::Closed(Ending::Lost), _) => self.remove(cx, conn, Parting::Lost),
+            (ConnEvent::Closed(Ending::Lost), _) => self.remove(cx, conn, Parting::Lost),
         }
         None
     }

@@ -11,7 +11,7 @@ use crate::api::{
     Timer, Violation,
 };
 use crate::channel::accept::NewMessage;
-use crate::context::{Context, Input};
+use crate::context::{ConnEvent, Context};
 use crate::wire::header::Extensions;
 
 mod access;
@@ -90,25 +90,25 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        input: Input,
+        input: ConnEvent,
     ) -> Option<Effect> {
         let Some(state) = self.conns.get_mut(&conn) else {
             cx.out.stats.stale += 1;
             return None;
         };
         match (input, state) {
-            (Input::Frame(frame), &mut Conn::AwaitHeader { upgrade, .. }) => {
+            (ConnEvent::Frame(frame), &mut Conn::AwaitHeader { upgrade, .. }) => {
                 self.remove(cx, conn); // The header decides what the connection becomes.
                 return self.handle_header(cx, conn, upgrade, frame);
             }
-            (Input::Frame(_), Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_)) => {
+            (ConnEvent::Frame(_), Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
                 cx.out.report_breach(rule);
             }
-            (Input::Frame(_), Conn::Joined(session)) if session.is_watcher => {
+            (ConnEvent::Frame(_), Conn::Joined(session)) if session.is_watcher => {
                 return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
             }
-            (Input::Frame(frame), Conn::Joined(session)) => {
+            (ConnEvent::Frame(frame), Conn::Joined(session)) => {
                 if let Some(Err(who)) = session.permit.as_mut().map(|it| it.use_write()) {
                     return self.deny(cx, conn, Denial::ReadOnly, Some(who)); // A5.1
                 }
@@ -128,28 +128,28 @@ impl Sessions {
                     message,
                 });
             }
-            (sign @ (Input::Heard | Input::Pong), Conn::Joined(session)) => {
+            (sign @ (ConnEvent::Heard | ConnEvent::Pong), Conn::Joined(session)) => {
                 session.record_activity(cx.now.mono); // K1.3
                 if let Some(newcomer) = session.newcomer {
-                    self.incumbent_heard(cx, newcomer, matches!(sign, Input::Pong)); // J1.3
+                    self.incumbent_heard(cx, newcomer, matches!(sign, ConnEvent::Pong)); // J1.3
                 }
             }
-            (Input::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
-            (Input::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
-            (Input::Drained, Conn::Joined(session)) if session.is_lagging() => {
+            (ConnEvent::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
+            (ConnEvent::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
+            (ConnEvent::Drained, Conn::Joined(session)) if session.is_lagging() => {
                 return self.close(cx, conn, Closing::Violation(Violation::Lagging)); // L2.5
             }
-            (Input::Heard | Input::Pong | Input::Replayed | Input::Drained, _) => {}
-            (Input::Faulted(fault), Conn::Joined(_)) => {
+            (ConnEvent::Heard | ConnEvent::Pong | ConnEvent::Replayed | ConnEvent::Drained, _) => {}
+            (ConnEvent::Faulted(fault), Conn::Joined(_)) => {
                 return self.close_for_violation(cx, conn, fault.in_message());
             }
-            (Input::Faulted(fault), _) => {
+            (ConnEvent::Faulted(fault), _) => {
                 return self.close_for_violation(cx, conn, fault.in_header());
             }
-            (Input::Closed(Ending::CloseFrame(_)), _) => {
+            (ConnEvent::Closed(Ending::CloseFrame(_)), _) => {
                 return self.close(cx, conn, Closing::Answer); // L1.1, X1.4
             }
-            (Input::Closed(Ending::Lost), _) => {
+            (ConnEvent::Closed(Ending::Lost), _) => {
                 return self.remove(cx, conn); // L1.1, X1.15
             }
         }

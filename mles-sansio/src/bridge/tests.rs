@@ -35,7 +35,7 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
     bridges.handle_opened(&mut cx, CONN, dial);
     let (bob, hello) = (header::announcement("bob", "room"), Frame::text("hello"));
     for frame in [&bob, &hello, &bob] {
-        bridges.handle(&mut cx, CONN, Input::Frame(frame.clone()));
+        bridges.handle(&mut cx, CONN, ConnEvent::Frame(frame.clone()));
     }
     assert_eq!(cx.wait(), Timer::Bridge(bridge, room));
     bridges.handle_timer(&mut cx, (bridge, room));

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Context, Output};
+use super::{Context, Sink};
 use crate::api::{Action, Config, GroupId, NodeId, Seed, Timer};
 
 impl Context {
@@ -25,7 +25,7 @@ impl Context {
     }
 }
 
-impl Output {
+impl Sink {
     /// The actions since the last call, without notices.
     pub(crate) fn take(&mut self) -> Vec<Action> {
         let actions = self.actions.drain(..);

@@ -6,7 +6,7 @@ use super::Node;
 use crate::api::limits::BATCH;
 use crate::api::{Action, BridgeId, Closing, ConnId, GroupId, NodeId, Notice};
 use crate::channel::accept::{Accepted, NewMessage};
-use crate::context::Input;
+use crate::context::ConnEvent;
 use crate::session::Joiner;
 use crate::wire::{envelope, header};
 use crate::{peering, session};
@@ -25,7 +25,7 @@ pub(super) enum Sender {
 
 impl Node {
     /// Passes an event of a connection to the part that owns it.
-    pub(super) fn route(&mut self, conn: ConnId, input: Input) {
+    pub(super) fn route(&mut self, conn: ConnId, input: ConnEvent) {
         if !self.subscribers.is_empty() && input.is_sign_of_life() {
             self.subscribers.heard(conn);
         }

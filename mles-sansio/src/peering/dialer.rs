@@ -6,7 +6,7 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
 use crate::api::{Action, DialFault, Instant, Notice, PeerId, PeeringConfig, Seed, Timer, Trouble};
-use crate::context::Output;
+use crate::context::Sink;
 
 /// Looks for an upstream, and for other trees to merge with.
 #[derive(Clone, Debug, Default)]
@@ -44,7 +44,7 @@ pub(super) struct Situation<'a> {
     pub(super) upstream_peer: Option<PeerId>,
     /// Whether no dial may be scheduled.
     pub(super) paused: bool,
-    pub(super) out: &'a mut Output,
+    pub(super) out: &'a mut Sink,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -170,7 +170,7 @@ impl Dialer {
     }
 
     /// Reports a problem with a peer, if it differs from the last one reported.
-    pub(super) fn report(&mut self, out: &mut Output, peer: PeerId, trouble: Trouble) {
+    pub(super) fn report(&mut self, out: &mut Sink, peer: PeerId, trouble: Trouble) {
         if self.troubles.insert(peer, trouble) != Some(trouble) {
             out.notice(Notice::PeerTrouble { peer, trouble });
         }

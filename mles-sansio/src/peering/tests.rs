@@ -30,7 +30,7 @@ impl End {
         }
     }
 
-    fn handle(&mut self, input: Input) {
+    fn handle(&mut self, input: ConnEvent) {
         let accepted = self.peering.handle(&mut self.cx, LINK, input);
         self.accepted
             .extend(accepted.map(|(_, it)| it.record.unwrap().entry.frame));
@@ -58,7 +58,7 @@ impl End {
                 written.extend(frames.iter().cloned());
             } else if let Action::Replay { frames, .. } = action {
                 written.extend_from_slice(&frames);
-                self.handle(Input::Replayed);
+                self.handle(ConnEvent::Replayed);
             }
         }
         written
@@ -66,7 +66,7 @@ impl End {
 
     fn write_to(&mut self, other: &mut Self) {
         for frame in self.written() {
-            other.handle(Input::Frame(frame));
+            other.handle(ConnEvent::Frame(frame));
         }
     }
 
@@ -115,7 +115,7 @@ fn only_the_lower_end_loses_its_upstream_with_the_link() {
     let (lower, upper) = linked();
     for (mut end, effects) in [(lower, vec![Effect::UpstreamLost]), (upper, vec![])] {
         end.cx.out.take();
-        end.handle(Input::Frame(Frame::text("not a frame of a link")));
+        end.handle(ConnEvent::Frame(Frame::text("not a frame of a link")));
         let why = Closing::Violation(Violation::LinkFrame);
         assert_eq!(end.cx.out.take(), [Action::Close { conn: LINK, why }]);
         assert_eq!(end.effects(), effects);
@@ -154,7 +154,7 @@ fn a_dial_is_no_probe_if_the_upstream_is_lost_meanwhile() {
         assert_eq!(cx.wait(), Timer::Dial);
         peering.dial_next_peer(cx);
         if is_lost {
-            peering.handle(cx, LINK, Input::Closed(Ending::Lost));
+            peering.handle(cx, LINK, ConnEvent::Closed(Ending::Lost));
         }
         peering.start_handshake(cx, ConnId(2), PeerId(2), NONCES, Source(3));
         let Some(LinkFrame::Handshake(handshake)) = wire::parse(&end.written()[0]) else {
@@ -189,7 +189,7 @@ fn a_duplicate_does_not_make_the_other_end_lack_later_messages() {
     // The reply to the join, three messages of two frames, and `done`. The first message comes again.
     assert_eq!(batch.len(), 8);
     for frame in batch.iter().chain(&batch[1..3]) {
-        lower.handle(Input::Frame(frame.clone()));
+        lower.handle(ConnEvent::Frame(frame.clone()));
     }
     assert_eq!(lower.accepted.len(), 3);
     assert_eq!(lower.written(), []);

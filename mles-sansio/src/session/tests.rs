@@ -6,8 +6,8 @@ use crate::api::Config;
 fn a_channel_is_not_left_while_a_newcomer_takes_over_the_uid() {
     let (mut cx, room) = Context::with_member(Config::default());
     let (cx, mut sessions) = (&mut cx, Sessions::default());
-    let header = || Input::Frame(Frame::text(r#"{"uid":"bob","channel":"room"}"#));
-    let lost = || Input::Closed(Ending::Lost);
+    let header = || ConnEvent::Frame(Frame::text(r#"{"uid":"bob","channel":"room"}"#));
+    let lost = || ConnEvent::Closed(Ending::Lost);
     let joiner = |conn| Joiner {
         conn,
         uid: "bob".into(),

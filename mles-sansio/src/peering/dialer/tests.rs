@@ -17,7 +17,7 @@ fn with_dialer(test: impl FnOnce(&mut Dialer, &mut Situation)) {
         has_upstream: false,
         upstream_peer: None,
         paused: false,
-        out: &mut Output::default(),
+        out: &mut Sink::default(),
     };
     let mut dialer = Dialer::default();
     dialer.set_peers(vec![A, B]);

@@ -4,7 +4,7 @@ use crate::api::{Ending, Fault, Frame, Violation};
 
 /// The variants are those of [`Event`](crate::Event), which explains them.
 #[derive(Debug)]
-pub(crate) enum Input {
+pub(crate) enum ConnEvent {
     Frame(Frame),
     Heard,
     Pong,
@@ -36,7 +36,7 @@ impl Fault {
     }
 }
 
-impl Input {
+impl ConnEvent {
     /// Whether the other end has sent something.
     pub(crate) fn is_sign_of_life(&self) -> bool {
         matches!(

@@ -9,7 +9,7 @@ use crate::api::{Action, Closing, ConnId, EntryId, Notice, Sent, Stats, Violatio
 use crate::channel::DateCorrection;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Output {
+pub(crate) struct Sink {
     pub(crate) actions: VecDeque<Action>,
     pub(crate) timers: Timers,
     pub(crate) stats: Stats,
@@ -21,7 +21,7 @@ pub(crate) struct Output {
     pub(crate) decisions: Vec<Decision>,
 }
 
-impl Output {
+impl Sink {
     pub(crate) fn emit(&mut self, action: Action) {
         self.actions.push_back(action);
     }

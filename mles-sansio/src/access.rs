@@ -13,8 +13,8 @@
 //! assert_eq!(ask("bank").unwrap_err().denial, Denial::OtherChannel);
 //! ```
 //!
-//! A node gets them with [`Node::set_rules`](crate::Node::set_rules), and reports what it does with
-//! them in [`Actions::take_decisions`](crate::Actions::take_decisions).
+//! A node gets the rules with [`Input::SetRules`](crate::Input::SetRules), and reports what it does
+//! with them as [`Output::Decision`](crate::Output::Decision).
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -220,8 +220,7 @@ pub struct Decision {
     pub conn: ConnId,
     /// Of the rule that decided, if there is one.
     pub who: Option<Name>,
-    /// `None` if it has joined. Otherwise an [`Action::Close`](crate::Action::Close) of the same event
-    /// follows, whose close frame should have this [`reason`](Denial::reason).
+    /// `None` if it has joined. Otherwise the node closes the connection in the same step.
     pub denial: Option<Denial>,
     /// Whether it was a member before.
     pub was_member: bool,

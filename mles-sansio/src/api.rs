@@ -1,4 +1,4 @@
-//! The interface between node and runtime: events, actions and their parts.
+//! The interface between node and runtime: inputs, outputs and their parts.
 
 mod action;
 mod clock;
@@ -7,9 +7,11 @@ mod display;
 mod event;
 mod frame;
 mod ids;
+mod input;
 mod key;
 pub(crate) mod limits;
 mod notice;
+mod output;
 mod record;
 mod seed;
 mod timer;
@@ -23,8 +25,10 @@ pub use event::{DialFault, Ending, Entry, Event, Fault, Nonces, Role};
 pub use frame::{Frame, Frames, Kind};
 pub(crate) use ids::BridgedChannelId;
 pub use ids::{BridgeId, ConnId, DialId, GroupId, Name, PeerId, Source};
+pub use input::Input;
 pub use key::Key;
 pub use notice::{BridgeTrouble, LagCause, Notice, Parting, Stats, Trouble};
+pub use output::{CloseReason, Output, Outputs};
 pub use record::{EntryId, Record, Sent};
 pub use seed::{NodeId, Seed};
 pub use timer::Timer;

@@ -67,7 +67,7 @@ impl Config {
     /// Whether the history admits this entry. It admits nothing with a limit of 0 (M3.4), and no
     /// entry that exceeds a byte limit by itself (M3.8).
     ///
-    /// [`Action::StoreHistory`](crate::Action) is emitted for every accepted message. A store that
+    /// [`Output::Store`](crate::Output::Store) is emitted for every accepted message. A store that
     /// is a copy of the history must skip the entries for which this returns false.
     #[must_use]
     pub fn history_admits(&self, channel: &str, entry: &Entry) -> bool {

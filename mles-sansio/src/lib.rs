@@ -154,10 +154,10 @@ mod wire;
 
 pub use api::limits::BATCH;
 pub use api::{
-    Action, Actions, BridgeId, BridgeTrouble, Closing, Config, ConnId, DialFault, DialId, Ending,
-    Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Instant, Key, Kind, LagCause, Name,
-    NodeId, Nonces, Notice, Now, Parting, PeerId, Record, Role, Seed, Sent, Source, Stats, Timer,
-    Trouble, Violation,
+    Action, Actions, BridgeId, BridgeTrouble, CloseReason, Closing, Config, ConnId, DialFault,
+    DialId, Ending, Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Input, Instant, Key,
+    Kind, LagCause, Name, NodeId, Nonces, Notice, Now, Output, Outputs, Parting, PeerId, Record,
+    Role, Seed, Sent, Source, Stats, Timer, Trouble, Violation,
 };
 pub use channel::DateCorrection;
 pub use node::Node;

@@ -4,16 +4,13 @@
 //! gets the channels and the output as a [`Context`]. Only this module sees more than one.
 
 use alloc::collections::BTreeSet;
-use alloc::sync::Arc;
 
-use crate::access::Rules;
 use crate::api::limits::BATCH;
 use crate::api::{
-    Actions, Closing, Config, ConnId, Entry, Event, Instant, LagCause, Name, NodeId, Now, Record,
+    Closing, Config, ConnId, Entry, Event, Input, Instant, LagCause, NodeId, Now, Output, Outputs,
     Role, Seed, Source, Stats, Timer, Violation,
 };
 use crate::bridge::{Bridges, Demand};
-use crate::channel::DateCorrection;
 use crate::context::{ConnEvent, Context};
 use crate::peering::Peering;
 use crate::push::Subscribers;
@@ -24,19 +21,15 @@ pub(crate) mod history;
 mod invariants;
 mod publish;
 mod push;
+mod released;
 
 /// A Mles server without its sockets.
 ///
-/// - *Input*: [`handle`](Self::handle) takes the events of connections and timeouts. Optional
-///   features have their own methods: [`restore`](Self::restore), [`set_rules`](Self::set_rules),
-///   [`publish`](Self::publish) and [`handle_push`](Self::handle_push).
-/// - *Output*: [`Actions`], to be executed in order before the next input. After each input, also
-///   read [`date_corrections`](Self::date_corrections) if you store the history, and
-///   [`push_outputs`](Self::push_outputs) if you send notifications.
-/// - *Time*: [`next_timeout`](Self::next_timeout) has the next deadline and its purpose.
-/// - *State*: [`stats`](Self::stats), [`uid`](Self::uid), [`digest`](Self::digest).
+/// Pass each [`Input`] to [`step`](Self::step), and execute the [`Output`]s in order.
+/// [`next_timeout`](Self::next_timeout) says when the node needs [`Event::Timeout`]. The other
+/// methods only read the node's state, or are older forms of `step`.
 ///
-/// The same configuration, seed and events give exactly the same actions (P8).
+/// The same configuration, seed and inputs give exactly the same outputs (P8).
 #[derive(Clone, Debug)]
 pub struct Node {
     cx: Context,
@@ -44,6 +37,8 @@ pub struct Node {
     peering: Peering,
     bridges: Bridges,
     subscribers: Subscribers,
+    /// Used only by the older forms of [`step`](Self::step).
+    sorted: released::SortedOutputs,
     /// How often the node id changed (S1.4).
     node_id_changes: u64,
     /// Events so far. It selects when a large node is checked.
@@ -61,23 +56,62 @@ impl Node {
             bridges: Bridges::new(seed, &config.bridges),
             subscribers: Subscribers::default(),
             cx: Context::new(config, seed),
+            sorted: released::SortedOutputs::default(),
             node_id_changes: 0,
             #[cfg(debug_assertions)]
             events: 0,
         }
     }
 
-    /// Handles one event and returns the resulting actions.
+    /// Handles one input, and returns the resulting outputs.
     ///
-    /// It never fails. A client's errors are not the caller's. A caller that breaks the contract
+    /// A step never fails: a client's errors are not the caller's. A caller that breaks the contract
     /// gets a [`Breach`](crate::Notice::Breach), and a panic if debug assertions are on.
     ///
-    /// The work per event is bounded: one pass over the history of a channel, and [`BATCH`] each of
+    /// The work of a step is bounded: one pass over the history of a channel, and [`BATCH`] each of
     /// timers, evictions and headers that wait (A4.5). Remaining work is due at once, as a timeout.
-    /// Only `Shutdown`, a change of the node id (S1.4) and the end of a session's rule (A6.1) visit
-    /// every connection.
-    pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
-        self.begin_event(now);
+    /// Only a shutdown, new rules, the expiry of a session's key (A6.1) and a change of the node id
+    /// (S1.4) visit every connection.
+    pub fn step(&mut self, now: Now, input: impl Into<Input>) -> Outputs<'_> {
+        self.handle_input(now, input.into());
+        Outputs(&mut self.cx.out.queue)
+    }
+
+    fn handle_input(&mut self, now: Now, input: Input) {
+        debug_assert!(
+            self.cx.out.queue.is_empty() && self.sorted.is_taken(),
+            "actions of the last event were not taken"
+        );
+        self.cx.now = now;
+        self.cx.wall_clock.observe(now);
+        self.sessions.begin_event();
+        // New rules may extend a key that has just expired.
+        if self.sessions.has_expired_grant(now.unix) && !matches!(input, Input::SetRules(_)) {
+            let effects = self.sessions.check_all(&mut self.cx); // A6.1
+            effects.into_iter().for_each(|effect| self.apply(effect));
+        }
+        match input {
+            Input::Event(event) => self.handle_event(event),
+            Input::Restore { channel, record } => self.restore_entry(now, &channel, record),
+            Input::SetRules(rules) => {
+                self.subscribers.set_rules(&mut self.cx, rules.clone());
+                let effects = self.sessions.set_rules(&mut self.cx, rules);
+                effects.into_iter().for_each(|effect| self.apply(effect));
+            }
+            Input::Identify { caller, needs } => {
+                let result = self.identify(now, &caller, needs);
+                self.cx.out.emit(Output::Identified(result));
+            }
+            Input::Publish { caller, frame } => {
+                let result = self.handle_publish(&caller, frame);
+                self.cx.out.emit(Output::Published(result));
+            }
+            Input::Push(input) => self.subscribers.handle(&mut self.cx, input),
+        }
+        self.finish_step(now);
+    }
+
+    fn handle_event(&mut self, event: Event) {
         let cx = &mut self.cx;
         match event {
             Event::Opened { conn, role, source } => self.handle_opened(conn, role, source),
@@ -93,53 +127,14 @@ impl Node {
             Event::DialFailed { peer, why } => self.peering.handle_dial_failure(cx, peer, why),
             Event::BridgeFailed { dial, why } => self.bridges.handle_dial_failure(cx, dial, why),
             Event::Timeout => self.handle_timeout(),
-            Event::Restored { channel, entry } => self.restore_entry(now, &channel, entry.into()),
+            Event::Restored { channel, entry } => {
+                self.restore_entry(self.cx.now, &channel, entry.into());
+            }
             Event::Shutdown => self.shutdown(),
         }
-        self.finish_event(now)
     }
 
-    /// Does the same as [`Event::Restored`], for an entry that was stored with its
-    /// [`Sent`](crate::Sent).
-    pub fn restore(&mut self, now: Now, channel: &Name, record: Record) -> Actions<'_> {
-        self.begin_event(now);
-        self.restore_entry(now, channel, record);
-        self.finish_event(now)
-    }
-
-    /// Admits clients by these rules from now on, in place of [`Config::key`], and closes the sessions
-    /// that they do not allow (A6.1). It visits every connection.
-    pub fn set_rules(&mut self, now: Now, rules: Arc<Rules>) -> Actions<'_> {
-        self.reset(now);
-        self.subscribers.set_rules(&mut self.cx, rules.clone());
-        let effects = self.sessions.set_rules(&mut self.cx, rules);
-        effects.into_iter().for_each(|effect| self.apply(effect));
-        self.finish_event(now)
-    }
-
-    fn begin_event(&mut self, now: Now) {
-        self.reset(now);
-        if self.sessions.has_expired_grant(now.unix) {
-            let effects = self.sessions.check_all(&mut self.cx); // A6.1
-            effects.into_iter().for_each(|effect| self.apply(effect));
-        }
-    }
-
-    /// Takes the time of a new event, and forgets the output of the last one.
-    fn reset(&mut self, now: Now) {
-        debug_assert!(
-            self.cx.out.actions.is_empty(),
-            "actions of the last event were not taken"
-        );
-        self.cx.now = now;
-        self.cx.wall_clock.observe(now);
-        self.cx.out.date_corrections.clear();
-        self.cx.out.decisions.clear();
-        self.subscribers.begin_event();
-        self.sessions.begin_event();
-    }
-
-    fn finish_event(&mut self, now: Now) -> Actions<'_> {
+    fn finish_step(&mut self, now: Now) {
         while let Some(effect) = self.sessions.check_next(&mut self.cx) {
             self.apply(effect);
         }
@@ -157,15 +152,14 @@ impl Node {
         self.sessions.start_released_replays(cx);
         self.peering.write(cx);
         self.settle();
+        if !self.subscribers.outputs.is_empty() {
+            let outputs = self.subscribers.outputs.drain(..);
+            self.cx.out.queue.extend(outputs.map(Output::Push));
+        }
         #[cfg(debug_assertions)]
         {
             self.events += 1;
             self.check();
-        }
-        Actions {
-            queue: &mut self.cx.out.actions,
-            sent: self.cx.out.stored_sent.take(),
-            decisions: &mut self.cx.out.decisions,
         }
     }
 
@@ -229,13 +223,6 @@ impl Node {
             hops: self.path().len() as u64,
             ..self.cx.out.stats
         }
-    }
-
-    /// Corrections of dates by the last event, mostly none. A store of the history has to make them,
-    /// too (S2.5).
-    #[must_use]
-    pub fn date_corrections(&self) -> &[DateCorrection] {
-        &self.cx.out.date_corrections
     }
 
     /// The history of a channel, messages and announcements, oldest first.

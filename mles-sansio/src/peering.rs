@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{
-    Action, Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces,
+    Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces, Output,
     Parting, PeerId, Source, Timer, Violation,
 };
 use crate::channel::accept::Accepted;
@@ -181,7 +181,7 @@ impl Peering {
                 link.writing = true;
             }
             let frames = frames.into();
-            cx.out.emit(Action::Replay { conn, frames });
+            cx.out.emit(Output::Replay { conn, frames });
         }
         for conn in later {
             let link = self.links.by_conn.get(&conn);

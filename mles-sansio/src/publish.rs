@@ -2,15 +2,20 @@
 //!
 //! ```
 //! use mles_sansio::publish::Caller;
-//! use mles_sansio::{Config, Frame, Instant, Node, Now, Seed};
+//! use mles_sansio::{Config, Frame, Input, Instant, Node, Now, Output, Seed};
 //!
 //! let mut node = Node::new(Config::default(), &Seed([7; 32]));
 //! let now = Now { mono: Instant::default(), unix: 1_766_556_000_000_000 };
-//! let (result, actions) = node.publish(now, &Caller::new("backups".into()), Frame::text("done"));
-//! actions.for_each(drop); // A runtime executes them.
+//! let (caller, frame) = (Caller::new("backups".into()), Frame::text("done"));
+//! let mut id = None;
+//! for output in node.step(now, Input::Publish { caller, frame }) {
+//!     if let Output::Published(result) = output {
+//!         id = Some(result.unwrap().id);
+//!     }
+//! }
 //!
 //! let entry = node.history("backups").next().unwrap();
-//! assert_eq!((&*entry.uid, entry.id()), ("http", result.unwrap().id));
+//! assert_eq!((&*entry.uid, Some(entry.id())), ("http", id));
 //! ```
 
 use crate::access::{Denial, Refusal, Rights, Rules};

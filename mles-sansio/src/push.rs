@@ -1,12 +1,8 @@
 //! Notifications for devices without a session (`spec/push.md`).
 //!
 //! The node decides who is notified, and when. The runtime encrypts and sends notifications, and
-//! stores subscriptions. It passes each [`Input`] to [`Node::handle_push`](crate::Node::handle_push),
-//! beginning with [`Input::Enable`], and executes [`Node::push_outputs`](crate::Node::push_outputs)
-//! after each call of the node.
-//!
-//! [`Node::enable_push`](crate::Node::enable_push) and [`Effect`] are a simpler interface, without
-//! renewal by delivery, warnings and the causes for which subscriptions end.
+//! stores subscriptions. It passes each [`Input`] to [`Node::step`](crate::Node::step), beginning with
+//! [`Input::Enable`], and executes each [`Output::Push`](crate::Output::Push).
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -76,7 +72,7 @@ pub struct Notification {
     pub is_follow_up: bool,
 }
 
-/// One thing for the runtime to do.
+/// An item of [`Node::push_effects`](crate::Node::push_effects). New programs use [`Output`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Store this subscription, in place of one with the same endpoint and channel. A notification

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use crate::access::Denial;
 use crate::api::{
-    Action, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Source,
-    Timer, Violation,
+    CloseReason, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output,
+    Source, Timer, Violation,
 };
 use crate::channel::accept::NewMessage;
 use crate::context::{ConnEvent, Context};
@@ -168,9 +168,15 @@ impl Sessions {
 
     /// Closes a connection with a close frame. What is queued is sent first only when the server
     /// restarts (X1.5).
-    pub(crate) fn close(&mut self, cx: &mut Context, conn: ConnId, why: Closing) -> Option<Effect> {
-        if self.session(conn).is_some() && why != Closing::Restarting {
-            cx.out.emit(Action::Discard { conn });
+    pub(crate) fn close(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        why: impl Into<CloseReason>,
+    ) -> Option<Effect> {
+        let why = why.into();
+        if self.session(conn).is_some() && why != Closing::Restarting.into() {
+            cx.out.emit(Output::Discard { conn });
         }
         cx.out.close(conn, why);
         self.remove(cx, conn)

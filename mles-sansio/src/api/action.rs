@@ -1,4 +1,4 @@
-//! Actions: what the node asks of the runtime.
+//! The outputs of [`Node::handle`](crate::Node::handle), a subset of [`Output`].
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -7,10 +7,11 @@ use alloc::vec::Vec;
 use crate::access::Decision;
 use crate::api::{
     BridgeId, Closing, ConnId, DialId, Entry, EntryId, Frame, Frames, GroupId, Name, Notice,
-    PeerId, Sent,
+    Output, PeerId, Sent,
 };
 
-/// One thing for the runtime to do.
+/// An output of [`Node::handle`](crate::Node::handle). New programs use [`Output`], which also covers
+/// the optional features.
 ///
 /// The runtime executes actions in order, and sends each connection its frames in that order. An
 /// action for a connection that no longer exists has no effect.
@@ -119,6 +120,47 @@ pub enum Action {
     },
     /// An occurrence to log or count.
     Notice(Notice),
+}
+
+impl TryFrom<Output> for Action {
+    /// An output that no action represents completely.
+    type Error = Output;
+
+    /// A [`Close`](Output::Close) gets the [nearest reason](crate::CloseReason::closing).
+    #[inline]
+    fn try_from(output: Output) -> Result<Self, Output> {
+        Ok(match output {
+            Output::Send { conn, frames } => Self::Send { conn, frames },
+            Output::Broadcast {
+                group,
+                except,
+                frames,
+            } => Self::Broadcast {
+                group,
+                except,
+                frames,
+            },
+            Output::Replay { conn, frames } => Self::Replay { conn, frames },
+            Output::Join { conn, group } => Self::Join { conn, group },
+            Output::Leave { conn, group } => Self::Leave { conn, group },
+            Output::Resume { conn, link } => Self::Resume { conn, link },
+            Output::Ping { conn } => Self::Ping { conn },
+            Output::Discard { conn } => Self::Discard { conn },
+            Output::Close { conn, why } => Self::Close {
+                conn,
+                why: why.closing(),
+            },
+            Output::Dial { peer } => Self::Dial { peer },
+            Output::DialBridge { bridge, dial } => Self::DialBridge { bridge, dial },
+            Output::Notice(notice) => Self::Notice(notice),
+            Output::Store { .. }
+            | Output::CorrectDates(_)
+            | Output::Decision(_)
+            | Output::Push(_)
+            | Output::Identified(_)
+            | Output::Published(_) => return Err(output),
+        })
+    }
 }
 
 /// The actions of one event, in order. It borrows the node, so the next event has to wait until

@@ -28,7 +28,7 @@ pub struct Config {
     pub probe_timeout: Duration,
     /// Time a joiner has to receive its replay (L3.7).
     pub replay_timeout: Duration,
-    /// Whether each accepted message is also emitted as [`Action::StoreHistory`](crate::Action).
+    /// Whether each accepted message is also emitted as [`Output::Store`](crate::Output::Store).
     pub store_history: bool,
     /// Settings of peering.
     pub peering: PeeringConfig,

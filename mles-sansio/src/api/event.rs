@@ -1,4 +1,4 @@
-//! Events: what the runtime reports to [`Node::handle`](crate::Node::handle).
+//! Events: what the runtime reports to [`Node::step`](crate::Node::step).
 
 use alloc::vec::Vec;
 
@@ -11,14 +11,14 @@ pub enum Role {
     Accepted,
     /// The other end dialed with a nonce, so it may be a node (O1.1).
     Peer(Nonces),
-    /// This end dialed after [`Action::Dial`](crate::Action::Dial).
+    /// This end dialed after [`Output::Dial`](crate::Output::Dial).
     Dialed {
         /// The peer that was dialed.
         peer: PeerId,
         /// Nonces of both ends.
         nonces: Nonces,
     },
-    /// This end dialed after [`Action::DialBridge`](crate::Action::DialBridge).
+    /// This end dialed after [`Output::DialBridge`](crate::Output::DialBridge).
     Bridged {
         /// The request that this answers.
         dial: DialId,
@@ -52,7 +52,7 @@ pub struct Nonces {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Ending {
     /// The other end sent a close frame. The runtime reports it *before* it replies: the node asks
-    /// for the reply with [`Action::Close`](crate::Action::Close).
+    /// for the reply with [`Output::Close`](crate::Output::Close).
     ///
     /// The close code, or 1005 if there is none, tells a node why a peer refused it.
     CloseFrame(u16),
@@ -98,7 +98,7 @@ pub enum Event {
     /// A WebSocket with the subprotocol is open.
     ///
     /// The runtime reports the connection's first message and then stops reading until
-    /// [`Action::Resume`](crate::Action::Resume).
+    /// [`Output::Resume`](crate::Output::Resume).
     Opened {
         /// A new id, never used before.
         conn: ConnId,
@@ -143,7 +143,7 @@ pub enum Event {
         /// The connection.
         conn: ConnId,
     },
-    /// After [`Action::Discard`](crate::Action::Discard), the socket accepted the rest of the last
+    /// After [`Output::Discard`](crate::Output::Discard), the socket accepted the rest of the last
     /// frame.
     Drained {
         /// The connection.
@@ -156,11 +156,8 @@ pub enum Event {
     },
     /// The deadline of [`Node::next_timeout`](crate::Node::next_timeout) has passed.
     Timeout,
-    /// An entry that an earlier run emitted with `StoreHistory`. Entries of one origin are restored
-    /// in the order of their sequence numbers.
-    ///
-    /// Best before anybody joins: members of the channel do not get the entry, but those who join
-    /// later do, and so do peers that lack it.
+    /// The same as [`Input::Restore`](crate::Input::Restore), for an entry without its
+    /// [`Sent`](crate::Sent).
     Restored {
         /// The entry's channel.
         channel: Name,
@@ -173,14 +170,14 @@ pub enum Event {
         /// The whole list. An id always stands for the same address.
         peers: Vec<PeerId>,
     },
-    /// The dial that [`Action::Dial`](crate::Action::Dial) requested failed.
+    /// The dial that [`Output::Dial`](crate::Output::Dial) requested failed.
     DialFailed {
         /// The peer that was dialed.
         peer: PeerId,
         /// Why the dial failed.
         why: DialFault,
     },
-    /// The dial that [`Action::DialBridge`](crate::Action::DialBridge) requested failed.
+    /// The dial that [`Output::DialBridge`](crate::Output::DialBridge) requested failed.
     BridgeFailed {
         /// The request that this answers.
         dial: DialId,

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::Bridges;
 use crate::api::{
-    Action, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice,
+    BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice, Output,
 };
 use crate::client::{ClientAction, ClientEvent, Goodbye};
 use crate::context::Context;
@@ -46,7 +46,7 @@ impl Bridges {
         let (bridge, dial) = (key.0, DialId(self.next_dial));
         self.next_dial += 1;
         self.dials.insert(dial, (key, conn));
-        cx.out.emit(Action::DialBridge { bridge, dial });
+        cx.out.emit(Output::DialBridge { bridge, dial });
     }
 
     /// A dial of this channel ended, so the first channel in the queue of its bridge may dial.
@@ -87,7 +87,7 @@ impl Bridges {
         let refused_silently = bridge.reported_trouble == Some(CLOSED_WITHOUT_REASON);
         let recovered = !refused_silently && bridge.reported_trouble.take().is_some();
         self.conns.insert(conn, (key, client_conn));
-        cx.out.emit(Action::Resume { conn, link: false });
+        cx.out.emit(Output::Resume { conn, link: false });
         if !refused_silently && (first || recovered) {
             cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
@@ -96,7 +96,7 @@ impl Bridges {
         // The first action sends the header. All other frames are queued after it.
         if let Some(ClientAction::Send { frame, .. }) = actions.next() {
             let frames = frame.into();
-            cx.out.emit(Action::Send { conn, frames });
+            cx.out.emit(Output::Send { conn, frames });
         }
         self.execute_client_actions(cx, key, actions);
     }

@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::channel::{BridgedChannel, Deferral};
 use super::{Bridges, Message};
 use crate::api::{
-    Action, BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Violation,
+    BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Output, Violation,
 };
 use crate::client::{Age, ClientAction, ClientEvent, ClientNotice, Delivery, End, Goodbye, digest};
 use crate::context::Context;
@@ -61,12 +61,12 @@ impl Bridges {
         if let Some((conn, _)) = bridged.conn.filter(|_| !frames.is_empty()) {
             cx.out.stats.bridge_sent += frames.len() as u64;
             let frames = frames.into();
-            cx.out.emit(Action::Replay { conn, frames });
+            cx.out.emit(Output::Replay { conn, frames });
         }
         if bridged.take_ping(cx.now)
             && let Some((conn, _)) = bridged.conn
         {
-            cx.out.emit(Action::Ping { conn });
+            cx.out.emit(Output::Ping { conn });
         }
         bridged.arm_timer(cx, key);
     }

@@ -1,7 +1,7 @@
 use alloc::vec;
 
 use super::*;
-use crate::api::{Action, Config, Timer};
+use crate::api::{Config, Output, Timer};
 use crate::channel::accept::NewMessage;
 use crate::wire::header;
 
@@ -29,7 +29,7 @@ fn a_channel_is_not_bridged_before_it_is_synced() {
 #[test]
 fn a_replay_becomes_messages_with_each_announcement_once() {
     let (mut bridges, mut cx, room) = bridge(true);
-    let [Action::DialBridge { bridge, dial }] = cx.out.take()[..] else {
+    let [Output::DialBridge { bridge, dial }] = cx.out.take()[..] else {
         panic!("no dial");
     };
     bridges.handle_opened(&mut cx, CONN, dial);
@@ -76,7 +76,7 @@ fn a_queued_channel_dials_when_an_earlier_dial_times_out() {
             bridges.handle_timer(&mut cx, (bridge, group));
         }
     }
-    assert!(matches!(cx.out.take()[..], [Action::DialBridge { .. }]));
+    assert!(matches!(cx.out.take()[..], [Output::DialBridge { .. }]));
 }
 
 /// B1.5, B1.7

@@ -2,7 +2,7 @@
 
 use super::{Channel, Dropped};
 use crate::api::limits::NUMBER_MAX;
-use crate::api::{Action, Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
+use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Output, Record, Sent};
 
 /// A message that this node is the first to accept.
 #[derive(Clone, Debug, PartialEq)]
@@ -18,8 +18,7 @@ pub(crate) struct Accepted {
     /// Number of members without a token, and with one.
     pub(crate) members: usize,
     pub(crate) members_with_token: usize,
-    pub(crate) stored: Option<Action>,
-    pub(crate) sent: Option<Sent>,
+    pub(crate) stored: Option<Output>,
     /// A copy for links, bridges, subscriptions and members with a token, if the channel has any.
     pub(crate) record: Option<Record>,
     pub(crate) dropped: Dropped,
@@ -82,9 +81,9 @@ impl Channel {
 
     /// Stores a new message in the history.
     fn accept(&mut self, record: Record, config: &Config) -> Accepted {
-        let stored = config.store_history.then(|| Action::StoreHistory {
+        let stored = config.store_history.then(|| Output::Store {
             channel: self.name.clone(),
-            entry: record.entry.clone(),
+            record: record.clone(), // E3.6
         });
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
@@ -97,7 +96,6 @@ impl Channel {
             members: self.members.len() - self.members_with_token,
             members_with_token: self.members_with_token,
             stored,
-            sent: record.sent,
             record: (is_needed || self.has_subscriptions).then(|| record.clone()),
             dropped: self.store(record, config),
             waiting_costs_too_much: self.waiting_costs_too_much(config),

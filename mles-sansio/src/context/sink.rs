@@ -1,37 +1,29 @@
 //! Everything that the runtime gets from the node.
 
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
 
 use super::timers::Timers;
-use crate::access::Decision;
-use crate::api::{Action, Closing, ConnId, EntryId, Notice, Sent, Stats, Violation};
-use crate::channel::DateCorrection;
+use crate::api::{CloseReason, Closing, ConnId, Notice, Output, Stats, Violation};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sink {
-    pub(crate) actions: VecDeque<Action>,
+    pub(crate) queue: VecDeque<Output>,
     pub(crate) timers: Timers,
     pub(crate) stats: Stats,
-    /// Corrections by the current event.
-    pub(crate) date_corrections: Vec<DateCorrection>,
-    /// The entry with a [`Sent`] that the current event stores.
-    pub(crate) stored_sent: Option<(EntryId, Sent)>,
-    /// Of the current event.
-    pub(crate) decisions: Vec<Decision>,
 }
 
 impl Sink {
-    pub(crate) fn emit(&mut self, action: Action) {
-        self.actions.push_back(action);
+    pub(crate) fn emit(&mut self, output: Output) {
+        self.queue.push_back(output);
     }
 
     pub(crate) fn notice(&mut self, notice: Notice) {
-        self.emit(Action::Notice(notice));
+        self.emit(Output::Notice(notice));
     }
 
-    pub(crate) fn close(&mut self, conn: ConnId, why: Closing) {
-        self.emit(Action::Close { conn, why });
+    pub(crate) fn close(&mut self, conn: ConnId, why: impl Into<CloseReason>) {
+        let why = why.into();
+        self.emit(Output::Close { conn, why });
     }
 
     pub(crate) fn report_violation(&mut self, conn: ConnId, violation: Violation) {

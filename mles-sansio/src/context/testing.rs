@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{Context, Sink};
-use crate::api::{Action, Config, GroupId, NodeId, Seed, Timer};
+use crate::api::{Config, GroupId, NodeId, Output, Seed, Timer};
 
 impl Context {
     /// The context of node 1, in which alice is a member of the channel `room`.
@@ -26,11 +26,11 @@ impl Context {
 }
 
 impl Sink {
-    /// The actions since the last call, without notices.
-    pub(crate) fn take(&mut self) -> Vec<Action> {
-        let actions = self.actions.drain(..);
-        actions
-            .filter(|it| !matches!(it, Action::Notice(_)))
+    /// The outputs since the last call, without notices.
+    pub(crate) fn take(&mut self) -> Vec<Output> {
+        let outputs = self.queue.drain(..);
+        outputs
+            .filter(|it| !matches!(it, Output::Notice(_)))
             .collect()
     }
 }

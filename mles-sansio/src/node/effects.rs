@@ -4,7 +4,7 @@ use alloc::collections::BTreeSet;
 
 use super::Node;
 use crate::api::limits::BATCH;
-use crate::api::{Action, BridgeId, Closing, ConnId, GroupId, NodeId, Notice};
+use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output};
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::context::ConnEvent;
 use crate::session::Joiner;
@@ -113,7 +113,7 @@ impl Node {
             };
             self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
         }
-        self.cx.out.emit(Action::Resume { conn, link: false });
+        self.cx.out.emit(Output::Resume { conn, link: false });
         self.cx.out.notice(Notice::Joined { conn, uid, channel });
     }
 
@@ -147,7 +147,7 @@ impl Node {
         {
             let author = self.sessions.author_with_token(cx, group, member, record);
             if accepted.members_with_token > usize::from(author.is_some()) {
-                cx.out.emit(Action::Broadcast {
+                cx.out.emit(Output::Broadcast {
                     group: group.with_envelopes(),
                     except: author,
                     frames: envelope::entry(record).into(),
@@ -162,16 +162,13 @@ impl Node {
             }
         }
         if accepted.members > usize::from(member.is_some()) {
-            cx.out.emit(Action::Broadcast {
+            cx.out.emit(Output::Broadcast {
                 group,
                 except: member, // M1.2
                 frames: accepted.frames,
             });
         }
         if let Some(stored) = accepted.stored {
-            if let (Action::StoreHistory { entry, .. }, Some(sent)) = (&stored, accepted.sent) {
-                cx.out.stored_sent = Some((entry.id(), sent)); // E3.6
-            }
             cx.out.emit(stored);
         }
         if let Some(record) = accepted.record {

@@ -3,17 +3,17 @@
 use super::Node;
 use super::effects::Sender;
 use crate::access::Rights;
-use crate::api::{Actions, EntryId, Frame, Name, Now};
+use crate::api::{EntryId, Frame, Name, Now};
 use crate::channel::accept::NewMessage;
 use crate::publish::{Caller, Identity, Published, Rejection};
 use crate::wire::header;
 
 impl Node {
-    /// Checks that a caller has these rights on its channel.
+    /// Answers [`Input::Identify`](crate::Input::Identify) without a step, as it changes nothing.
     ///
     /// # Errors
     ///
-    /// Why [`publish`](Self::publish) or a join would fail now.
+    /// Why a message or a join would fail now.
     pub fn identify(
         &self,
         now: Now,
@@ -30,36 +30,32 @@ impl Node {
         identity.map_err(Rejection::Denied)
     }
 
-    /// Handles the event that a caller sends one message. All members get it, and the caller does
-    /// not become one (Q3.2).
-    pub fn publish(
+    pub(super) fn handle_publish(
         &mut self,
-        now: Now,
         caller: &Caller,
         frame: Frame,
-    ) -> (Result<Published, Rejection>, Actions<'_>) {
-        self.begin_event(now);
-        let result = self.identify(now, caller, Rights::Write).map(|sender| {
-            let (uid, name) = (&sender.uid, &caller.channel);
-            let channel = self.cx.channels.by_name(name);
-            let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
-            if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
-                // Its replay would leave the message out as its own (W1.4).
-                self.sessions.end_wait(&mut self.cx, member); // Q3.2
-            } else if caller.name.is_some() && !is_announced {
-                self.accept_published(name, uid, header::announcement(uid, name)); // Q3.3
-            }
-            self.cx.out.stats.messages += 1;
-            self.cx.out.stats.message_bytes += frame.payload.len() as u64;
-            let (id, ts, is_kept) = self.accept_published(name, uid, frame);
-            Published {
-                id,
-                ts,
-                is_kept,
-                sender,
-            }
-        });
-        (result, self.finish_event(now))
+    ) -> Result<Published, Rejection> {
+        self.identify(self.cx.now, caller, Rights::Write)
+            .map(|sender| {
+                let (uid, name) = (&sender.uid, &caller.channel);
+                let channel = self.cx.channels.by_name(name);
+                let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
+                if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
+                    // Its replay would leave the message out as its own (W1.4).
+                    self.sessions.end_wait(&mut self.cx, member); // Q3.2
+                } else if caller.name.is_some() && !is_announced {
+                    self.accept_published(name, uid, header::announcement(uid, name)); // Q3.3
+                }
+                self.cx.out.stats.messages += 1;
+                self.cx.out.stats.message_bytes += frame.payload.len() as u64;
+                let (id, ts, is_kept) = self.accept_published(name, uid, frame);
+                Published {
+                    id,
+                    ts,
+                    is_kept,
+                    sender,
+                }
+            })
     }
 
     /// Returns id and time of the entry, and whether the history has it. The channel may exist only

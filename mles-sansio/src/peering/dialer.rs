@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{Action, DialFault, Instant, Notice, PeerId, PeeringConfig, Seed, Timer, Trouble};
+use crate::api::{DialFault, Instant, Notice, Output, PeerId, PeeringConfig, Seed, Timer, Trouble};
 use crate::context::Sink;
 
 /// Looks for an upstream, and for other trees to merge with.
@@ -136,7 +136,7 @@ impl Dialer {
         // If the peer was removed from the list and added again, the runtime may still be dialing
         // it.
         if !self.take_abandoned(peer) {
-            cx.out.emit(Action::Dial { peer });
+            cx.out.emit(Output::Dial { peer });
         }
     }
 
@@ -217,7 +217,7 @@ impl Dialer {
         }
         let probe = false;
         self.state = State::Dialing { peer, probe };
-        cx.out.emit(Action::Dial { peer });
+        cx.out.emit(Output::Dial { peer });
     }
 
     /// Whether a peer is still in the list (U1.5).

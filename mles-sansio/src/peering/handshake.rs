@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
 use super::{Dialed, PATH_MAX, Peering};
 use crate::api::{
-    Action, Closing, ConnId, Frame, Nonces, Notice, PeerId, Source, Timer, Trouble, Violation,
+    Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,
 };
 use crate::context::Context;
 use crate::wire::auth;
@@ -112,7 +112,7 @@ impl Peering {
             probe,
         };
         let frames = LinkFrame::Handshake(handshake).compose().into();
-        cx.out.emit(Action::Send { conn, frames });
+        cx.out.emit(Output::Send { conn, frames });
     }
 
     /// A dial succeeded: sends the handshake.
@@ -235,7 +235,7 @@ impl Peering {
         self.links.by_conn.insert(conn, link);
         cx.out.stats.links_opened += 1;
         let link = true;
-        cx.out.emit(Action::Resume { conn, link });
+        cx.out.emit(Output::Resume { conn, link });
         cx.out.notice(Notice::Linked {
             conn,
             node: handshake.uid,

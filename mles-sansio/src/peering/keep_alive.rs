@@ -1,7 +1,7 @@
 //! Keep-alive of links (spec: U1.6, R1.6).
 
 use super::Peering;
-use crate::api::{Action, Closing, ConnId, Timer, Violation};
+use crate::api::{Closing, ConnId, Output, Timer, Violation};
 use crate::context::Context;
 
 impl Peering {
@@ -20,7 +20,7 @@ impl Peering {
         link.suspected_at = Some(cx.now.mono);
         link.keep_alive_at = due;
         cx.out.timers.arm(due, Timer::KeepAlive(conn));
-        cx.out.emit(Action::Ping { conn });
+        cx.out.emit(Output::Ping { conn });
     }
 
     /// Pings a link, and closes it after a long silence (U1.6). It pings even while messages
@@ -47,7 +47,7 @@ impl Peering {
         cx.out
             .timers
             .arm(link.keep_alive_at, Timer::KeepAlive(conn));
-        cx.out.emit(Action::Ping { conn });
+        cx.out.emit(Output::Ping { conn });
     }
 }
 

@@ -54,9 +54,9 @@ impl End {
         self.peering.write(&mut self.cx);
         let mut written = Vec::new();
         for action in self.cx.out.take() {
-            if let Action::Send { frames, .. } = action {
+            if let Output::Send { frames, .. } = action {
                 written.extend(frames.iter().cloned());
-            } else if let Action::Replay { frames, .. } = action {
+            } else if let Output::Replay { frames, .. } = action {
                 written.extend_from_slice(&frames);
                 self.handle(ConnEvent::Replayed);
             }
@@ -117,7 +117,13 @@ fn only_the_lower_end_loses_its_upstream_with_the_link() {
         end.cx.out.take();
         end.handle(ConnEvent::Frame(Frame::text("not a frame of a link")));
         let why = Closing::Violation(Violation::LinkFrame);
-        assert_eq!(end.cx.out.take(), [Action::Close { conn: LINK, why }]);
+        assert_eq!(
+            end.cx.out.take(),
+            [Output::Close {
+                conn: LINK,
+                why: why.into()
+            }]
+        );
         assert_eq!(end.effects(), effects);
         assert!(end.peering.path().is_empty() && !end.peering.owns(LINK));
     }
@@ -202,6 +208,12 @@ fn a_peer_that_is_removed_during_the_handshake_gets_no_link() {
     lower.peering.set_peers(&mut lower.cx, vec![]);
     upper.write_to(&mut lower);
     let why = Closing::Unneeded;
-    assert_eq!(lower.cx.out.take(), [Action::Close { conn: LINK, why }]);
+    assert_eq!(
+        lower.cx.out.take(),
+        [Output::Close {
+            conn: LINK,
+            why: why.into()
+        }]
+    );
     assert_eq!(lower.peering.path(), []);
 }

@@ -35,12 +35,13 @@ impl From<Arc<Subscription>> for Stored {
     }
 }
 
-/// An argument of [`Node::handle_push`](crate::Node::handle_push).
+/// The content of [`Input::Push`](crate::Input::Push).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
     /// Accept subscriptions from now on. Pass this input once, before the first session and after
-    /// [`Node::set_rules`](crate::Node::set_rules).
+    /// [`Input::SetRules`](crate::Input::SetRules). Until then, the node ignores the header
+    /// field `push`.
     Enable {
         /// The hosts that the server may call.
         services: Services,
@@ -106,7 +107,7 @@ pub enum Cause {
 
 impl Output {
     /// The same for a runtime that stores no dates, and thus no dormant subscriptions.
-    pub(super) fn effect(&self) -> Option<Effect> {
+    pub(crate) fn effect(&self) -> Option<Effect> {
         Some(match self {
             Self::Subscribed(it) | Self::Resumed(it) => Effect::Subscribed(it.subscription.clone()),
             Self::Dormant(it, _) => Effect::Unsubscribed(it.subscription.clone()),

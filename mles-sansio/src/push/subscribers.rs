@@ -14,7 +14,7 @@ use core::time::Duration;
 use super::audience::{Audience, person};
 use super::services::host_of;
 use super::{
-    Cause, Effect, Input, Notification, Output, SUBSCRIPTIONS_MAX, Services, Stored, Subscription,
+    Cause, Input, Notification, Output, SUBSCRIPTIONS_MAX, Services, Stored, Subscription,
 };
 use crate::access::Rules;
 use crate::api::limits::BATCH;
@@ -51,10 +51,8 @@ pub(crate) struct Subscribers {
     due: BTreeSet<(Instant, DeviceId)>,
     /// The next check for subscriptions that have expired.
     sweep_at: Instant,
-    /// Of the current event.
+    /// The node takes these at the end of each step.
     pub(crate) outputs: Vec<Output>,
-    /// The same outputs in their simpler form.
-    pub(crate) effects: Vec<Effect>,
     /// Channels that got their first subscription or lost their last one. The node takes them.
     pub(crate) changed_channels: Vec<GroupId>,
 }
@@ -72,14 +70,7 @@ struct Device {
 }
 
 impl Subscribers {
-    /// Forgets the outputs of the last event.
-    pub(crate) fn begin_event(&mut self) {
-        self.outputs.clear();
-        self.effects.clear();
-    }
-
     fn emit(&mut self, output: Output) {
-        self.effects.extend(output.effect());
         self.outputs.push(output);
     }
 

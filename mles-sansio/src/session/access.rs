@@ -9,7 +9,7 @@ use core::time::Duration;
 use super::{Conn, Effect, Joiner, Session, Sessions};
 use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
-use crate::api::{Closing, ConnId, Instant, Key, Name, Timer, Violation};
+use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output, Timer};
 use crate::context::Context;
 use crate::wire::auth::Auth;
 
@@ -187,17 +187,14 @@ impl Sessions {
         denial: Denial,
         who: Option<Name>,
     ) -> Option<Effect> {
-        cx.out.decisions.push(Decision {
+        cx.out.emit(Output::Decision(Decision {
             conn,
             who,
             denial: Some(denial),
             was_member: self.session(conn).is_some(),
-        });
-        let violation = match denial == Denial::NoKey {
-            true => Violation::AuthMissing,
-            false => Violation::AuthMismatch,
-        };
-        self.close_for_violation(cx, conn, violation)
+        }));
+        cx.out.stats.violations += 1;
+        self.close(cx, conn, CloseReason::Denied(denial))
     }
 }
 

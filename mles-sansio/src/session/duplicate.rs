@@ -1,7 +1,7 @@
 //! Duplicate uids: a newcomer claims the uid of an incumbent session (spec: J1).
 
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
-use crate::api::{Action, ConnId, Timer, Violation};
+use crate::api::{ConnId, Output, Timer, Violation};
 use crate::context::Context;
 
 impl Sessions {
@@ -33,7 +33,7 @@ impl Sessions {
             incumbent_alive: false,
         };
         self.conns.insert(conn, Conn::AwaitIncumbent(state));
-        cx.out.emit(Action::Ping { conn: incumbent });
+        cx.out.emit(Output::Ping { conn: incumbent });
         None
     }
 

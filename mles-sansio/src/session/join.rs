@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use super::{
     Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, PeerUpgrade, Session, Sessions,
 };
-use crate::api::{Closing, ConnId, Frame, GroupId, Key, Notice, Timer};
+use crate::api::{Closing, ConnId, Frame, GroupId, Key, Notice, Output, Timer};
 use crate::context::Context;
 use crate::wire::{auth, header, push};
 
@@ -85,7 +85,7 @@ impl Sessions {
             permit: joiner.permit,
         };
         if let Some(permit) = &session.permit {
-            cx.out.decisions.push(permit.admission(conn));
+            cx.out.emit(Output::Decision(permit.admission(conn)));
         }
         if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;

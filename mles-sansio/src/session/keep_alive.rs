@@ -1,7 +1,7 @@
 //! Keep-alive pings (spec: K1).
 
 use super::{Effect, Sessions};
-use crate::api::{Action, ConnId, Timer, Violation};
+use crate::api::{ConnId, Output, Timer, Violation};
 use crate::context::Context;
 
 impl Sessions {
@@ -17,7 +17,7 @@ impl Sessions {
         if session.unanswered_pings > 0 || due <= cx.now.mono {
             session.unanswered_pings += 1;
             due = cx.now.mono + interval;
-            cx.out.emit(Action::Ping { conn });
+            cx.out.emit(Output::Ping { conn });
         }
         session.keep_alive_at = due;
         cx.out.timers.arm(due, Timer::KeepAlive(conn));

@@ -1,7 +1,7 @@
 //! Lagging sessions: members that read too slowly (spec: L2, L3).
 
 use super::{DeliveryState, Sessions};
-use crate::api::{Action, ConnId, LagCause, Notice};
+use crate::api::{ConnId, LagCause, Notice, Output};
 use crate::context::Context;
 
 impl Sessions {
@@ -16,8 +16,8 @@ impl Sessions {
         let group = session.delivery_group();
         cx.out.stats.lagging += 1;
         cx.out.stats.lagged += 1;
-        cx.out.emit(Action::Leave { conn, group });
-        cx.out.emit(Action::Discard { conn });
+        cx.out.emit(Output::Leave { conn, group });
+        cx.out.emit(Output::Discard { conn });
         cx.out.notice(Notice::Lagging { conn, cause });
     }
 }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::num::NonZeroU64;
 
 use super::{DeliveryState, Sessions};
-use crate::api::{Action, ConnId, GroupId, NodeId, Record, Seed, Sent};
+use crate::api::{ConnId, GroupId, NodeId, Output, Record, Seed, Sent};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::envelope::{self, Request};
@@ -103,7 +103,7 @@ impl Sessions {
                     .sent
                     .map_or(numbering.count, |sent| sent.number.get());
                 let frames = envelope::receipt(record, number).into();
-                cx.out.emit(Action::Send { conn, frames });
+                cx.out.emit(Output::Send { conn, frames });
             }
             DeliveryState::AwaitHistory(_) => numbering.during_wait.push(record.seq),
             DeliveryState::Lagging => {}

@@ -5,7 +5,7 @@ use core::mem::take;
 
 use super::{Conn, DeliveryState, Session, Sessions, watch};
 use crate::api::limits::REPLAY_BATCH;
-use crate::api::{Action, ConnId, Frame, GroupId, Record, Timer};
+use crate::api::{ConnId, Frame, GroupId, Output, Record, Timer};
 use crate::channel::Form;
 use crate::context::Context;
 use crate::wire::envelope;
@@ -44,7 +44,7 @@ impl Sessions {
         if let (Some(request), Some(numbering)) = (extensions.entries, &mut session.numbering) {
             since = request.since;
             let mut send = |frame: Frame| {
-                cx.out.emit(Action::Send {
+                cx.out.emit(Output::Send {
                     conn,
                     frames: frame.into(),
                 })
@@ -95,17 +95,17 @@ impl Sessions {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);
                 cx.out.timers.arm(deadline, Timer::Replay(conn)); // L3.7
-                cx.out.emit(Action::Replay { conn, frames }); // J2.1
+                cx.out.emit(Output::Replay { conn, frames }); // J2.1
                 DeliveryState::Replaying { id, deadline }
             }
             None => DeliveryState::Live,
         };
         if let Some(mark) = extensions.mark {
             let frames = mark.into();
-            cx.out.emit(Action::Send { conn, frames }); // J2.7
+            cx.out.emit(Output::Send { conn, frames }); // J2.7
         }
         let group = session.delivery_group();
-        cx.out.emit(Action::Join { conn, group }); // J2.3
+        cx.out.emit(Output::Join { conn, group }); // J2.3
     }
 
     /// Starts the replays of all members that wait for the history of these channels, within the

@@ -31,7 +31,7 @@ fn expect_dial(dialer: &mut Dialer, cx: &mut Situation, peer: PeerId) -> u128 {
     cx.now = cx.out.timers.next().unwrap().0;
     assert_eq!(cx.out.timers.due(cx.now), Some(Timer::Dial));
     dialer.dial_next_peer(cx);
-    assert_eq!(cx.out.take(), [Action::Dial { peer }]);
+    assert_eq!(cx.out.take(), [Output::Dial { peer }]);
     cx.now.since(before).as_millis()
 }
 
@@ -99,11 +99,11 @@ fn the_delay_grows_while_upstreams_do_not_last() {
 fn a_problem_is_reported_once_and_again_after_a_link() {
     with_dialer(|dialer, cx| {
         let trouble = Trouble::Refused(4004);
-        let notice = Action::Notice(Notice::PeerTrouble { peer: A, trouble });
+        let notice = Output::Notice(Notice::PeerTrouble { peer: A, trouble });
         for _ in 0..2 {
             dialer.handle_refusal(cx, A, 4004);
             dialer.handle_refusal(cx, A, 4004);
-            assert!(cx.out.actions.drain(..).eq([notice.clone()]));
+            assert!(cx.out.queue.drain(..).eq([notice.clone()]));
             dialer.dial_succeeded(cx, A);
         }
     });

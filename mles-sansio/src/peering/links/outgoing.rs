@@ -7,7 +7,7 @@ use super::Links;
 use super::channel_sync::SyncState;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Frame, GroupId, NodeId, Record, Timer};
+use crate::api::{ConnId, Frame, GroupId, NodeId, Output, Record, Timer};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::link_frame::{Label, LinkFrame};
@@ -204,7 +204,7 @@ impl Links {
     fn correct_dates(&mut self, cx: &mut Context, group: GroupId) {
         if let Some(correction) = cx.channels.correct_dates(group, cx.now) {
             self.queue_on_links(cx, group, None, |sync| sync.correct_dates(&correction));
-            cx.out.date_corrections.push(correction);
+            cx.out.emit(Output::CorrectDates(correction));
         }
     }
 }

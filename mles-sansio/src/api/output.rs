@@ -1,0 +1,214 @@
+//! Everything that [`Node::step`](crate::Node::step) asks of the runtime.
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+
+use crate::access::{Decision, Denial};
+use crate::api::{
+    BridgeId, Closing, ConnId, DialId, Frame, Frames, GroupId, Name, Notice, PeerId, Record,
+    Violation,
+};
+use crate::channel::DateCorrection;
+use crate::publish::{Identity, Published, Rejection};
+use crate::push;
+
+/// One thing for the runtime to do.
+///
+/// The runtime executes outputs in order, and sends each connection its frames in that order. An
+/// output for a connection that no longer exists has no effect.
+///
+/// Later versions add variants only for features that the runtime has enabled. To be told about a
+/// variant that your `match` ignores, enable Clippy's lint `wildcard_enum_match_arm`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Output {
+    /// Queue frames for one connection.
+    Send {
+        /// The recipient.
+        conn: ConnId,
+        /// A pair is queued whole or not at all.
+        frames: Frames,
+    },
+    /// Queue frames for every member of a group except one.
+    Broadcast {
+        /// The recipients.
+        group: GroupId,
+        /// The member that is left out: the sender (M1.2).
+        except: Option<ConnId>,
+        /// A pair is queued whole or not at all.
+        frames: Frames,
+    },
+    /// Stream these frames to a connection as fast as its socket accepts them. They bypass the
+    /// outbox and precede everything queued later. Then report
+    /// [`Event::Replayed`](crate::Event::Replayed) (J2.1, L3.6).
+    ///
+    /// The node uses it for the history of a joiner, and for every batch on links and bridges.
+    Replay {
+        /// The recipient.
+        conn: ConnId,
+        /// In order, for a joiner oldest first.
+        frames: Arc<[Frame]>,
+    },
+    /// Make a connection a member of a group: the members of a channel. It is not a member of any other.
+    Join {
+        /// The new member.
+        conn: ConnId,
+        /// Created with its first member.
+        group: GroupId,
+    },
+    /// End a membership. A group without members is deleted.
+    Leave {
+        /// The former member.
+        conn: ConnId,
+        /// The group that it leaves.
+        group: GroupId,
+    },
+    /// Read from a connection. The node asks for this once it has accepted the header; from then on
+    /// the runtime's own limit on message size applies (M4.1).
+    Resume {
+        /// The connection to read from.
+        conn: ConnId,
+        /// Whether it is a link. Headers on a link have up to [`LINK_HEADER_MAX`] bytes, even if
+        /// the runtime's limit is smaller (F1.1). The node checks the size of payloads itself.
+        ///
+        /// [`LINK_HEADER_MAX`]: crate::peering::wire::LINK_HEADER_MAX
+        link: bool,
+    },
+    /// Send a ping ahead of what is queued (K1.1, J1.2).
+    Ping {
+        /// The recipient.
+        conn: ConnId,
+    },
+    /// Drop everything queued for a connection, the replay included, except a frame that is partly
+    /// written. Report [`Event::Drained`](crate::Event::Drained) when the socket has accepted that
+    /// frame and is writable again (L2.5, L3.4).
+    Discard {
+        /// The connection whose queue is dropped.
+        conn: ConnId,
+    },
+    /// Close the connection and end its membership: send what is queued, then the close frame, wait
+    /// a limited time for the reply, and drop the transport. The node has already forgotten the
+    /// connection and needs no report.
+    Close {
+        /// The connection to close.
+        conn: ConnId,
+        /// The code and the reason for the close frame.
+        why: CloseReason,
+    },
+    /// Connect to a peer: TLS, then a WebSocket with the subprotocol and a fresh nonce, all within
+    /// the handshake timeout. Answered once, by [`Event::Opened`](crate::Event::Opened) with
+    /// [`Role::Dialed`](crate::Role::Dialed) or by [`Event::DialFailed`](crate::Event::DialFailed).
+    Dial {
+        /// The peer to dial.
+        peer: PeerId,
+    },
+    /// Connect to a server without peering: TLS, then a WebSocket with the subprotocol and without
+    /// a nonce. Answered once, by [`Event::Opened`](crate::Event::Opened) with
+    /// [`Role::Bridged`](crate::Role::Bridged) or by
+    /// [`Event::BridgeFailed`](crate::Event::BridgeFailed).
+    ///
+    /// The runtime reports the connection as lost when written bytes are not acknowledged within 10
+    /// s, and when the other end is silent and its host does not answer TCP keep-alive.
+    DialBridge {
+        /// The server to dial.
+        bridge: BridgeId,
+        /// Identifies this request.
+        dial: DialId,
+    },
+    /// Store an accepted message durably, so that [`Input::Restore`](crate::Input::Restore) can
+    /// bring it back after a restart. The node emits this only with
+    /// [`Config::store_history`](crate::Config::store_history). Skip messages that the history
+    /// [does not admit](crate::Config::history_admits).
+    Store {
+        /// The message's channel.
+        channel: Name,
+        /// The message.
+        record: Record,
+    },
+    /// Correct the dates of stored messages, because the clock was wrong when they arrived (S2.5).
+    CorrectDates(DateCorrection),
+    /// The access rules have admitted or refused a client. This is for logs and metrics: a refusal
+    /// is followed by a [`Close`](Self::Close) with the same reason.
+    Decision(Decision),
+    /// Send a notification, or update a stored subscription.
+    Push(push::Output),
+    /// The answer to [`Input::Identify`](crate::Input::Identify), in the same step.
+    Identified(Result<Identity, Rejection>),
+    /// The answer to [`Input::Publish`](crate::Input::Publish). It comes in the same step, after the
+    /// message's [`Store`](Self::Store).
+    Published(Result<Published, Rejection>),
+    /// An occurrence to log or count.
+    Notice(Notice),
+}
+
+/// Why the node closes a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum CloseReason {
+    /// A reason of the base protocol or of peering.
+    Protocol(Closing),
+    /// The access rules refuse the client.
+    Denied(Denial),
+}
+
+impl CloseReason {
+    /// The code for the close frame (X1.3).
+    #[must_use]
+    pub const fn code(self) -> u16 {
+        self.closing().code()
+    }
+
+    /// The text for the close frame, at most 123 bytes (X1.1, A4.4).
+    #[must_use]
+    pub const fn reason(self) -> &'static str {
+        match self {
+            Self::Protocol(closing) => closing.reason(),
+            Self::Denied(denial) => denial.reason(),
+        }
+    }
+
+    /// The nearest reason of the base protocol, which has the same code.
+    #[must_use]
+    pub const fn closing(self) -> Closing {
+        match self {
+            Self::Protocol(closing) => closing,
+            Self::Denied(denial) => Closing::Violation(denial.violation()),
+        }
+    }
+}
+
+impl From<Closing> for CloseReason {
+    fn from(closing: Closing) -> Self {
+        Self::Protocol(closing)
+    }
+}
+
+impl Denial {
+    /// The nearest violation of the base protocol.
+    pub(crate) const fn violation(self) -> Violation {
+        match matches!(self, Self::NoKey) {
+            true => Violation::AuthMissing,
+            false => Violation::AuthMismatch,
+        }
+    }
+}
+
+/// The outputs of one step, in order. Take all of them before the next step.
+#[derive(Debug)]
+#[must_use = "outputs that are not executed are lost to the clients"]
+pub struct Outputs<'a>(pub(crate) &'a mut VecDeque<Output>);
+
+impl Iterator for Outputs<'_> {
+    type Item = Output;
+
+    #[inline]
+    fn next(&mut self) -> Option<Output> {
+        self.0.pop_front()
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.0.len(), Some(self.0.len()))
+    }
+}
+
+impl ExactSizeIterator for Outputs<'_> {}

@@ -1,141 +1,240 @@
-//! Mles v2 as a pure, deterministic state machine: events in, actions out.
+//! The Mles v2 protocol as a state machine without I/O: inputs in, outputs out.
 //!
-//! This crate makes all decisions of the protocol: who may join, who receives what and in which
-//! order, what is stored, and which connections are closed. It performs no I/O and has no clock,
-//! threads, locks, logging or randomness of its own; the runtime that holds a [`Node`] supplies
-//! them. The rules are in the pages of `spec/`. Their ids (`J1.3`, `M3.7`) are cited where the code
-//! enforces them.
+//! Use this crate to build a Mles server on your own sockets and executor. A [`Node`] makes every
+//! decision of the protocol: who may join, who receives which messages in which order, what is
+//! stored, and which connections are closed. It has no clock, threads, locks, logging or randomness
+//! of its own. Your program, the *runtime*, supplies them. For the client's side of the protocol,
+//! see [`client`].
 //!
-//! | module | topic |
-//! |---|---|
-//! | `api` | events, actions and their parts; re-exported here |
-//! | `wire` | syntax of headers, envelopes and frames between nodes |
-//! | [`access`] | several keys, each with its rights |
-//! | `channel` | history, version vectors and the byte budget |
-//! | `context` | what the four parts below get for a call: time, settings, channels, output |
-//! | `session` | admission, joining, duplicates, replay, receipts, keep-alive and lag |
-//! | [`peering`] | links between nodes |
-//! | `bridge` | servers without peering |
-//! | [`publish`] | messages from callers without a session, such as HTTP requests |
-//! | [`push`] | notifications for devices without a session |
-//! | [`client`] | the client's side of the protocol, as a state machine of the same kind |
-//! | `node` | passes events to the parts, and the effects of each to the others |
+//! The crate is `no_std`. It needs `alloc` and pointer-sized atomics with compare-and-swap, because
+//! it shares messages through `Arc` and `Bytes`. It does not compile for a target without them,
+//! such as `thumbv6m-none-eabi`.
 //!
-//! # The run loop
+//! `examples/tokio-server` in the repository is a complete runtime in one file. Ids such as
+//! [J2.3](clauses#j23) link to clauses of the specification.
 //!
-//! A runtime turns each occurrence into an [`Event`], passes it to [`Node::handle`] with the time,
-//! and executes the returned [`Action`]s in order before the next event:
+//! # The duties of a runtime
+//!
+//! Pass each [`Input`] to [`Node::step`] with the current time. Execute all [`Output`]s in order
+//! before the next step. This `match` handles every output of a node without optional features:
 //!
 //! ```
-//! use mles_sansio::{
-//!     Action, Config, ConnId, Event, Frame, Instant, Node, Now, Role, Seed, Source,
-//! };
+//! use std::collections::{BTreeSet, HashMap};
+//! use mles_sansio::{Config, ConnId, Event, Frame, GroupId, Instant, Node, Now, Output};
+//! use mles_sansio::{Role, Seed, Source};
 //!
-//! // 256 random bits, drawn once. A fixed seed repeats a run.
-//! let mut node = Node::new(Config::default(), &Seed([7; 32]));
-//! let now = Now { mono: Instant::from_micros(0), unix: 1_700_000_000_000_000 };
+//! struct Runtime {
+//!     node: Node,
+//!     sockets: HashMap<ConnId, Socket>,
+//!     members: BTreeSet<(GroupId, ConnId)>,
+//! }
 //!
-//! let (alice, bob) = (ConnId(1), ConnId(2));
-//! let header = |uid: &str| Frame::text(format!(r#"{{"uid":"{uid}","channel":"example"}}"#));
-//! let mut delivered = Vec::new();
-//! for event in [
-//!     Event::Opened { conn: alice, role: Role::Accepted, source: Source(1) },
-//!     Event::Frame { conn: alice, frame: header("alice") },
-//!     Event::Frame { conn: alice, frame: Frame::text("Hello Bob!") },
-//!     Event::Opened { conn: bob, role: Role::Accepted, source: Source(2) },
-//!     Event::Frame { conn: bob, frame: header("bob") },
-//!     Event::Frame { conn: bob, frame: Frame::text("Hello Alice!") },
-//! ] {
-//!     for action in node.handle(now, event) {
-//!         match action {
-//!             // The joiner gets the history …
-//!             Action::Replay { conn, frames } => {
-//!                 delivered.extend(frames.iter().map(|frame| (conn, frame.payload.clone())));
+//! impl Runtime {
+//!     fn step(&mut self, now: Now, event: Event) {
+//!         for output in self.node.step(now, event) {
+//!             // An output for a connection that has ended has no effect.
+//!             let mut with = |conn, action: &dyn Fn(&mut Socket)| {
+//!                 self.sockets.get_mut(&conn).map(action);
+//!             };
+//!             match output {
+//!                 // Add to the bounded outbox. If it is full, report Event::Overrun.
+//!                 Output::Send { conn, frames } => with(conn, &|socket| socket.queue(&frames)),
+//!                 // Do the same for the members of a group.
+//!                 Output::Broadcast { group, except, frames } => {
+//!                     let members = (group, ConnId(0))..=(group, ConnId(u64::MAX));
+//!                     for &(_, conn) in self.members.range(members) {
+//!                         if Some(conn) != except {
+//!                             with(conn, &|socket| socket.queue(&frames));
+//!                         }
+//!                     }
+//!                 }
+//!                 // Send the history, whatever its size. Then report Event::Replayed.
+//!                 Output::Replay { conn, frames } => with(conn, &|socket| socket.replay(&frames)),
+//!                 Output::Join { conn, group } => _ = self.members.insert((group, conn)),
+//!                 Output::Leave { conn, group } => _ = self.members.remove(&(group, conn)),
+//!                 // The node has accepted the header, so continue to read.
+//!                 Output::Resume { conn, .. } => with(conn, &Socket::resume),
+//!                 // Send a ping ahead of the queued frames.
+//!                 Output::Ping { conn } => with(conn, &Socket::ping),
+//!                 // Drop the queued frames. Report Event::Drained when the socket is writable.
+//!                 Output::Discard { conn } => with(conn, &Socket::discard),
+//!                 // Send the queued frames and the close frame, then drop the connection.
+//!                 Output::Close { conn, why } => {
+//!                     self.members.retain(|&(_, member)| member != conn);
+//!                     with(conn, &|socket| socket.close(why.code(), why.reason()));
+//!                 }
+//!                 Output::Notice(notice) => eprintln!("{notice}"),
+//!                 // The other outputs occur only if you enable an optional feature.
+//!                 _ => unreachable!("an output of a feature that is not enabled"),
 //!             }
-//!             // … and all members except the sender get a message.
-//!             Action::Broadcast { frames, except, .. } => {
-//!                 let to = if except == Some(alice) { bob } else { alice };
-//!                 delivered.extend(frames.iter().map(|frame| (to, frame.payload.clone())));
-//!             }
-//!             _ => {} // A real runtime also executes Join, Resume and so on.
 //!         }
 //!     }
 //! }
-//! let delivered: Vec<(ConnId, &[u8])> = delivered.iter().map(|(c, p)| (*c, &p[..])).collect();
-//! assert_eq!(delivered, [
-//!     (bob, &br#"{"uid":"alice","channel":"example"}"#[..]),
-//!     (bob, b"Hello Bob!"),
-//!     (alice, br#"{"uid":"bob","channel":"example"}"#),
-//!     (alice, b"Hello Alice!"),
-//! ]);
+//! # /// Records what a real socket would send.
+//! # #[derive(Default)]
+//! # struct Socket { sent: Vec<Frame>, close_code: Option<u16> }
+//! # impl Socket {
+//! #     fn queue(&mut self, frames: &mles_sansio::Frames) { self.sent.extend(frames.iter().cloned()) }
+//! #     fn replay(&mut self, frames: &[Frame]) { self.sent.extend_from_slice(frames) }
+//! #     fn resume(&mut self) {}
+//! #     fn ping(&mut self) {}
+//! #     fn discard(&mut self) {}
+//! #     fn close(&mut self, code: u16, _reason: &str) { self.close_code = Some(code) }
+//! # }
+//!
+//! // A real runtime draws the seed from a secure random source, and reads real clocks.
+//! let node = Node::new(Config::default(), &Seed([7; 32]));
+//! let now = Now { mono: Instant::from_micros(0), unix: 1_700_000_000_000_000 };
+//! let mut runtime = Runtime { node, sockets: HashMap::new(), members: BTreeSet::new() };
+//!
+//! let (alice, bob) = (ConnId(1), ConnId(2));
+//! let header = |uid: &str| Frame::text(format!(r#"{{"uid":"{uid}","channel":"example"}}"#));
+//! for (conn, uid, text) in [(alice, "alice", "Hello Bob!"), (bob, "bob", "Hello Alice!")] {
+//!     runtime.sockets.insert(conn, Socket::default());
+//!     runtime.step(now, Event::Opened { conn, role: Role::Accepted, source: Source::default() });
+//!     runtime.step(now, Event::Frame { conn, frame: header(uid) });
+//!     runtime.step(now, Event::Frame { conn, frame: Frame::text(text) });
+//! }
+//! runtime.step(now, Event::Shutdown);
+//!
+//! // Bob received Alice's announcement and message from the history. Alice received Bob's live.
+//! assert_eq!(runtime.sockets[&bob].sent, [header("alice"), Frame::text("Hello Bob!")]);
+//! assert_eq!(runtime.sockets[&alice].sent, [header("bob"), Frame::text("Hello Alice!")]);
+//! assert_eq!(runtime.sockets[&alice].close_code, Some(1012));
 //! ```
 //!
-//! # Duties of a runtime
+//! `Socket` stands for your own connection type. The following sections describe what it has to do.
 //!
-//! - **Ids.** Each connection gets a new [`ConnId`], which is never reused.
-//! - **Opening.** Report [`Event::Opened`] when the WebSocket is open and the subprotocol agreed
-//!   on. TLS, HTTP and RFC 6455 are up to the runtime; report WebSocket errors as
-//!   [`Event::Faulted`].
-//! - **First message.** Read a new connection until its first message is complete, which may have
-//!   up to [`HEADER_MAX`] bytes. Report it and stop reading until [`Action::Resume`]. Then report
-//!   every message as it arrives.
-//! - **Groups.** The node maintains groups of connections with [`Action::Join`] and
-//!   [`Action::Leave`], and emits one [`Action::Broadcast`] per message and group, however many members
-//!   there are. A channel has three groups: members that get envelopes (E1.3), those that may not read
-//!   (A5.2), and the others. A connection is in one group at most.
-//! - **Order.** Send each connection its frames in the order of the actions. The actions of a join
-//!   are replay, membership and announcement, in this order, so that no message is lost or repeated
-//!   between history and live messages (J2).
-//! - **Outboxes.** Limit the bytes that wait for a connection. When its outbox is full, report
-//!   [`Event::Overrun`] and queue nothing more; the node decides what follows (L2). A slow reader
-//!   thus never delays the others.
-//! - **Closing.** Report a close frame of the other end *before* replying to it. The reply is the
-//!   node's [`Action::Close`]. After a `Close` the node has forgotten the connection; later events
-//!   for it are counted as stale and have no effect.
-//! - **Peers.** A node with a list of peers ([`Event::Peers`]) requests connections with
-//!   [`Action::Dial`]. Answer each request once. Report what arrives on connections between nodes,
-//!   dialed or accepted ([`Role::Peer`]), in the same way as for clients. See [`peering`].
-//! - **Stored history.** What [`Action::StoreHistory`] has stored may have dates of a wrong clock.
-//!   After each event, make [`Node::date_corrections`] in the store, too. A store that also keeps
-//!   [`Sent`] ([`Actions::with_sent`], [`Node::restore`]) spares clients duplicates after a crash.
-//! - **Extensions.** Answer an upgrade with `Mles-Live: 1` and `Mles-Entries: 1`: the node has both
-//!   (J2.8, E1.2).
+//! ## Open a connection
 //!
-//! # Time
+//! TLS, HTTP and WebSocket framing (RFC 6455) are the runtime's job. Select the subprotocol
+//! `mles-websocket` ([T2.3](clauses#t23)). Add `Mles-Live: 1` and `Mles-Entries: 1` to the
+//! response, because every node supports both extensions ([J2.8](clauses#j28),
+//! [E1.2](clauses#e12)). Then report [`Event::Opened`] with a new [`ConnId`]. Never reuse an id.
 //!
-//! Each event carries [`Now`]: a monotonic clock for all deadlines, and the wall clock for time
-//! stamps and the expiry of history. The wall clock may jump. [`Node::next_timeout`] has the time
-//! and purpose of the next [`Event::Timeout`]; a late one does no harm. Traffic does not re-arm
-//! timers: a timer that fires checks what happened meanwhile, and is armed again.
+//! ## Read
+//!
+//! The first message is the header, which may have up to [`HEADER_MAX`] bytes. Report it as
+//! [`Event::Frame`], and then stop reading until [`Output::Resume`] ([H2.3](clauses#h23)). After
+//! that, report every message as it arrives, up to your own size limit ([M4.1](clauses#m41)).
+//!
+//! | what happens | what you report |
+//! |---|---|
+//! | a pong arrives | [`Event::Pong`] |
+//! | a ping or a part of a message arrives | [`Event::Heard`] |
+//! | the client violates RFC 6455 or a size limit | [`Event::Faulted`] |
+//! | a close frame arrives, or the connection is lost | [`Event::Closed`] |
+//!
+//! Answer pings yourself, but only after you have reported the messages before them
+//! ([M2.4](clauses#m24)).
+//!
+//! ## Write
+//!
+//! Send each connection its frames in the order of the outputs. The outputs of a join are the
+//! replay, the membership and the announcement, in this order. No message is then lost or repeated
+//! between the history and the live messages ([J2.3](clauses#j23)).
+//!
+//! Limit the bytes that wait for each connection ([L3.1](clauses#l31), [L3.2](clauses#l32)). If an
+//! outbox is full, report [`Event::Overrun`] and queue nothing more for that connection. The node
+//! decides what follows ([L2.4](clauses#l24), [L2.5](clauses#l25)), so a slow reader never delays
+//! the others. A replay does not count towards the limit ([L3.6](clauses#l36)).
+//!
+//! The node emits one [`Output::Broadcast`] for each message and group, however many members the
+//! group has. A channel has three groups: members that receive envelopes ([E1.3](clauses#e13)),
+//! members that may not read ([A5.2](clauses#a52)), and all others. A connection is in one group at
+//! most.
+//!
+//! ## Close
+//!
+//! Report a client's close frame *before* you reply to it ([L1.1](clauses#l11)). The reply is the
+//! node's [`Output::Close`], so turn off the automatic reply of your WebSocket library. Take the
+//! code and the reason from the [`CloseReason`]. Drop the connection after at most 5 seconds
+//! ([X1.7](clauses#x17)).
+//!
+//! After a `Close`, the node has forgotten the connection. It counts later events for that
+//! connection as stale, and ignores them. To stop the server, report [`Event::Shutdown`] and let
+//! the connections finish closing.
+//!
+//! ## Keep time
+//!
+//! Each step takes a [`Now`] with two clocks. The monotonic clock determines all deadlines. The
+//! wall clock determines time stamps and expiry, and may jump.
+//!
+//! After each step, [`Node::next_timeout`] says when to report [`Event::Timeout`]. A late timeout
+//! does no harm. Traffic does not move a timer: when the timer fires, the node checks what has
+//! happened meanwhile and sets it again.
+//!
+//! # Optional features
+//!
+//! Each feature adds inputs, and arms to your `match`.
+//!
+//! | feature | how to enable it | outputs to handle |
+//! |---|---|---|
+//! | one shared key | [`Config::key`] | none |
+//! | [keys with permissions](access) | [`Input::SetRules`] | [`Output::Decision`] |
+//! | stored history | [`Config::store_history`] | [`Output::Store`], [`Output::CorrectDates`] |
+//! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
+//! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
+//! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
+//! | bridges to servers without peering | [`Config::bridges`] | [`Output::DialBridge`] |
+//!
+//! **Keys with permissions.** Pass the rules before the first connection, and again whenever they
+//! change. The node closes the sessions that lose access ([A6.1](clauses#a61)). If you bind keys to
+//! names, also supply [`access::Rules::with_resemblance`].
+//!
+//! **Stored history.** Write each [`Record`] to your store, and pass it back with
+//! [`Input::Restore`] after a restart. Keep the record's [`Sent`] too, which spares clients
+//! duplicates after a crash. Stored dates may come from a wrong clock, so apply each
+//! [`DateCorrection`] to the store. The node does not report evictions; [`Node::records_after`]
+//! lists the records that are still needed.
+//!
+//! **Publishing.** You serve the HTTP route. The node checks the caller's permissions, and answers
+//! in the same step.
+//!
+//! **Notifications.** The node decides whom to notify. You store the subscriptions, encrypt and
+//! send each notification, and report the push service's answer with [`Input::Push`].
+//!
+//! **Links and bridges.** Answer each dial request exactly once, with [`Event::Opened`] or with the
+//! failure. Links exchange [`Nonces`] in the upgrade ([O1.1](clauses#o11)); report an accepted
+//! connection that has a nonce as [`Role::Peer`]. Then treat these connections like those of
+//! clients.
 //!
 //! # Errors
 //!
-//! `handle` returns no `Result`. There are three kinds of errors:
+//! [`Node::step`] returns no `Result`. There are three kinds of errors:
 //!
-//! - A *client* that violates a rule gets a `Close` with a [`Violation`], which determines close
-//!   code and reason. The runtime gets a [`Notice`].
-//! - A *runtime* that breaks the contract above gets a [`Notice::Breach`], and the event has no
-//!   effect. With debug assertions, the node panics.
-//! - A broken *invariant* of the node is a bug. The node panics and names the invariant.
+//! - If a *client* violates a rule, the node closes its connection. The [`Violation`] or
+//!   [`access::Denial`] determines the code and the reason. You get a [`Notice`] to log.
+//! - If the *runtime* breaks the contract on this page, it gets a [`Notice::Breach`], and the input
+//!   has no effect. With debug assertions, the node panics.
+//! - If an *invariant* of the node is broken, that is a bug. The node panics and names the
+//!   invariant.
 //!
-//! Five types describe an end: [`Ending`] (reported by the runtime), [`Closing`] (why the node sends a
-//! close frame), [`Parting`] (which end closed a link), [`client::Goodbye`] (how a client's connection
-//! ended) and [`client::End`] (why a client stopped).
+//! Several types describe the end of a connection:
 //!
-//! # Memory
+//! | type | meaning |
+//! |---|---|
+//! | [`Ending`] | how a connection ended, as the runtime reports it |
+//! | [`CloseReason`] | why the node sends a close frame: a [`Closing`] or an [`access::Denial`] |
+//! | [`Parting`] | which end closed a link |
+//! | [`client::Goodbye`] | how a client's connection ended |
+//! | [`client::End`] | why a client stopped |
 //!
-//! The memory of a node is bounded by its [`Config`] and the number of connections: history by
-//! number and bytes (M3), evicted history that replays still pin by the same budget (L3), and a
-//! fixed cost per connection. An accepted message is stored once and shared by reference. The work
-//! per event is bounded too: see [`Node::handle`].
+//! # Memory and CPU time
+//!
+//! The [`Config`] and the number of connections bound the memory of a node. The history is limited
+//! by count and by bytes ([M3.3](clauses#m33), [M3.7](clauses#m37)). Evicted messages that a replay
+//! still needs count towards the same budget ([L3.9](clauses#l39)). Each connection has a fixed
+//! cost. An accepted message is stored once, and shared by reference.
+//!
+//! The runtime has to limit the number of connections, its outboxes and unfinished messages. The
+//! work of one step is bounded too: see [`Node::step`].
 //!
 //! # Determinism
 //!
-//! The same configuration, seed and events give exactly the same actions (P8). A run is a list of
-//! `(Now, Event)` that can be recorded, replayed and searched. [`Node`] is `Clone`, and
-//! [`Node::digest`] tells whether two nodes will behave alike.
-//!
-//! The crate is `no_std` and needs `alloc`.
+//! The same configuration, seed and inputs give exactly the same outputs ([P8](clauses#p8)). A run
+//! is a list of `(Now, Input)` that you can record, replay and search. [`Node`] is `Clone`, and
+//! [`Node::digest`] tells you whether two nodes will behave alike.
 #![no_std]
 extern crate alloc;
 
@@ -143,6 +242,9 @@ pub mod access;
 mod api;
 mod bridge;
 mod channel;
+#[cfg(doc)]
+#[doc = include_str!("../doc/clauses.md")]
+pub mod clauses {}
 pub mod client;
 mod context;
 mod node;

@@ -18,7 +18,7 @@ use crate::api::{
     BridgeId, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialId, Ending, Frame, GroupId,
     Name, Notice, Seed,
 };
-use crate::client::{ClientEvent, Goodbye};
+use crate::client::{ClientEvent, ClientInput, Goodbye};
 use crate::context::{ConnEvent, Context};
 
 mod catch_up;
@@ -118,7 +118,10 @@ impl Bridges {
         };
         match input {
             ConnEvent::Frame(frame) => {
-                bridged.client.received(cx.now);
+                bridged
+                    .client
+                    .step(cx.now, ClientInput::Heard)
+                    .for_each(drop);
                 if !core::mem::replace(&mut bridged.has_received, true) {
                     self.handle_first_message(cx, key);
                 }
@@ -133,8 +136,7 @@ impl Bridges {
             // The client then starts to send some (B1.3).
             ConnEvent::Pong => {
                 bridged.client.server_pongs();
-                let actions: Vec<_> = bridged.client.ponged(cx.now, conn).collect();
-                self.execute_client_actions(cx, key, actions);
+                self.drive_client(cx, key, ClientInput::Pong { conn });
             }
             ConnEvent::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
             ConnEvent::Overrun | ConnEvent::Drained => {}

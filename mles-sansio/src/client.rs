@@ -1,18 +1,21 @@
-//! The client's side of the protocol as a state machine: events in, actions out.
+//! The client's side of the protocol as a state machine: inputs in, outputs out.
 //!
-//! A [`Client`] is one uid on one channel. It replaces lost connections. Like the
-//! [`Node`](crate::Node) it makes all decisions and performs no I/O: the runtime dials, reads, writes
-//! and keeps time. The same configuration, seed and events give the same actions.
+//! A [`Client`] is one uid on one channel, and reconnects when it loses its connection. Like the
+//! [`Node`](crate::Node), it makes all decisions and performs no I/O: your runtime dials, reads,
+//! writes and keeps time. The same configuration, seed and inputs give the same outputs.
 //!
 //! # The run loop
 //!
+//! Pass each [`ClientInput`] to [`Client::step`], and execute the [`ClientOutput`]s in order.
+//! Then wait for the socket, the user or [`Client::next_timeout`].
+//!
 //! ```
-//! use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent};
+//! use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientOutput};
 //! use mles_sansio::{ConnId, Frame, Instant, Now, Seed};
 //!
 //! let mut client = Client::new(ClientConfig::new("alice", "example"), &Seed([7; 32])).unwrap();
 //! let now = Now { mono: Instant::from_micros(0), unix: 1_700_000_000_000_000 };
-//! assert_eq!(client.next_timeout(), Some(now.mono)); // it starts with a timeout
+//! assert_eq!(client.next_timeout(), Some(now.mono)); // The first timeout starts the dial.
 //!
 //! let conn = ConnId(0);
 //! let (mut written, mut read) = (Vec::new(), Vec::new());
@@ -23,12 +26,19 @@
 //!     ClientEvent::Written { conn },
 //!     ClientEvent::Frame { conn, frame: Frame::text("Hello Alice!") },
 //! ] {
-//!     for action in client.handle(now, event) {
-//!         match action {
-//!             ClientAction::Dial { conn: dialed } => assert_eq!(dialed, conn), // TCP, TLS, upgrade
-//!             ClientAction::Send { frame, .. } => written.push(frame),         // to the socket
-//!             ClientAction::Deliver(delivery) => read.push(delivery.frame),    // to the user
-//!             _ => {} // Close, Drop: the connection. Room, Refused, Notice: the user.
+//!     for output in client.step(now, event) {
+//!         match output {
+//!             // For the socket:
+//!             ClientOutput::Dial { .. } => {} // Connect, then report `Opened` or `Failed`.
+//!             ClientOutput::Send { frame, .. } => written.push(frame), // Then report `Written`.
+//!             ClientOutput::Close { .. } => {} // Send a close frame, then report `Closed`.
+//!             ClientOutput::Drop { .. } => {}  // Drop the socket.
+//!             // For the user:
+//!             ClientOutput::Deliver { delivery, .. } => read.push(delivery.frame),
+//!             ClientOutput::Refused { why, .. } => println!("not sent: {why:?}"),
+//!             ClientOutput::Room => {} // The queue accepts messages again.
+//!             ClientOutput::Notice(notice) => println!("{notice:?}"),
+//!             _ => {} // Only for options that you have enabled.
 //!         }
 //!     }
 //! }
@@ -36,6 +46,20 @@
 //! assert_eq!(written, [header, Frame::text("Hello Bob!")]);
 //! assert_eq!(read, [Frame::text("Hello Alice!")]);
 //! ```
+//!
+//! # Optional features
+//!
+//! | feature | input | output |
+//! |---|---|---|
+//! | exact end of the history | [`ClientInput::Opened`] with [`ServerFeatures::marks_live`] | |
+//! | sender, time and id of messages | the same with [`ServerFeatures::has_entries`] | `envelope` of [`ClientOutput::Deliver`] |
+//! | detect dead connections | [`ClientOptions::keep_alive`] | [`ClientOutput::Ping`] |
+//! | skip oversized messages | [`ClientOptions::skip_too_big`] | [`ClientOutput::Skipped`] |
+//! | choose a free name | [`ClientOptions::rename_if_taken`] | |
+//! | survive a server crash | [`ClientOptions::resend_after_crash`] | |
+//! | respect `Retry-After` | [`ClientInput::Failed`] | |
+//!
+//! Options are an input, too: pass them with [`ClientInput::SetOptions`].
 //!
 //! # Guarantees
 //!
@@ -48,10 +72,8 @@
 //!
 //! # Servers with entries
 //!
-//! If the runtime reports such a server ([`Client::server_has_entries`]), the client follows
-//! `spec/entries.md`. Receipts confirm its messages, a replay has only what is new, and ids reveal
-//! duplicates. [`ClientActions::with_envelopes`] has the sender, time and id of each delivery. The
-//! modules `entries` and `receipts` are all that this takes.
+//! If the runtime reports [`ServerFeatures::has_entries`], the client follows `spec/entries.md`.
+//! Receipts confirm its messages, a replay contains only what is new, and ids reveal duplicates.
 //!
 //! Neither a pong nor the reply to a close frame confirms a message there. After
 //! [`ClientEvent::Finish`], the client waits up to 2 s for its receipts. If some are missing, it
@@ -76,10 +98,10 @@
 //! case from a server that lost its history. Frames are then delivered when the mark arrives, or
 //! when more than 1 MiB is held.
 //!
-//! **The end of a replay** is exact if the server marks it ([`Client::server_marks`]). Otherwise
-//! the replay ends after a silence of [`ClientConfig::quiet`], unless known frames are still
-//! missing; without any frame, [`ClientConfig::first_frame`] after the join, which exceeds the time
-//! in which a server pings an old session; and after [`ClientConfig::replay_most`] at the latest.
+//! **The end of a replay** is exact if the server marks it ([`ServerFeatures::marks_live`]).
+//! Otherwise the replay ends after a silence of [`ClientConfig::quiet`], unless known frames are
+//! still missing; without any frame, [`ClientConfig::first_frame`] after the join, which exceeds the
+//! time in which a server pings an old session; and after [`ClientConfig::replay_most`] at the latest.
 //! Only unconfirmed messages of earlier connections, and messages after them, wait for the end.
 //!
 //! **Own messages** stay in the queue until they are confirmed by a close reply, by a replay, or by
@@ -91,7 +113,7 @@
 //! evicted them meanwhile, others get them twice: messages are repeated rather than lost.
 //!
 //! **Pings** are sent to servers that mark the end of a replay, if the runtime supports it
-//! ([`Client::watch_connections`]). Some other servers distribute and store them, in violation of
+//! ([`ClientOptions::keep_alive`]). Some other servers distribute and store them, in violation of
 //! M2.1.
 //!
 //! # Reconnecting
@@ -110,7 +132,6 @@
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::hash::Hasher;
 use core::time::Duration;
 
@@ -118,36 +139,38 @@ use siphasher::sip::SipHasher24;
 
 use crate::access::Rights;
 use crate::api::{ConnId, Frame, Instant, Kind, Name, Now, Seed, Violation};
-use crate::wire::envelope::Envelope;
 use crate::wire::header;
 
 mod api;
 mod close_codes;
 mod entries;
+mod input;
 mod liveness;
 mod matching;
+mod output;
 mod queue;
 mod receipts;
 mod reconnect;
+mod released;
 mod sending;
 mod session;
 
-pub use api::{
-    Age, ClientAction, ClientActions, ClientConfig, ClientEvent, ClientNotice, Delivery, End,
-    Goodbye, Refusal,
-};
+pub use api::{Age, ClientConfig, ClientEvent, ClientNotice, Delivery, End, Goodbye, Refusal};
+pub use input::{ClientInput, ClientOptions, ServerFeatures};
+pub use output::{ClientOutput, ClientOutputs};
 pub(crate) use queue::cost;
+pub use released::{ClientAction, ClientActions};
 
 use entries::Entries;
 use matching::recent_frames::Seen;
 use queue::Queue;
-use reconnect::RETRY_AFTER_MOST;
 use session::Session;
 
 /// One uid on one channel, without its sockets. See the [module documentation](self).
 #[derive(Clone, Debug)]
 pub struct Client {
     config: ClientConfig,
+    options: ClientOptions,
     seed: Seed,
     digest_key: [u8; 16],
     header: Frame,
@@ -159,18 +182,15 @@ pub struct Client {
     /// Whether a server has sent a frame that violates E1 or E3. The client then does without entries.
     has_bad_envelopes: bool,
     entries: Entries,
-    resends_after_crash: bool,
     rights: Rights,
-    /// The original uid and the number of its variants tried, if the client may change its uid.
-    base_uid: Option<(Name, u32)>,
+    /// The original uid and the number of its variants tried.
+    base_uid: (Name, u32),
     state: State,
     next_conn: u64,
     /// Failed attempts since the last connection that lasted.
     failed_attempts: u32,
     /// Number of random delays so far.
     jitter_draws: u64,
-    /// Whether the runtime reports signs of life and sends pings.
-    liveness_reported: bool,
     /// Additional delay that the server asked for.
     retry_after: Duration,
     /// Whether a connection was ever open.
@@ -194,11 +214,9 @@ pub struct Client {
     unanswered_closes: u32,
     /// Messages of at least this length are skipped.
     rejected_length: usize,
-    /// Whether to skip messages that are too big, instead of ending.
-    skips_too_big: bool,
-    /// Numbers of skipped messages that the user has not taken yet.
-    skipped: Vec<u64>,
-    actions: VecDeque<(ClientAction, Option<Envelope>)>,
+    outputs: VecDeque<ClientOutput>,
+    /// Used only by the older forms of [`step`](Self::step).
+    sorted: released::SortedOutputs,
 }
 
 /// What the client waits for.
@@ -214,6 +232,12 @@ enum State {
     Ended,
 }
 
+impl State {
+    fn is_dialing(&self, conn: ConnId) -> bool {
+        matches!(self, Self::Dialing { conn: dialed, .. } if *dialed == conn)
+    }
+}
+
 impl Client {
     /// A client that is about to dial. The seed determines delays and digests.
     ///
@@ -226,7 +250,9 @@ impl Client {
         header::parse(&header)?;
         let mark = alloc::format!("{:016x}", seed.block("client mark", 0));
         Ok(Self {
+            base_uid: (config.uid.clone(), 1),
             config,
+            options: ClientOptions::default(),
             seed: *seed,
             digest_key: seed.bytes("client digest", 0),
             header,
@@ -235,16 +261,13 @@ impl Client {
             server_has_entries: false,
             has_bad_envelopes: false,
             entries: Entries::new(seed, 0, true),
-            resends_after_crash: false,
             rights: Rights::ReadWrite,
-            base_uid: None,
             state: State::AwaitRetry {
                 at: Instant::default(),
             },
             next_conn: 0,
             failed_attempts: 0,
             jitter_draws: 0,
-            liveness_reported: false,
             retry_after: Duration::ZERO,
             was_connected: false,
             has_joined: false,
@@ -258,55 +281,54 @@ impl Client {
             finishing: false,
             unanswered_closes: 0,
             rejected_length: usize::MAX,
-            skips_too_big: false,
-            skipped: Vec::new(),
-            actions: VecDeque::new(),
+            outputs: VecDeque::new(),
+            sorted: released::SortedOutputs::default(),
         })
     }
 
-    /// Reports whether the server marks the end of a replay, that is whether its response to the
-    /// upgrade had the header `Mles-Live: 1` (J2.8). Call this before each [`ClientEvent::Opened`].
-    ///
-    /// With a mark, [`Age`] is exact. Without one, the first pause of a few round trips ends the
-    /// history on the first connection: an old message may then count as live, but hardly a live
-    /// one as old. Without this call, the client waits for [`ClientConfig::quiet`], and live
-    /// messages count as history until then.
-    pub fn server_marks(&mut self, marks: bool) {
-        self.server_marks_replay_end = Some(marks);
+    /// Handles one input, and returns the resulting outputs. Inputs that name a former connection
+    /// have no effect.
+    pub fn step(&mut self, now: Now, input: impl Into<ClientInput>) -> ClientOutputs<'_> {
+        self.handle_input(now.mono, input.into());
+        if let Some(conn) = self.start_ping(now.mono) {
+            self.emit(ClientOutput::Ping { conn });
+        }
+        ClientOutputs(&mut self.outputs)
     }
 
-    /// Makes the client join as `uid-2`, `uid-3` and so on while its uid is in use (4002), instead
-    /// of ending. [`config`](Self::config) has the current uid.
-    pub fn rename_if_taken(&mut self) {
-        self.base_uid = Some((self.config.uid.clone(), 1));
-    }
-
-    /// Makes the client skip messages that are too big for the server (1009), instead of ending.
-    pub fn leave_out_too_big(&mut self) {
-        self.skips_too_big = true;
-    }
-
-    /// The messages skipped since the last call, by their number in sending order from 0. Call this
-    /// after each event.
-    #[must_use]
-    pub fn take_left_out(&mut self) -> Vec<u64> {
-        core::mem::take(&mut self.skipped)
-    }
-
-    /// Reports how long the server asked to wait before a retry (`Retry-After` of HTTP). Call this
-    /// before [`ClientEvent::Failed`]. The client waits five minutes at most.
-    pub fn retry_after(&mut self, delay: Duration) {
-        self.retry_after = delay.min(RETRY_AFTER_MOST);
-    }
-
-    /// Handles one event and returns the resulting actions. Events of former connections have no
-    /// effect.
-    pub fn handle(&mut self, now: Now, event: ClientEvent) -> ClientActions<'_> {
+    fn handle_input(&mut self, now: Instant, input: ClientInput) {
         debug_assert!(
-            self.actions.is_empty(),
-            "actions of the last event were not taken"
+            self.outputs.is_empty(),
+            "outputs of the last step were not taken"
         );
-        let now = now.mono;
+        match input {
+            ClientInput::Event(event) => self.handle_event(now, event),
+            ClientInput::SetOptions(options) => self.options = options,
+            ClientInput::Opened { conn, features } => {
+                if self.state.is_dialing(conn) {
+                    self.server_marks_replay_end = Some(features.marks_live);
+                    self.server_has_entries = features.has_entries;
+                }
+                self.handle_event(now, ClientEvent::Opened { conn });
+            }
+            ClientInput::Failed {
+                conn,
+                lasting,
+                retry_after,
+            } => {
+                if self.state.is_dialing(conn) {
+                    self.retry_after = retry_after;
+                }
+                self.handle_event(now, ClientEvent::Failed { conn, lasting });
+            }
+            ClientInput::Heard => self.handle_heard(now),
+            ClientInput::ReadingPaused => self.handle_reading_paused(now),
+            ClientInput::Pinged => self.handle_server_ping(now),
+            ClientInput::Pong { conn } => self.handle_pong(now, conn),
+        }
+    }
+
+    fn handle_event(&mut self, now: Instant, event: ClientEvent) {
         match event {
             ClientEvent::Opened { conn } => self.handle_opened(now, conn),
             ClientEvent::Failed { conn, lasting } => self.handle_dial_failure(now, conn, lasting),
@@ -322,7 +344,6 @@ impl Client {
             ClientEvent::Timeout => self.handle_timeout(now),
         }
         self.update_output(now);
-        ClientActions(&mut self.actions)
     }
 
     /// When the next [`ClientEvent::Timeout`] is due; it may be in the past.
@@ -391,12 +412,18 @@ impl Client {
         &self.config
     }
 
-    fn emit(&mut self, action: ClientAction) {
-        self.actions.push_back((action, None));
+    /// The current options.
+    #[must_use]
+    pub fn options(&self) -> ClientOptions {
+        self.options
+    }
+
+    fn emit(&mut self, output: ClientOutput) {
+        self.outputs.push_back(output);
     }
 
     fn notice(&mut self, notice: ClientNotice) {
-        self.emit(ClientAction::Notice(notice));
+        self.emit(ClientOutput::Notice(notice));
     }
 
     fn queue_message(&mut self, frame: Frame) {
@@ -404,7 +431,7 @@ impl Client {
             Ok(()) => self.queue.push(frame),
             Err(why) => {
                 self.sender_waits |= why == Refusal::Full;
-                self.emit(ClientAction::Refused { frame, why });
+                self.emit(ClientOutput::Refused { frame, why });
             }
         }
     }
@@ -414,7 +441,7 @@ impl Client {
             State::AwaitRetry { at } if *at <= now => self.dial(now),
             State::Dialing { conn, deadline } if *deadline <= now => {
                 let conn = *conn;
-                self.emit(ClientAction::Drop { conn });
+                self.emit(ClientOutput::Drop { conn });
                 self.handle_dial_failure(now, conn, false);
             }
             State::Open(_) => self.handle_session_timeout(now),
@@ -444,7 +471,7 @@ impl Client {
             && self.queue.bytes() <= self.config.queue_bytes / 2
         {
             self.sender_waits = false;
-            self.emit(ClientAction::Room);
+            self.emit(ClientOutput::Room);
         }
         match &self.state {
             State::Open(_) => {
@@ -455,7 +482,7 @@ impl Client {
                 // The next replay may still prove messages that only count as accepted.
                 if self.queue.len() == 0 && self.proved_until == self.queue.first() {
                     if let State::Dialing { conn, .. } = self.state {
-                        self.emit(ClientAction::Drop { conn });
+                        self.emit(ClientOutput::Drop { conn });
                     }
                     self.end_finished();
                 }

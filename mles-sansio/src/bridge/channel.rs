@@ -4,10 +4,8 @@ use alloc::vec::Vec;
 
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
-use crate::api::{
-    BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Now, Seed, Timer, Violation,
-};
-use crate::client::{Client, ClientConfig};
+use crate::api::{BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Seed, Timer, Violation};
+use crate::client::{Client, ClientConfig, ClientOptions};
 use crate::context::Context;
 
 #[derive(Clone, Debug)]
@@ -57,7 +55,12 @@ impl BridgedChannel {
             ..ClientConfig::new(uid, channel.clone())
         };
         let mut client = Client::new(config, seed)?;
-        client.watch_connections();
+        let options = ClientOptions {
+            keep_alive: true,
+            pings_overtake: true,
+            ..ClientOptions::default()
+        };
+        client.step(cx.now, options).for_each(drop);
         Ok(Self {
             client,
             conn: None,
@@ -68,12 +71,6 @@ impl BridgedChannel {
             is_dial_queued: false,
             timer_at: None,
         })
-    }
-
-    /// Whether to send a ping. It would overtake frames that are not written yet, and its pong
-    /// would confirm them too early.
-    pub(super) fn take_ping(&mut self, now: Now) -> bool {
-        !self.client.is_writing() && self.client.take_ping(now).is_some()
     }
 
     pub(super) fn arm_timer(&mut self, cx: &mut Context, (bridge, group): BridgedChannelId) {

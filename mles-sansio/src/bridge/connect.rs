@@ -7,7 +7,7 @@ use super::Bridges;
 use crate::api::{
     BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice, Output,
 };
-use crate::client::{ClientAction, ClientEvent, Goodbye};
+use crate::client::{ClientEvent, ClientOutput, Goodbye};
 use crate::context::Context;
 
 impl Bridges {
@@ -92,13 +92,13 @@ impl Bridges {
             cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
         let opened = ClientEvent::Opened { conn: client_conn };
-        let mut actions = Vec::from_iter(bridged.client.handle(cx.now, opened)).into_iter();
-        // The first action sends the header. All other frames are queued after it.
-        if let Some(ClientAction::Send { frame, .. }) = actions.next() {
+        let mut outputs = Vec::from_iter(bridged.client.step(cx.now, opened)).into_iter();
+        // The first output sends the header. All other frames are queued after it.
+        if let Some(ClientOutput::Send { frame, .. }) = outputs.next() {
             let frames = frame.into();
             cx.out.emit(Output::Send { conn, frames });
         }
-        self.execute_client_actions(cx, key, actions);
+        self.execute_client_outputs(cx, key, outputs);
     }
 
     pub(crate) fn handle_dial_failure(&mut self, cx: &mut Context, dial: DialId, why: DialFault) {

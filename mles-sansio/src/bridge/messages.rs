@@ -8,39 +8,44 @@ use super::{Bridges, Message};
 use crate::api::{
     BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Output, Violation,
 };
-use crate::client::{Age, ClientAction, ClientEvent, ClientNotice, Delivery, End, Goodbye, digest};
+use crate::client::{
+    Age, ClientEvent, ClientInput, ClientNotice, ClientOutput, Delivery, End, Goodbye, digest,
+};
 use crate::context::Context;
 use crate::wire::header;
 
 impl Bridges {
-    /// Passes an event to the client of a bridged channel and executes its actions.
+    /// Passes an input to the client of a bridged channel and executes its outputs.
     pub(super) fn drive_client(
         &mut self,
         cx: &mut Context,
         key: BridgedChannelId,
-        event: ClientEvent,
+        input: impl Into<ClientInput>,
     ) {
         if let Some(bridged) = self.channel_mut(key) {
-            let actions: Vec<_> = bridged.client.handle(cx.now, event).collect();
-            self.execute_client_actions(cx, key, actions);
+            let outputs: Vec<_> = bridged.client.step(cx.now, input).collect();
+            self.execute_client_outputs(cx, key, outputs);
         }
     }
 
-    pub(super) fn execute_client_actions(
+    pub(super) fn execute_client_outputs(
         &mut self,
         cx: &mut Context,
         key: BridgedChannelId,
-        actions: impl IntoIterator<Item = ClientAction>,
+        outputs: impl IntoIterator<Item = ClientOutput>,
     ) {
-        let mut frames = Vec::new();
-        for action in actions {
-            match action {
-                ClientAction::Dial { conn } => self.dial(cx, key, conn),
-                ClientAction::Send { frame, .. } => frames.push(frame),
-                ClientAction::Deliver(delivery) => self.receive(cx, key, delivery),
-                ClientAction::Refused { .. } => cx.out.stats.bridge_dropped += 1,
-                ClientAction::Notice(notice) => self.handle_client_notice(cx, key, notice),
-                ClientAction::Drop { conn } => {
+        let (mut frames, mut pings) = (Vec::new(), false);
+        for output in outputs {
+            match output {
+                ClientOutput::Dial { conn } => self.dial(cx, key, conn),
+                ClientOutput::Send { frame, .. } => frames.push(frame),
+                ClientOutput::Ping { .. } => pings = true,
+                ClientOutput::Deliver { delivery, .. } => self.receive(cx, key, delivery),
+                ClientOutput::Refused { .. } | ClientOutput::Skipped { .. } => {
+                    cx.out.stats.bridge_dropped += 1
+                }
+                ClientOutput::Notice(notice) => self.handle_client_notice(cx, key, notice),
+                ClientOutput::Drop { conn } => {
                     let open = self.channel_mut(key).and_then(|it| it.conn);
                     match open.filter(|(_, client_conn)| *client_conn == conn) {
                         Some((conn, _)) => {
@@ -52,7 +57,7 @@ impl Bridges {
                     }
                 }
                 // This client is never asked to finish.
-                ClientAction::Close { .. } | ClientAction::Room => {}
+                ClientOutput::Close { .. } | ClientOutput::Room => {}
             }
         }
         let Some(bridged) = self.channel_mut(key) else {
@@ -63,9 +68,7 @@ impl Bridges {
             let frames = frames.into();
             cx.out.emit(Output::Replay { conn, frames });
         }
-        if bridged.take_ping(cx.now)
-            && let Some((conn, _)) = bridged.conn
-        {
+        if let Some((conn, _)) = bridged.conn.filter(|_| pings) {
             cx.out.emit(Output::Ping { conn });
         }
         bridged.arm_timer(cx, key);

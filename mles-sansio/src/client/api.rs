@@ -1,11 +1,9 @@
-//! The interface of a client: settings, events, actions and notices.
+//! The interface of a client: settings, events, deliveries and notices.
 
-use alloc::collections::VecDeque;
 use core::fmt;
 use core::time::Duration;
 
 use crate::api::{ConnId, Frame, Key, Kind, Name};
-use crate::wire::envelope::Envelope;
 
 /// Settings of a [`Client`](super::Client).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -116,7 +114,7 @@ pub enum ClientEvent {
         /// The message. Text is valid UTF-8.
         frame: Frame,
     },
-    /// All frames of [`ClientAction::Send`] for this connection have been written to the transport.
+    /// All frames of [`Send`](super::ClientOutput::Send) for this connection have been written to the transport.
     Written {
         /// The connection.
         conn: ConnId,
@@ -137,48 +135,6 @@ pub enum ClientEvent {
     Finish,
     /// The deadline of [`Client::next_timeout`](super::Client::next_timeout) has passed.
     Timeout,
-}
-
-/// One thing for the runtime to do.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum ClientAction {
-    /// Open a connection: TCP, TLS, and the upgrade with the subprotocol. Report `Opened` or
-    /// `Failed`.
-    Dial {
-        /// Its new id.
-        conn: ConnId,
-    },
-    /// Write a frame. Report `Written` when all frames are written.
-    Send {
-        /// The connection to write to.
-        conn: ConnId,
-        /// The frame to write.
-        frame: Frame,
-    },
-    /// Send a close frame with code 1000 after everything else, continue to read, and report
-    /// `Closed`.
-    Close {
-        /// The connection to close.
-        conn: ConnId,
-    },
-    /// Drop the connection, or abandon the dial. No report is needed.
-    Drop {
-        /// The connection to drop.
-        conn: ConnId,
-    },
-    /// For the user: a message or announcement arrived.
-    Deliver(Delivery),
-    /// For the user: a message was refused.
-    Refused {
-        /// The refused message.
-        frame: Frame,
-        /// The reason.
-        why: Refusal,
-    },
-    /// For the user: after a refusal because of a full queue, the queue is half empty again.
-    Room,
-    /// For the user or a log.
-    Notice(ClientNotice),
 }
 
 /// A received frame.
@@ -214,7 +170,7 @@ pub enum Age {
 /// Why a message was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Refusal {
-    /// The queue is full. Send the message again after [`ClientAction::Room`].
+    /// The queue is full. Send the message again after [`Room`](super::ClientOutput::Room).
     Full,
     /// The message exceeds the limit on the whole queue, or the server's limit.
     TooBig,
@@ -292,29 +248,3 @@ impl fmt::Display for End {
         }
     }
 }
-
-/// The actions of one event, in order; see [`Actions`](crate::Actions).
-#[derive(Debug)]
-#[must_use = "actions that are not executed are lost"]
-pub struct ClientActions<'a>(pub(super) &'a mut VecDeque<(ClientAction, Option<Envelope>)>);
-
-impl ClientActions<'_> {
-    /// The same actions, each [`ClientAction::Deliver`] with its envelope if the server has entries.
-    pub fn with_envelopes(self) -> impl Iterator<Item = (ClientAction, Option<Envelope>)> {
-        self.0.drain(..)
-    }
-}
-
-impl Iterator for ClientActions<'_> {
-    type Item = ClientAction;
-
-    fn next(&mut self) -> Option<ClientAction> {
-        self.0.pop_front().map(|(action, _)| action)
-    }
-
-    fn size_hint(&self) -> (usize, Option<usize>) {
-        (self.0.len(), Some(self.0.len()))
-    }
-}
-
-impl ExactSizeIterator for ClientActions<'_> {}

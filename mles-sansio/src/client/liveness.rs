@@ -6,7 +6,7 @@
 use core::time::Duration;
 
 use super::session::Stage;
-use super::{Client, ClientAction, ClientActions, Goodbye, State};
+use super::{Client, ClientOutput, Goodbye, State};
 use crate::api::{ConnId, Instant, Now};
 
 /// Signs of life from the server.
@@ -86,43 +86,26 @@ impl Liveness {
 }
 
 impl Client {
-    /// Enables keep-alive. Call this once if the runtime reports what it receives
-    /// ([`received`](Self::received)) and sends pings ([`take_ping`](Self::take_ping)). The client
-    /// then closes connections that are silent for too long, and servers that mark the end of a
-    /// replay ([`server_marks`](Self::server_marks)) confirm messages within seconds.
-    pub fn watch_connections(&mut self) {
-        self.liveness_reported = true;
-    }
-
-    /// Reports that something was received on the current connection since the last call, for
-    /// example a part of a message. Call this before the event that results from it, and before a
-    /// timeout.
-    pub fn received(&mut self, now: Now) {
+    pub(super) fn handle_heard(&mut self, now: Instant) {
         if let State::Open(session) = &mut self.state {
-            session.liveness.last_received = now.mono;
+            session.liveness.last_received = now;
         }
     }
 
-    /// Reports that the runtime does not read, because its user accepts nothing. Silence then
-    /// proves nothing, and a pong may be unread. Call this before a timeout.
-    pub fn reading_paused(&mut self, now: Now) {
+    pub(super) fn handle_reading_paused(&mut self, now: Instant) {
         if let State::Open(session) = &mut self.state {
-            session.liveness.last_received = now.mono;
-            session.liveness.reading_paused_at = Some(now.mono);
+            session.liveness.last_received = now;
+            session.liveness.reading_paused_at = Some(now);
         }
     }
 
-    /// Reports a ping of the server. The runtime answers it.
-    pub fn pinged(&mut self, now: Now) {
+    pub(super) fn handle_server_ping(&mut self, now: Instant) {
         if let State::Open(session) = &mut self.state {
             let liveness = &mut session.liveness;
-            liveness.last_received = now.mono;
-            liveness.server_ping_interval = Some(
-                now.mono
-                    .since(liveness.last_server_ping)
-                    .max(PING_INTERVAL_MIN),
-            );
-            liveness.last_server_ping = now.mono;
+            let interval = now.since(liveness.last_server_ping).max(PING_INTERVAL_MIN);
+            liveness.last_received = now;
+            liveness.server_ping_interval = Some(interval);
+            liveness.last_server_ping = now;
         }
     }
 
@@ -138,9 +121,8 @@ impl Client {
         }
     }
 
-    /// The connection on which to send a ping, after all frames given before. Call this after each
-    /// event.
-    pub fn take_ping(&mut self, now: Now) -> Option<ConnId> {
+    /// Returns the connection if a ping is due, and counts the ping as sent.
+    pub(super) fn start_ping(&mut self, now: Instant) -> Option<ConnId> {
         let State::Open(session) = &mut self.state else {
             return None;
         };
@@ -148,16 +130,14 @@ impl Client {
         if !matches!(session.liveness.ping, Ping::Wanted) || session.close_deadline.is_some() {
             return None;
         }
+        if session.writing && self.options.pings_overtake {
+            return None;
+        }
         session.liveness.ping = Ping::Sent {
             messages: session.next_to_write,
-            since: (!session.writing).then_some(now.mono),
+            since: (!session.writing).then_some(now),
         };
         Some(session.conn)
-    }
-
-    /// Whether the runtime has not written all frames yet.
-    pub(crate) fn is_writing(&self) -> bool {
-        matches!(&self.state, State::Open(session) if session.writing)
     }
 
     /// Reports that the server answers pings itself.
@@ -167,12 +147,11 @@ impl Client {
         }
     }
 
-    /// Reports a pong.
-    pub fn ponged(&mut self, now: Now, conn: ConnId) -> ClientActions<'_> {
+    pub(super) fn handle_pong(&mut self, now: Instant, conn: ConnId) {
         if let Some(session) = self.state.session(conn)
             && let Ping::Sent { messages, .. } = session.liveness.ping
         {
-            session.liveness.last_received = now.mono;
+            session.liveness.last_received = now;
             session.liveness.ping = Ping::None;
             // With entries, a pong is only a sign of life. These messages need no further ping.
             session.written.retain(|(end, _)| *end > messages);
@@ -182,10 +161,9 @@ impl Client {
             } else {
                 self.queue.first()
             };
-            self.confirm_proved(now.mono, proved);
-            self.update_output(now.mono);
+            self.confirm_proved(now, proved);
+            self.update_output(now);
         }
-        ClientActions(&mut self.actions)
     }
 
     /// Requests a ping or closes the connection, if that is due.
@@ -202,7 +180,7 @@ impl Client {
             return;
         }
         let conn = session.conn;
-        self.emit(ClientAction::Drop { conn });
+        self.emit(ClientOutput::Drop { conn });
         self.handle_closed(now, Goodbye::Lost);
     }
 

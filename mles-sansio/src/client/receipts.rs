@@ -5,29 +5,13 @@ use core::time::Duration;
 
 use super::entries::Entries;
 use super::session::Stage;
-use super::{Client, ClientAction, Goodbye, State};
+use super::{Client, ClientOutput, Goodbye, State};
 use crate::access::Rights;
 use crate::api::{Frame, Instant};
 use crate::wire::envelope::{self, Enveloped};
 use crate::wire::header;
 
 impl Client {
-    /// Reports whether the server has entries, that is whether its response to the upgrade had the
-    /// header `Mles-Entries: 1` (E1.2). Call this before each
-    /// [`ClientEvent::Opened`](super::ClientEvent::Opened), and [`server_marks`](Self::server_marks),
-    /// too.
-    pub fn server_has_entries(&mut self, has_entries: bool) {
-        self.server_has_entries = has_entries;
-    }
-
-    /// Makes the client keep what a server with entries has accepted in the last 10 s. If the
-    /// connection ends without a close frame, the server may have crashed before it stored them:
-    /// they are unconfirmed again, and the client sends those that the next server lacks. They take
-    /// up to [`ClientConfig::queue_bytes`](super::ClientConfig::queue_bytes) beside the queue.
-    pub fn resend_after_crash(&mut self) {
-        self.resends_after_crash = true;
-    }
-
     /// What the server has allowed the last session (A5.3). Both rights, until it says otherwise.
     #[must_use]
     pub fn rights(&self) -> Rights {
@@ -95,7 +79,7 @@ impl Client {
             _ => {
                 self.has_bad_envelopes = true;
                 let conn = session.conn;
-                self.emit(ClientAction::Drop { conn });
+                self.emit(ClientOutput::Drop { conn });
                 self.handle_closed(now, Goodbye::Lost);
             }
         }
@@ -116,7 +100,7 @@ impl Client {
         if self.proved_until >= session.first_written {
             self.proved_until = self.proved_until.max(index);
         }
-        if self.resends_after_crash && session.stage != Stage::Bare {
+        if self.options.resend_after_crash && session.stage != Stage::Bare {
             self.queue
                 .confirm_and_keep(index, now, self.config.queue_bytes);
             self.queue.release_kept(now, STORED_AFTER);

@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use super::session::Stage;
-use super::{Client, ClientAction, ClientNotice, End, Goodbye, State, close_codes};
+use super::{Client, ClientNotice, ClientOutput, End, Goodbye, State, close_codes};
 use crate::api::{ConnId, Instant, Name, micros};
 use crate::wire::header;
 
@@ -15,11 +15,11 @@ impl Client {
             conn,
             deadline: now + self.config.dial_timeout,
         };
-        self.emit(ClientAction::Dial { conn });
+        self.emit(ClientOutput::Dial { conn });
     }
 
     pub(super) fn handle_dial_failure(&mut self, now: Instant, conn: ConnId, lasting: bool) {
-        if !matches!(self.state, State::Dialing { conn: dialed, .. } if dialed == conn) {
+        if !self.state.is_dialing(conn) {
             return;
         }
         // After a first success, causes such as a proxy, a captive portal or an expired certificate
@@ -80,7 +80,7 @@ impl Client {
             }
         }
         if how == Goodbye::Close(1009)
-            && self.skips_too_big
+            && self.options.skip_too_big
             && let Some(longest) = self.longest_unconfirmed().filter(|length| *length > 0)
         {
             self.rejected_length = longest;
@@ -140,7 +140,10 @@ impl Client {
 
     /// Changes to the next variant of the uid, if there is one, and returns its number.
     fn next_uid(&mut self) -> Option<u32> {
-        let (stem, count) = self.base_uid.as_mut()?;
+        if !self.options.rename_if_taken {
+            return None;
+        }
+        let (stem, count) = &mut self.base_uid;
         *count += 1;
         let number = *count;
         let uid: Name = alloc::format!("{stem}-{number}").into();
@@ -165,14 +168,14 @@ impl Client {
         let delay = Duration::from_micros(half + draw % (half + 1));
         // The jitter is added so that clients with the same `Retry-After` do not return at the same
         // time.
-        let delay = core::mem::take(&mut self.retry_after) + delay;
+        let delay = core::mem::take(&mut self.retry_after).min(RETRY_AFTER_MOST) + delay;
         self.state = State::AwaitRetry { at: now + delay };
         self.notice(ClientNotice::Waiting { after, delay });
     }
 }
 
 /// Limit on the delay that a server may ask for.
-pub(super) const RETRY_AFTER_MOST: Duration = Duration::from_secs(300);
+const RETRY_AFTER_MOST: Duration = Duration::from_secs(300);
 
 /// Limit on the variants of a uid.
 const RENAMES_MAX: u32 = 100;

@@ -5,7 +5,7 @@ use core::time::Duration;
 use super::matching::recent_frames::RecentFrame;
 use super::queue::cost;
 use super::session::Stage;
-use super::{Client, ClientAction, Refusal, State, digest};
+use super::{Client, ClientOutput, State, digest};
 use crate::api::Instant;
 
 impl Client {
@@ -44,18 +44,14 @@ impl Client {
                 frames += 1;
                 bytes += cost(&frame);
                 session.writing = true;
-                self.actions
-                    .push_back((ClientAction::Send { conn, frame }, None));
+                self.outputs.push_back(ClientOutput::Send { conn, frame });
             } else if let Some(item) = self.seen.sent.get_mut(session.next_to_write)
                 && !core::mem::replace(&mut item.may_be_missing, true)
             {
                 // A replay never contains it.
-                let why = Refusal::TooBig;
-                self.actions
-                    .push_back((ClientAction::Refused { frame, why }, None));
-                if self.skips_too_big {
-                    self.skipped.push(session.next_to_write);
-                }
+                let number = session.next_to_write;
+                self.outputs
+                    .push_back(ClientOutput::Skipped { frame, number });
             }
             left_out |= !goes;
             session.next_to_write += 1;
@@ -88,7 +84,7 @@ impl Client {
             }
             session.receipts_deadline = None;
             session.close_deadline = Some(now + self.config.close_timeout);
-            self.actions.push_back((ClientAction::Close { conn }, None));
+            self.outputs.push_back(ClientOutput::Close { conn });
         }
     }
 }

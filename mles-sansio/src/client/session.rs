@@ -9,7 +9,7 @@ use core::time::Duration;
 use super::liveness::Liveness;
 use super::matching::recent_frames::{RecentFrame, RecentFrames, Seen};
 use super::matching::replay::{Replay, ReplayedFrame};
-use super::{Age, Client, ClientAction, ClientConfig, ClientNotice, Delivery, State, digest};
+use super::{Age, Client, ClientConfig, ClientNotice, ClientOutput, Delivery, State, digest};
 use crate::api::{ConnId, Frame, Instant, Kind, Name};
 use crate::wire::envelope::Envelope;
 use crate::wire::header;
@@ -193,8 +193,8 @@ impl Client {
         self.has_joined = true;
         self.state = State::Open(Session {
             conn,
-            liveness: Liveness::new(now, marked && self.liveness_reported),
-            liveness_reported: self.liveness_reported,
+            liveness: Liveness::new(now, marked && self.options.keep_alive),
+            liveness_reported: self.options.keep_alive,
             opened: now,
             stage,
             end_is_marked: marked,
@@ -208,7 +208,7 @@ impl Client {
             close_deadline: None,
         });
         let frame = header.unwrap_or_else(|| self.header.clone());
-        self.emit(ClientAction::Send { conn, frame });
+        self.emit(ClientOutput::Send { conn, frame });
         self.notice(ClientNotice::Connected);
     }
 
@@ -323,8 +323,8 @@ impl Client {
         let (frame, joined) = (it.frame, it.joined);
         let item = RecentFrame::new(it.digest, &frame, joined.is_some());
         self.seen.received.push(item, self.config.remember);
-        let action = ClientAction::Deliver(Delivery { frame, age, joined });
-        self.actions.push_back((action, it.envelope));
+        let (delivery, envelope) = (Delivery { frame, age, joined }, it.envelope);
+        self.emit(ClientOutput::Deliver { delivery, envelope });
     }
 
     /// Confirms the unconfirmed messages early if the replay contains the last of them.

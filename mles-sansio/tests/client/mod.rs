@@ -5,3 +5,4 @@ pub(crate) mod harness;
 mod liveness;
 mod own_messages;
 mod replay;
+mod step;

@@ -1,37 +1,59 @@
-//! Random bytes as events for a node, without a model.
+//! Random bytes as inputs for a node: sessions, entries, keys, publishing and push together.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
+use mles_sansio::access::Rules;
 use mles_sansio::header::announcement;
+use mles_sansio::publish::Caller;
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Entry, Event, Frame, GroupId, Instant, Kind, Node,
-    NodeId, Now, Seed, Timer,
+    Config, ConnId, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node, NodeId, Now,
+    Output, Seed, Timer, push,
 };
 
 use crate::common::{FAULTS, START, open};
+use crate::recording::inputs::{self, ENDPOINTS, KEYS, RIGHTS};
+use crate::recording::{Recorder, kinds};
 
-/// An arbitrary sequence of events within the contract: any order, late and early timeouts, clocks
-/// that jump. With debug assertions the node checks its invariants after each event; this function
-/// checks what is visible from outside.
+const NAMES: [&str; 4] = ["a", "b", "ü", "\"\\\u{1}"];
+
+/// An arbitrary sequence of inputs within the contract: any order, late and early timeouts, clocks
+/// that jump. With debug assertions the node checks its invariants after each step; this function
+/// and the [`Recorder`] check what is visible from outside.
 pub(crate) fn node(data: &[u8]) {
+    record(data);
+}
+
+fn record(data: &[u8]) -> Recorder {
     let mut life = Life::new(data);
     while !life.data.is_empty() && life.opened < 4000 {
         life.step();
         life.check();
     }
+    life.node.check_replay();
+    life.node
+}
+
+#[test]
+fn seeded_runs_reach_every_input_and_every_feature() {
+    let runs = (0..150).map(|run| {
+        let blocks = (0..150).map(|index| Seed([run; 32]).block("input", index));
+        record(&Vec::from_iter(blocks.flat_map(u64::to_le_bytes))).steps
+    });
+    assert_eq!(kinds::unreached(runs), [""; 0]);
 }
 
 struct Life<'a> {
     data: &'a [u8],
-    node: Node,
+    node: Recorder,
     now: Now,
     opened: u64,
     /// Open connections and their state of reading (H2.3).
     open: BTreeMap<u64, Reading>,
     groups: BTreeMap<u64, GroupId>,
     /// All channel names so far.
-    names: BTreeSet<String>,
+    names: BTreeSet<&'static str>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,7 +70,7 @@ impl<'a> Life<'a> {
     fn new(data: &'a [u8]) -> Self {
         let mut life = Self {
             data,
-            node: Node::new(Config::default(), &Seed([1; 32])),
+            node: Recorder::new(Config::default()),
             now: Now {
                 mono: Instant::from_micros(0),
                 unix: START,
@@ -65,7 +87,8 @@ impl<'a> Life<'a> {
             store_history: life.byte() % 2 == 1,
             ..Config::default()
         };
-        life.node = Node::new(config, &Seed([1; 32]));
+        life.node = Recorder::new(config);
+        life.handle(life.node.enable_push());
         life
     }
 
@@ -83,8 +106,74 @@ impl<'a> Life<'a> {
         ConnId(self.opened.wrapping_sub(back))
     }
 
-    fn name(&mut self) -> String {
-        ["a", "b", "ü", "\"\\\u{1}"][usize::from(self.byte() % 4)].into()
+    fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+        values[usize::from(self.byte()) % values.len()]
+    }
+
+    /// One of the values in a quarter of the cases.
+    fn rarely<T: Copy>(&mut self, values: &[T]) -> Option<T> {
+        let byte = usize::from(self.byte());
+        (byte % 4 == 3).then(|| values[byte / 4 % values.len()])
+    }
+
+    /// Mostly the first one, so that members and devices meet.
+    fn channel(&mut self) -> &'static str {
+        let channel = self.rarely(&NAMES).unwrap_or(NAMES[0]);
+        self.names.insert(channel);
+        channel
+    }
+
+    /// Before the first rules, the node refuses every key.
+    fn key(&mut self) -> &'static str {
+        match self.node.has_rules() {
+            true => self.pick(&KEYS),
+            false => self.rarely(&KEYS).unwrap_or_default(),
+        }
+    }
+
+    fn header(&mut self) -> Frame {
+        let (uid, channel, key) = (self.pick(&NAMES), self.channel(), self.key());
+        let mut fields = match self.byte() % 4 {
+            2 => inputs::entries_fields(&self.node, None),
+            3 => inputs::entries_fields(&self.node, Some(self.opened % 8)),
+            _ => String::new(),
+        };
+        if let kind @ 3.. = self.byte() % 8 {
+            fields += &inputs::push_field(self.pick(&ENDPOINTS), key, kind < 7);
+        }
+        inputs::header(uid, channel, key, &fields)
+    }
+
+    fn caller(&mut self) -> Caller {
+        inputs::caller(self.channel(), self.key(), self.rarely(&NAMES))
+    }
+
+    fn set_rules(&mut self) {
+        let rules = (0..self.byte() % 6).map(|_| {
+            let (key, rights, channel) =
+                (self.pick(&KEYS), self.pick(&RIGHTS), self.rarely(&NAMES));
+            let lifetime = self.rarely(&[0, 1_000_000, 10_000_000]);
+            let end = lifetime.map(|it| self.now.unix.saturating_add(it));
+            inputs::rule(key, rights, channel, end, self.rarely(&NAMES))
+        });
+        let rules = Rules::new(rules.collect());
+        self.handle(Input::SetRules(Arc::new(rules)));
+    }
+
+    fn connect(&mut self) -> ConnId {
+        self.opened += 1;
+        self.open.insert(self.opened, Reading::Fresh);
+        self.handle(open(self.opened));
+        ConnId(self.opened)
+    }
+
+    fn restart(&mut self) {
+        let has_push = self.byte() % 8 < 7;
+        self.open.clear();
+        self.groups.clear();
+        for input in self.node.restart(has_push) {
+            self.handle(input);
+        }
     }
 
     fn payload(&mut self) -> Frame {
@@ -99,37 +188,24 @@ impl<'a> Life<'a> {
     }
 
     fn step(&mut self) {
-        match self.byte() % 22 {
-            0..=2 => {
-                self.opened += 1;
-                self.open.insert(self.opened, Reading::Fresh);
-                self.handle(open(self.opened));
-            }
-            kind @ 3..=6 => {
-                let (uid, channel) = (self.name(), self.name());
-                self.names.insert(channel.clone());
-                let mut header = announcement(&uid, &channel).payload.to_vec();
-                let number = self.opened % 8;
-                let since = format!("{:012x}.{number}", self.node.uid().0 >> 80);
-                let members = match kind {
-                    5 => r#","entries":"a""#.into(),
-                    6 => format!(r#","entries":"a","since":"{since}","sent":{number}"#),
-                    _ => String::new(),
-                };
-                header.splice(header.len() - 1..header.len() - 1, members.bytes());
-                self.frame(Frame::text(header));
+        match self.byte() % 34 {
+            0..=2 => drop(self.connect()),
+            3..=6 => {
+                let (conn, header) = (self.conn(), self.header());
+                self.frame(conn, header);
             }
             7 => {
                 let len = usize::from(self.byte()).min(self.data.len());
                 let (raw, rest) = self.data.split_at(len);
                 self.data = rest;
                 if std::str::from_utf8(raw).is_ok() {
-                    self.frame(Frame::text(raw.to_vec()));
+                    let conn = self.conn();
+                    self.frame(conn, Frame::text(raw.to_vec()));
                 }
             }
             8..=10 => {
-                let frame = self.payload();
-                self.frame(frame);
+                let (conn, frame) = (self.conn(), self.payload());
+                self.frame(conn, frame);
             }
             kind @ 11..=15 => {
                 let conn = self.conn();
@@ -158,28 +234,55 @@ impl<'a> Life<'a> {
             18 => {
                 let span = Duration::from_millis(u64::from(self.byte()) * 100);
                 self.now.mono = self.now.mono + span;
-                self.now.unix = self.now.unix.saturating_add(100_000);
+                self.now.unix = self.now.unix.saturating_add(span.as_micros() as u64);
             }
             19 => self.handle(Event::Timeout),
             20 => {
                 let dates = [0, START, 1_800_000_000_000_000, u64::MAX];
                 self.now.unix = dates[usize::from(self.byte() % 4)];
             }
+            21..=25 => {
+                let (conn, header) = (self.connect(), self.header());
+                self.frame(conn, header);
+            }
+            26 => self.set_rules(),
+            27 => {
+                let (caller, needs) = (self.caller(), self.pick(&RIGHTS));
+                self.handle(Input::Identify { caller, needs });
+            }
+            28 | 29 => {
+                let (caller, frame) = (self.caller(), self.payload());
+                self.handle(Input::Publish { caller, frame });
+            }
+            30 => {
+                let choice = self.byte();
+                if let Some(input) = self.node.delivery(choice) {
+                    self.handle(input);
+                }
+            }
+            31 => {
+                let endpoint = self.pick(&ENDPOINTS).into();
+                self.handle(push::Input::Gone(endpoint));
+            }
             _ => self.rare(),
         }
     }
 
     fn rare(&mut self) {
-        if self.byte() > 250 {
-            return self.handle(Event::Shutdown);
+        match self.byte() {
+            240.. => self.handle(Event::Shutdown),
+            190.. => self.restart(),
+            _ => self.restore(),
         }
-        let (uid, channel) = (self.name(), self.name());
-        self.names.insert(channel.clone());
+    }
+
+    fn restore(&mut self) {
+        let (uid, channel) = (self.pick(&NAMES), self.channel());
         let seq = u64::from(self.byte());
         let ts = START + u64::from(self.byte());
         let frame = match self.byte() % 2 {
             0 => self.payload(),
-            _ => announcement(&uid, &channel),
+            _ => announcement(uid, channel),
         };
         let entry = Entry {
             origin: NodeId(u128::from(self.byte())),
@@ -193,8 +296,7 @@ impl<'a> Life<'a> {
     }
 
     /// A frame on a connection, if it is read.
-    fn frame(&mut self, frame: Frame) {
-        let conn = self.conn();
+    fn frame(&mut self, conn: ConnId, frame: Frame) {
         match self.open.get(&conn.0) {
             Some(Reading::Held) => return,
             Some(Reading::Fresh) => {
@@ -206,42 +308,46 @@ impl<'a> Life<'a> {
         self.handle(Event::Frame { conn, frame });
     }
 
-    fn handle(&mut self, event: Event) {
-        let actions: Vec<_> = self.node.handle(self.now, event).collect();
-        for action in actions {
-            match action {
-                Action::Close { conn, why } => {
+    fn handle(&mut self, input: impl Into<Input>) {
+        for output in self.node.step(self.now, input.into()) {
+            match output {
+                Output::Close { conn, why } => {
                     let known = self.open.remove(&conn.0).is_some();
                     assert!(known, "{conn} is closed twice, or after its end");
                     self.groups.remove(&conn.0);
                     assert!(why.code() == 1000 || !why.reason().is_empty()); // X1.1
-                    assert!(why != Closing::Restarting || self.node.stats().sessions < 4000);
                 }
-                Action::Join { conn, group } => {
+                Output::Join { conn, group } => {
                     assert_eq!(self.groups.insert(conn.0, group), None);
                 }
-                Action::Leave { conn, group } => {
+                Output::Leave { conn, group } => {
                     assert_eq!(self.groups.remove(&conn.0), Some(group));
                 }
-                Action::Resume { conn, .. } => {
+                Output::Resume { conn, .. } => {
                     let held = self.open.insert(conn.0, Reading::Read);
                     assert!(held == Some(Reading::Held), "{conn} was read already");
                 }
-                Action::Replay { conn, frames } => {
+                Output::Replay { conn, frames } => {
                     assert!(!frames.is_empty() && !self.groups.contains_key(&conn.0)); // J2.1
                 }
-                Action::Broadcast { group, except, .. } => {
-                    // A sender is left out only in its own group.
+                Output::Broadcast { group, except, .. } => {
+                    // A sender is left out only in its own group, unless rules make it write-only.
                     let own = except.and_then(|from| self.groups.get(&from.0));
-                    assert!(own.is_none_or(|own| *own == group)); // M1.8
+                    assert!(own.is_none_or(|own| *own == group) || self.node.has_rules()); // M1.8
                 }
-                Action::Ping { conn } | Action::Discard { conn } | Action::Send { conn, .. } => {
+                Output::Ping { conn } | Output::Discard { conn } | Output::Send { conn, .. } => {
                     assert!(self.open.contains_key(&conn.0));
                 }
-                Action::StoreHistory { .. }
-                | Action::Dial { .. }
-                | Action::DialBridge { .. }
-                | Action::Notice(_) => {}
+                Output::Store { .. }
+                | Output::CorrectDates(_)
+                | Output::Decision(_)
+                | Output::Push(_)
+                | Output::Identified(_)
+                | Output::Published(_)
+                | Output::Notice(_) => {}
+                Output::Dial { .. } | Output::DialBridge { .. } | _ => {
+                    panic!("unexpected: {output:?}")
+                }
             }
         }
     }
@@ -257,7 +363,7 @@ impl<'a> Life<'a> {
         if stats.history_bytes > self.node.config().history_bytes {
             let due = self.node.next_timeout();
             let relief = due.is_some_and(|(at, _)| at <= self.now.mono);
-            let empty = |name: &String| self.node.history(name).next().is_none();
+            let empty = |name: &&str| self.node.history(name).next().is_none();
             assert!(relief || self.names.iter().all(empty), "{stats:?}");
         }
         // Closed connections have no timers.
@@ -267,7 +373,7 @@ impl<'a> Life<'a> {
             assert!(self.open.contains_key(&c.0), "a timer of {c} is left");
         }
         // Everything that is due now completes after a few timeouts.
-        let mut later = self.node.clone();
+        let mut later = Node::clone(&self.node);
         for _ in 0..20 {
             if later
                 .next_timeout()
@@ -275,7 +381,7 @@ impl<'a> Life<'a> {
             {
                 return;
             }
-            let _: Vec<_> = later.handle(self.now, Event::Timeout).collect();
+            later.step(self.now, Event::Timeout).for_each(drop);
         }
         panic!("timeouts lead nowhere: {:?}", later.next_timeout());
     }

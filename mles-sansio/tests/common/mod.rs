@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, Node, NodeId,
-    Notice, Now, Role, Seed, Source, Timer, Violation,
+    Action, Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node,
+    NodeId, Notice, Now, Output, Role, Seed, Source, Timer, Violation,
 };
 
 /// The wall clock at the start, in microseconds.
@@ -42,7 +42,11 @@ impl World {
         Self::new(config)
     }
 
-    /// Handles one event.
+    pub(crate) fn step(&mut self, input: impl Into<Input>) -> Vec<Output> {
+        self.node.step(self.now, input).collect()
+    }
+
+    /// Handles one event with the released method.
     pub(crate) fn event(&mut self, event: Event) -> Vec<Action> {
         self.node.handle(self.now, event).collect()
     }

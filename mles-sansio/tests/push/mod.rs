@@ -8,7 +8,7 @@ mod servers;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mles_sansio::access::{Channels, Rights, Rule};
+use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::push::{Cause, Effect, Input, Output, Services, Stored, Subscription};
 use mles_sansio::{Config, Event, Key, auth};
 use serde_json::{Value, json};
@@ -21,17 +21,19 @@ const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A node with push, and what a runtime keeps of its effects.
+/// A node with push, and what a runtime keeps of its outputs.
 struct Host {
     world: World,
-    /// The active subscriptions, by the effects.
+    /// The active subscriptions.
     stored: Vec<Arc<Subscription>>,
-    /// All subscriptions with their dates, by the outputs.
+    /// All subscriptions with their dates.
     file: Vec<Stored>,
     /// The outputs that an operator would see in the log, such as `phone room Ended(Gone)`.
     log: Vec<String>,
     /// Such as `phone room bob: hello (1)`.
     notified: Vec<String>,
+    /// The outputs of the last step.
+    last: Vec<Output>,
     conns: u64,
 }
 
@@ -51,6 +53,7 @@ impl Host {
             file: file.clone(),
             log: Vec::new(),
             notified: Vec::new(),
+            last: Vec::new(),
             conns: 100,
         };
         host.input(Input::Enable {
@@ -61,57 +64,49 @@ impl Host {
         host
     }
 
-    fn input(&mut self, input: Input) {
-        let world = &mut self.world;
-        world.node.handle_push(world.now, input).for_each(drop);
-        self.execute();
+    fn input(&mut self, input: impl Into<mles_sansio::Input>) {
+        self.last = push_step(&mut self.world, input);
+        for output in self.last.clone() {
+            self.execute(&output);
+        }
     }
 
-    fn execute(&mut self) {
-        for output in self.world.node.push_outputs() {
-            let (stored, line) = match output {
-                Output::Subscribed(it) | Output::Renewed(it) => (it.clone(), None),
-                Output::Expiring(it) => (it.clone(), Some("Expiring".to_owned())),
-                Output::Resumed(it) => (it.clone(), Some("Resumed".to_owned())),
-                Output::Dormant(it, why) => (it.clone(), Some(format!("Dormant({why:?})"))),
-                Output::Ended(it, why) => (it.clone().into(), Some(format!("Ended({why:?})"))),
-                Output::Notify(_) | Output::UnknownService(_) | _ => continue,
-            };
-            let device = name(&stored.subscription);
-            self.log.extend(line.map(|it| format!("{device} {it}")));
-            self.file.retain(|it| name(&it.subscription) != device);
-            if !matches!(output, Output::Ended(..)) {
-                self.file.push(stored);
+    fn execute(&mut self, output: &Output) {
+        let (stored, line) = match output {
+            Output::Subscribed(it) | Output::Renewed(it) => (it.clone(), None),
+            Output::Expiring(it) => (it.clone(), Some("Expiring".to_owned())),
+            Output::Resumed(it) => (it.clone(), Some("Resumed".to_owned())),
+            Output::Dormant(it, why) => (it.clone(), Some(format!("Dormant({why:?})"))),
+            Output::Ended(it, why) => (it.clone().into(), Some(format!("Ended({why:?})"))),
+            Output::Notify(it) => {
+                let (to, latest) = (name(&it.subscription), &it.latest);
+                let text = latest.text.as_deref().unwrap_or("[binary]");
+                let line = format!("{to} {}: {text} ({})", latest.uid, it.count);
+                return self.notified.push(line);
             }
+            Output::UnknownService(_) => return self.notified.push("unknown service".into()),
+            _ => panic!("unexpected: {output:?}"),
+        };
+        let it = &stored.subscription;
+        let device = name(it);
+        self.log.extend(line.map(|it| format!("{device} {it}")));
+        self.stored
+            .retain(|old| old.endpoint != it.endpoint || old.channel != it.channel);
+        if !matches!(output, Output::Ended(..) | Output::Dormant(..)) {
+            self.stored.push(it.clone());
         }
-        for effect in self.world.node.push_effects() {
-            match effect {
-                Effect::Subscribed(it) | Effect::Unsubscribed(it) => {
-                    self.stored
-                        .retain(|old| old.endpoint != it.endpoint || old.channel != it.channel);
-                    if matches!(effect, Effect::Subscribed(_)) {
-                        self.stored.push(it.clone());
-                    }
-                }
-                Effect::Notify(it) => {
-                    let (to, latest) = (name(&it.subscription), &it.latest);
-                    let text = latest.text.as_deref().unwrap_or("[binary]");
-                    self.notified
-                        .push(format!("{to} {}: {text} ({})", latest.uid, it.count));
-                }
-                Effect::UnknownService => self.notified.push("unknown service".into()),
-            }
+        self.file.retain(|it| name(&it.subscription) != device);
+        if !matches!(output, Output::Ended(..)) {
+            self.file.push(stored);
         }
     }
 
     fn event(&mut self, event: Event) {
-        self.world.event(event);
-        self.execute();
+        self.input(event);
     }
 
     fn set_rules(&mut self, rules: Vec<Rule>) {
-        self.world.set_rules(rules);
-        self.execute();
+        self.input(mles_sansio::Input::SetRules(Arc::new(Rules::new(rules))));
     }
 
     fn wait(&mut self, span: Duration) {
@@ -161,6 +156,17 @@ impl Host {
         names.sort();
         names
     }
+}
+
+/// Makes a step, and returns only the outputs that concern push.
+fn push_step(world: &mut World, input: impl Into<mles_sansio::Input>) -> Vec<Output> {
+    let of_push = |output| {
+        let mles_sansio::Output::Push(output) = output else {
+            return None;
+        };
+        Some(output)
+    };
+    world.step(input).into_iter().filter_map(of_push).collect()
 }
 
 fn endpoint(device: &str) -> String {
@@ -221,10 +227,34 @@ fn a_follow_up_comes_within_an_hour_and_before_the_next_visit() {
         }
         let bob = host.join("bob", "room", "", &Value::Null);
         host.event(text(bob, "hello"));
-        let outputs = host.world.node.push_outputs();
+        let outputs = &host.last[..];
         assert!(matches!(outputs, [Output::Notify(it)] if it.is_follow_up == expected));
         host.event(close_frame(bob));
     }
+}
+
+#[test]
+fn the_released_methods_report_effects() {
+    let mut host = Host::new();
+    host.subscribe("alice", "", "phone");
+    let phone = host.stored[0].clone();
+    let mut world = World::new(Config::default());
+    let services = Services::new(vec!["push.example".into()]);
+    let actions = world.node.enable_push(world.now, services, host.stored);
+    assert_eq!(actions.count(), 0);
+    assert_eq!(
+        world.node.push_effects(),
+        [Effect::Subscribed(phone.clone())]
+    );
+    world.enter(1, "bob", "room");
+    assert_eq!(world.node.push_effects(), []);
+    world.event(text(1, "hello"));
+    assert!(matches!(world.node.push_effects(), [Effect::Notify(it)] if it.subscription == phone));
+    world
+        .node
+        .forget_device(world.now, &phone.endpoint)
+        .for_each(drop);
+    assert_eq!(world.node.push_effects(), [Effect::Unsubscribed(phone)]);
 }
 
 #[test]
@@ -371,7 +401,7 @@ fn only_known_services_are_allowed() {
     let header = json!({"uid": "alice", "channel": "room", "push": push});
     host.event(text(1, &header.to_string()));
     let named = Output::UnknownService("other.example:8443".into());
-    assert_eq!(host.world.node.push_outputs(), [named]);
+    assert_eq!(host.last, [named]);
     assert_eq!(host.take(), ["unknown service"]);
     assert_eq!(host.subscriptions(), NOTHING);
 }

@@ -3,10 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mles_sansio::Frame;
 use proptest::prelude::*;
 
 use super::*;
 use crate::common::{lost, pong};
+use crate::recording::inputs::caller;
 use crate::search;
 
 /// Uids with their persons. Each person has a key of that name.
@@ -27,6 +29,10 @@ enum Step {
     /// With a device and whether it is `for` all.
     Join(Seat, Option<(usize, bool)>),
     Send(Seat),
+    /// Sends without a session, which is no sign of life of a device.
+    Publish(Seat),
+    /// A push service accepts a notification. The devices notice nothing.
+    Delivered,
     Pong(Seat),
     Leave(Seat),
     Vanish(Seat),
@@ -43,6 +49,8 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         20 => (seat(), device).prop_map(|(seat, device)| Step::Join(seat, device)),
         30 => seat().prop_map(Step::Send),
+        8 => seat().prop_map(Step::Publish),
+        2 => Just(Step::Delivered),
         4 => seat().prop_map(Step::Pong),
         6 => seat().prop_map(Step::Leave),
         6 => seat().prop_map(Step::Vanish),
@@ -122,19 +130,33 @@ impl Model {
         Some(conn)
     }
 
+    fn add_message(&mut self, seat: Seat, number: usize) {
+        let (uid, person) = UIDS[seat.0];
+        for (&(_, channel), device) in &mut self.devices {
+            if channel == seat.1 && device.person != person {
+                device.unseen.push(format!("{uid}: {number}"));
+                device.has_news = true;
+            }
+        }
+    }
+
     fn take(&mut self, host: &mut Host, step: Step, number: usize) -> Option<()> {
         match step {
             Step::Join(seat, device) => self.join(host, seat, device),
             Step::Send(seat) => {
                 host.event(text(self.hear(seat)?, &number.to_string()));
+                self.add_message(seat, number);
+            }
+            Step::Publish(seat) => {
                 let (uid, person) = UIDS[seat.0];
-                for (&(_, channel), device) in &mut self.devices {
-                    if channel == seat.1 && device.person != person {
-                        device.unseen.push(format!("{uid}: {number}"));
-                        device.has_news = true;
-                    }
+                let caller = caller(CHANNELS[seat.1], person, Some(uid));
+                let frame = Frame::text(number.to_string());
+                host.input(mles_sansio::Input::Publish { caller, frame });
+                if !(self.is_withdrawn && person == "alice") {
+                    self.add_message(seat, number);
                 }
             }
+            Step::Delivered => host.input(Input::Delivered(host.stored.first()?.clone())),
             Step::Pong(seat) => host.event(pong(self.hear(seat)?)),
             Step::Leave(seat) => {
                 host.event(close_frame(self.hear(seat)?));
@@ -142,9 +164,7 @@ impl Model {
             }
             Step::Vanish(seat) => host.event(lost(self.sessions.remove(&seat)?.0)),
             Step::Gone(gone) => {
-                let (now, endpoint) = (host.world.now, endpoint(DEVICES[gone]).into());
-                host.world.node.forget_device(now, &endpoint).for_each(drop);
-                host.execute();
+                host.input(Input::Gone(endpoint(DEVICES[gone]).into()));
                 self.devices.retain(|(device, _), _| *device != gone);
                 self.dormant.retain(|(device, _)| *device != gone);
             }

@@ -79,9 +79,8 @@ fn tag(server: u64) -> String {
 fn ends(node: &mut Linked, origin: u128, sent: &str, ts: u64, payload: &str) -> bool {
     let label = label("alice", "room", NodeId(origin), 1, ts);
     node.receive(1, &label.replace('}', &format!(r#","sent":"{sent}"}}"#)));
-    node.receive(1, payload);
-    let outputs = node.world.node.push_outputs();
-    matches!(outputs, [Output::Ended(_, Cause::Moved)])
+    let outputs = push_step(&mut node.world, text(1, payload));
+    matches!(outputs[..], [Output::Ended(_, Cause::Moved)])
 }
 
 #[test]

@@ -9,5 +9,7 @@ pub mod key_file;
 pub mod link;
 pub mod node;
 pub mod peers_page;
+#[path = "../../mles-sansio/tests/recording/mod.rs"]
+mod recording;
 mod runtime;
 pub mod v1_frames;

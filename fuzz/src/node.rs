@@ -1,4 +1,4 @@
-//! A node and its clients: any events, in any order and at any time.
+//! A node and its clients: any inputs, in any order and at any time.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,7 +7,12 @@ use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_sansio::header::{announcement, compose};
 use mles_sansio::{Config, ConnId, Ending, Entry, Event, Fault, Frame, NodeId};
 
+use crate::recording::{Recorder, kinds};
 use crate::runtime::{MARK, NAMES, Runtime, START};
+
+mod features;
+
+use features::FeatureStep;
 
 /// One run.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -18,7 +23,10 @@ pub struct Run {
     history_channel_bytes: u64,
     #[arbitrary(with = |u: &mut Unstructured<'_>| one_of(u, &[0, 300, 1500, 64 << 20]))]
     history_bytes: u64,
+    /// The base protocol alone. The target `link` shares these steps.
     steps: List<Step>,
+    /// The rest of the run, with keys, entries, publishing and push.
+    feature_steps: List<FeatureStep>,
 }
 
 /// A list that prints each element in a line.
@@ -144,6 +152,15 @@ impl Arbitrary<'_> for Size {
 impl Run {
     /// Runs it. The node checks its own invariants, too, after each event.
     pub fn check(self) {
+        self.record();
+    }
+
+    /// The kinds of inputs and outputs that none of these runs reaches.
+    pub fn unreached(runs: impl Iterator<Item = Self>) -> Vec<&'static str> {
+        kinds::unreached(runs.map(|run| run.record().steps))
+    }
+
+    fn record(self) -> Recorder {
         let mut runtime = Runtime::new(Config {
             history_limit: self.history_limit,
             history_channel_bytes: self.history_channel_bytes,
@@ -151,10 +168,15 @@ impl Run {
             store_history: true,
             ..Config::default()
         });
+        runtime.handle(runtime.node.enable_push());
         for step in self.steps.0 {
             step.run(&mut runtime);
         }
+        for step in self.feature_steps.0 {
+            step.run(&mut runtime);
+        }
         runtime.finish();
+        runtime.node
     }
 }
 
@@ -163,10 +185,7 @@ impl Step {
     pub fn run(self, runtime: &mut Runtime) {
         let id = |Newest(back)| ConnId(runtime.opened.wrapping_sub(back.into()));
         match self {
-            Self::Join(uid, channel) => {
-                let conn = runtime.accept(false);
-                runtime.frame(conn, compose(uid.0, channel.0, None));
-            }
+            Self::Join(uid, channel) => runtime.join(compose(uid.0, channel.0, None), false),
             Self::Connect => drop(runtime.accept(false)),
             Self::Header(conn, uid, channel) => {
                 runtime.frame(id(conn), compose(uid.0, channel.0, None));

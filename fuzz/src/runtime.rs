@@ -5,9 +5,12 @@ use std::time::Duration;
 
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{
-    Action, Config, ConnId, Ending, Event, Frame, Frames, GroupId, Instant, Node, Nonces, Now,
-    PeerId, Role, Seed, Source, Timer,
+    Config, ConnId, Ending, Event, Frame, Frames, GroupId, Input, Instant, Nonces, Now, Output,
+    PeerId, Role, Source, Timer, envelope,
 };
+
+use crate::recording::Recorder;
+use crate::recording::inputs::TOKEN;
 
 /// The date at the start, in microseconds since 1970.
 pub const START: u64 = 1_700_000_000_000_000;
@@ -21,7 +24,7 @@ pub const MARK: &str = "mark";
 /// A node and its connections.
 pub struct Runtime {
     /// The node.
-    pub node: Node,
+    pub(crate) node: Recorder,
     /// Both clocks.
     pub now: Now,
     /// Connections opened so far.
@@ -35,6 +38,7 @@ struct Conn {
     reading: Reading,
     group: Option<GroupId>,
     may_be_link: bool,
+    has_entries: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,7 +56,7 @@ impl Runtime {
     #[must_use]
     pub fn new(config: Config) -> Self {
         Self {
-            node: Node::new(config, &Seed([1; 32])),
+            node: Recorder::new(config),
             now: Now {
                 mono: Instant::from_micros(0),
                 unix: START,
@@ -101,6 +105,7 @@ impl Runtime {
             reading,
             group: None,
             may_be_link,
+            has_entries: false,
         };
         self.conns.insert(conn, new);
         let source = Source(0);
@@ -120,6 +125,24 @@ impl Runtime {
         self.handle(Event::Frame { conn, frame });
     }
 
+    /// A client connects and sends this header.
+    pub fn join(&mut self, header: Frame, has_entries: bool) {
+        let conn = self.accept(false);
+        if let Some(known) = self.conns.get_mut(&conn) {
+            known.has_entries = has_entries;
+        }
+        self.frame(conn, header);
+    }
+
+    /// The server crashes, and starts again with what it has stored.
+    pub fn restart(&mut self, has_push: bool) {
+        self.conns.clear();
+        self.dials.clear();
+        for input in self.node.restart(has_push) {
+            self.handle(input);
+        }
+    }
+
     /// A connection is lost.
     pub fn lose(&mut self, conn: ConnId) {
         self.conns.remove(&conn);
@@ -134,11 +157,10 @@ impl Runtime {
         self.now.unix = self.now.unix.saturating_add(micros);
     }
 
-    /// Hands an event to the node, and does what it asks.
-    pub fn handle(&mut self, event: Event) {
-        let actions: Vec<_> = self.node.handle(self.now, event).collect();
-        for action in actions {
-            self.execute(action);
+    /// Hands an input to the node, and does what it asks.
+    pub fn handle(&mut self, input: impl Into<Input>) {
+        for output in self.node.step(self.now, input.into()) {
+            self.execute(output);
         }
         let stats = self.node.stats();
         let known = stats.sessions + stats.opening + stats.links;
@@ -151,52 +173,63 @@ impl Runtime {
         known.unwrap_or_else(|| panic!("{conn} has ended"))
     }
 
-    fn execute(&mut self, action: Action) {
-        match action {
-            Action::Close { conn, why } => {
+    fn execute(&mut self, output: Output) {
+        match output {
+            Output::Close { conn, why } => {
                 self.conn(conn);
                 self.conns.remove(&conn);
                 assert!(why.code() == 1000 || !why.reason().is_empty(), "X1.1");
             }
-            Action::Join { conn, group } => {
+            Output::Join { conn, group } => {
                 let before = self.conn(conn).group.replace(group);
                 assert_eq!(before, None, "{conn} is in one group at most");
             }
-            Action::Leave { conn, group } => {
+            Output::Leave { conn, group } => {
                 assert_eq!(self.conn(conn).group.take(), Some(group));
             }
-            Action::Resume { conn, link } => {
+            Output::Resume { conn, link } => {
                 let known = self.conn(conn);
                 assert!(known.reading == Reading::Paused, "{conn} was read already");
                 known.reading = Reading::On;
                 assert!(known.may_be_link || !link, "{conn} is a client");
             }
-            Action::Replay { conn, frames } => {
+            Output::Replay { conn, frames } => {
                 assert!(!frames.is_empty(), "a replay has frames");
                 assert_eq!(self.conn(conn).group, None, "J2.1");
             }
-            Action::Broadcast { group, except, .. } => {
+            Output::Broadcast { group, except, .. } => {
                 let from = except.and_then(|from| self.conn(from).group);
-                assert!(from.is_none_or(|from| from == group), "M1.8");
+                // A write-only sender is in a group of its own.
+                let is_own = from.is_none_or(|from| from == group);
+                assert!(is_own || self.node.has_rules(), "M1.8");
             }
-            Action::Ping { conn } | Action::Discard { conn } => drop(self.conn(conn)),
-            Action::Send { conn, frames } => self.sent(conn, &frames),
-            Action::Dial { peer } => {
+            Output::Ping { conn } | Output::Discard { conn } => drop(self.conn(conn)),
+            Output::Send { conn, frames } => self.sent(conn, &frames),
+            Output::Dial { peer } => {
                 assert!(self.dials.insert(peer), "{peer} is dialed once at a time");
             }
-            Action::StoreHistory { .. } | Action::DialBridge { .. } | Action::Notice(_) => {}
+            // The recorder checks the outputs of the optional features.
+            _ => {}
         }
     }
 
-    /// What a link is sent can be read by the other end (F1). A client is sent nothing alone but its mark.
+    /// What a link is sent can be read by the other end (F1). A client is sent nothing alone but
+    /// its mark, its token, and frames with an envelope.
     fn sent(&mut self, conn: ConnId, frames: &Frames) {
-        let may_be_link = self.conn(conn).may_be_link;
+        let Conn {
+            may_be_link,
+            has_entries,
+            ..
+        } = *self.conn(conn);
         // No number on a link is larger (F1): the year 2255.
         if self.now.unix >= 1 << 53 {
             return;
         }
         match frames {
             Frames::One(frame) if *frame == Frame::text(MARK) => {}
+            Frames::One(frame) if has_entries => {
+                assert!(frame.payload == TOKEN || envelope::split(frame).is_some());
+            }
             Frames::One(header) => {
                 let frame = wire::parse(header).expect("a frame of a link");
                 assert!(!matches!(frame, LinkFrame::Message(_)), "no payload");
@@ -211,7 +244,7 @@ impl Runtime {
     }
 
     /// Checks what takes a look at everything: once in a run, for each start of a run is a run, too.
-    pub fn finish(mut self) {
+    pub fn finish(&mut self) {
         let stats = self.node.stats();
         let members = self.conns.values().filter(|conn| conn.group.is_some());
         assert!(members.count() as u64 <= stats.sessions - stats.lagging);
@@ -233,6 +266,7 @@ impl Runtime {
             let is_empty = |name: &&str| self.node.history(name).next().is_none();
             assert!(NAMES.iter().all(is_empty), "M3.7: {:?}", self.node.stats());
         }
+        self.node.check_replay();
     }
 
     fn is_due(&self) -> bool {

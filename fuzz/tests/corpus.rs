@@ -39,6 +39,14 @@ fn node() {
 }
 
 #[test]
+fn node_reaches_every_input_and_every_feature() {
+    let inputs = inputs("node");
+    let parse = |bytes: &Vec<u8>| Arbitrary::arbitrary_take_rest(Unstructured::new(bytes)).ok();
+    let unreached = fuzz::node::Run::unreached(inputs.iter().filter_map(parse));
+    assert_eq!(unreached, [""; 0]);
+}
+
+#[test]
 fn link() {
     replay("link", fuzz::link::Run::check);
 }

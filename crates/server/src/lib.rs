@@ -9,6 +9,7 @@
 //! | [`observe`] | metrics |
 //! | [`program`] | startup, shutdown, log, and the threads for signals, metrics and changed files |
 
+pub mod acme;
 pub mod config;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]

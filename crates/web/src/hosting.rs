@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::SystemTime;
 
-use mles_acme::{Acme, Settings};
+use mles_server::acme::{Acme, Settings};
 use mles_server::config::AcmeConfig;
 use mles_server::program::startup::Startup;
 use mles_server::tls::self_signed::{data_directory, local_certificate};

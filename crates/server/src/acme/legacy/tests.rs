@@ -1,5 +1,5 @@
 use super::*;
-use crate::{LETS_ENCRYPT, LETS_ENCRYPT_STAGING};
+use crate::acme::{LETS_ENCRYPT, LETS_ENCRYPT_STAGING};
 
 #[test]
 fn names_of_the_public_server() {
@@ -30,7 +30,7 @@ fn names_of_the_public_server() {
 
 #[test]
 fn other_files_come_last_and_without_staging() {
-    let folder = crate::store::tests::Folder::new();
+    let folder = crate::acme::store::tests::Folder::new();
     let write = |name: &str, content: &[u8]| std::fs::write(folder.0.join(name), content).unwrap();
     let signed_by = |issuer: &str| {
         let mut params = rcgen::CertificateParams::new(["a.example.org".to_owned()]).unwrap();

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, SystemTime};
 
-use mles_server::tls::Identity;
+use crate::tls::Identity;
 
-use crate::account;
-use crate::certificate::{date, unix};
-use crate::challenges::Challenges;
-use crate::clock::{Clock, SystemClock, Wake};
-use crate::http::Http;
-use crate::legacy;
-use crate::name::Name;
-use crate::order::Orders;
-use crate::plan::{self, Cause, MINUTE, Step};
-use crate::settings::Settings;
-use crate::store::Store;
+use crate::acme::account;
+use crate::acme::certificate::{date, unix};
+use crate::acme::challenges::Challenges;
+use crate::acme::clock::{Clock, SystemClock, Wake};
+use crate::acme::http::Http;
+use crate::acme::legacy;
+use crate::acme::name::Name;
+use crate::acme::order::Orders;
+use crate::acme::plan::{self, Cause, MINUTE, Step};
+use crate::acme::settings::Settings;
+use crate::acme::store::Store;
 
 /// Orders, keeps and renews certificates.
 #[derive(Debug)]

@@ -18,7 +18,7 @@ use rustls::pki_types::CertificateDer;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::failure::{Failure, detail};
+use crate::acme::failure::{Failure, detail};
 
 /// The HTTP client. Clones share their connections.
 #[derive(Clone)]
@@ -182,7 +182,7 @@ mod tests {
         let request = Request::new(BodyWrapper::from(Vec::new()));
         let error = block_on(http.request(request)).err().unwrap();
         let failure = Failure::from(error);
-        assert_eq!(failure.cause, crate::plan::Cause::Authority);
+        assert_eq!(failure.cause, crate::acme::plan::Cause::Authority);
         assert!(failure.to_string().ends_with("give --acme-ca"), "{failure}");
         assert_eq!(http.order_after(SystemTime::now()), None);
     }

@@ -1,7 +1,7 @@
 //! Continues with the files of the public server.
 
 use data_encoding::BASE64URL_NOPAD;
-use mles_acme::{Acme, Clock};
+use mles_server::acme::{Acme, Clock};
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 use ring::digest::{SHA256, digest};
 

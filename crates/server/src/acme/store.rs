@@ -9,7 +9,7 @@ use ring::digest::{SHA256, digest};
 use rustix::fs::Access;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{self, Record};
+use crate::acme::plan::{self, Record};
 
 /// The account at the authority.
 #[derive(Serialize, Deserialize)]

@@ -1,7 +1,7 @@
 //! Renewals at the mock authority.
 
 use data_encoding::BASE64URL_NOPAD;
-use mles_acme::{Acme, Clock};
+use mles_server::acme::{Acme, Clock};
 use serde_json::json;
 
 use crate::authority::Response;

@@ -4,7 +4,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, SystemTime};
 
-/// The clock of [`Acme::run_with`](crate::Acme::run_with). Tests use a simulated one.
+/// The clock of [`Acme::run_with`](crate::acme::Acme::run_with). Tests use a simulated one.
 pub trait Clock {
     /// The time now.
     fn now(&self) -> SystemTime;

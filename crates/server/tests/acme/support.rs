@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
-use mles_acme::{Acme, Challenges, Settings};
+use mles_server::acme::{Acme, Challenges, Settings};
 use mles_server::tls::{CertificateResolver, Identity, server_config};
 use rustls::pki_types::DnsName;
 use rustls::{ServerConfig, ServerConnection};

@@ -6,11 +6,11 @@ use instant_acme::{
     Account, CertificateIdentifier, ChallengeType, Error, Identifier, NewOrder, Order, OrderStatus,
 };
 
-use crate::challenges::Challenges;
-use crate::clock::Clock;
-use crate::failure::{Failure, is_of, is_unreachable};
-use crate::http::{Http, block_on};
-use crate::plan::{Cause, Method};
+use crate::acme::challenges::Challenges;
+use crate::acme::clock::Clock;
+use crate::acme::failure::{Failure, is_of, is_unreachable};
+use crate::acme::http::{Http, block_on};
+use crate::acme::plan::{Cause, Method};
 
 /// What an order needs.
 pub(crate) struct Orders<'a> {

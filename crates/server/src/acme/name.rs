@@ -3,16 +3,16 @@
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
+use crate::tls::Identity;
 use instant_acme::CertificateIdentifier;
-use mles_server::tls::Identity;
 use rustls::pki_types::DnsName;
 
-use crate::certificate::{self, date, unix};
-use crate::failure::Failure;
-use crate::http::block_on;
-use crate::order::Orders;
-use crate::plan::{self, Cause, HOUR, Record, Step};
-use crate::store::Store;
+use crate::acme::certificate::{self, date, unix};
+use crate::acme::failure::Failure;
+use crate::acme::http::block_on;
+use crate::acme::order::Orders;
+use crate::acme::plan::{self, Cause, HOUR, Record, Step};
+use crate::acme::store::Store;
 
 #[derive(Debug)]
 pub(crate) struct Name {

@@ -6,7 +6,7 @@
 //! use std::sync::{Arc, mpsc::channel};
 //! use std::time::SystemTime;
 //!
-//! use mles_acme::{Acme, LETS_ENCRYPT, Settings};
+//! use mles_server::acme::{Acme, LETS_ENCRYPT, Settings};
 //! use mles_server::tls::{CertificateResolver, server_config};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -40,7 +40,7 @@
 //!
 //! - The listeners must be open before [`Acme::run`]: the authority connects within seconds.
 //! - With `--tls-cert` besides, its certificates come first in the resolver: pass their number to
-//!   [`replace_after`](mles_server::tls::CertificateResolver::replace_after) in place of 0.
+//!   [`replace_after`](crate::tls::CertificateResolver::replace_after) in place of 0.
 //! - The authority connects from several addresses at once, so limits for each source do not concern it.
 //! - After a handshake with the protocol [`ACME_TLS`] the connection carries nothing: close it.
 //!
@@ -83,7 +83,6 @@
 //! certificate is due for renewal.
 
 mod account;
-mod acme;
 mod certificate;
 mod challenges;
 mod clock;
@@ -93,11 +92,12 @@ mod legacy;
 mod name;
 mod order;
 mod plan;
+mod service;
 mod settings;
 mod store;
 
-pub use acme::Acme;
+pub use crate::config::external_key;
 pub use challenges::{ACME_TLS, Challenges};
 pub use clock::{Clock, Wake};
-pub use mles_server::config::external_key;
+pub use service::Acme;
 pub use settings::{LETS_ENCRYPT, LETS_ENCRYPT_STAGING, Settings};

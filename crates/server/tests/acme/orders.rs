@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use mles_acme::{Acme, Clock, Settings};
+use mles_server::acme::{Acme, Clock, Settings};
 use mles_server::tls::Identity;
 use serde_json::json;
 

@@ -6,7 +6,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use black_box::{Authority, Pebble};
-use mles_acme::{Acme, Settings, external_key};
+use mles_server::acme::{Acme, Settings, external_key};
 
 use crate::support::{self, Folder, Site, error, log, now};
 

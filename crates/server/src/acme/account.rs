@@ -4,11 +4,11 @@ use data_encoding::BASE64URL_NOPAD;
 use instant_acme::{Account, AccountCredentials, Error, ExternalAccountKey, Key, NewAccount};
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 
-use crate::Settings;
-use crate::failure::Failure;
-use crate::http::{Http, block_on};
-use crate::legacy;
-use crate::store::{KeptAccount, Store, VERSION};
+use crate::acme::Settings;
+use crate::acme::failure::Failure;
+use crate::acme::http::{Http, block_on};
+use crate::acme::legacy;
+use crate::acme::store::{KeptAccount, Store, VERSION};
 
 /// An account with its key.
 type Opened = (Account, AccountCredentials);

@@ -21,7 +21,7 @@ pub struct Settings {
     pub trust: Vec<CertificateDer<'static>>,
     /// The kind of certificate, as the authority calls it.
     pub profile: Option<String>,
-    /// Identifier and key of an account outside ACME. See [`external_key`](crate::external_key).
+    /// Identifier and key of an account outside ACME. See [`external_key`](crate::acme::external_key).
     pub external_account: Option<(String, Vec<u8>)>,
 }
 

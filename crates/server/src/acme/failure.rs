@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use instant_acme::{Error, Problem};
 
-use crate::plan::{Cause, Method};
+use crate::acme::plan::{Cause, Method};
 
 /// A failed order. The text is for the log. The HTTP client returns its failures inside an [`Error`].
 #[derive(Clone, Debug)]

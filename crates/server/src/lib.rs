@@ -10,6 +10,7 @@
 //! | [`program`] | startup, shutdown, log, and the threads for signals, metrics and changed files |
 
 pub mod acme;
+pub mod backbone;
 pub mod config;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]

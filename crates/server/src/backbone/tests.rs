@@ -5,7 +5,7 @@ mod peer;
 mod process;
 mod script;
 
-#[path = "../../backbone/tests/cases/mod.rs"]
+#[path = "../../../backbone/tests/cases/mod.rs"]
 mod cases;
-#[path = "../../backbone/tests/model/mod.rs"]
+#[path = "../../../backbone/tests/model/mod.rs"]
 mod model;

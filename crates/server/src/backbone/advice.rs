@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use mles_backbone::Snapshot;
 use rustls::{AlertDescription, Error};
 
-use crate::requests::AHEAD_MAX;
+use crate::backbone::requests::AHEAD_MAX;
 
 /// Explains an error reply. `text` begins with a code, by which the engine's own documentation names the error.
 pub(crate) fn explain(text: &str) -> String {

@@ -1,13 +1,13 @@
 //! Two servers on one engine, and what ends their links.
 
+use crate::config::engine_address::EngineAddress;
 use mles_sansio::NodeId;
-use mles_server::config::engine_address::EngineAddress;
 use rustix::process::Signal;
 
 use super::peer::{Peer, Received, backbone};
 use super::process::{Engine, soon};
-use crate::greeting::greet;
-use crate::resp::Value;
+use crate::backbone::greeting::greet;
+use crate::backbone::resp::Value;
 
 fn message(text: &str) -> Received {
     Received::Message(text.to_owned())

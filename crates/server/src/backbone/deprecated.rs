@@ -4,10 +4,10 @@
 
 use std::net::TcpStream;
 
+use crate::peers::registry::{DialFailure, PeerRegistry};
 use mles_sansio::Role;
-use mles_server::peers::registry::{DialFailure, PeerRegistry};
 
-use crate::Backbone;
+use crate::backbone::Backbone;
 
 /// A link to the shared database.
 #[deprecated(note = "use dial::Dialer")]

@@ -9,7 +9,7 @@ use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
 use mles_sansio::{Frame, Name, NodeId};
 
 use super::process::{Engine, LIMITS};
-use crate::Backbone;
+use crate::backbone::Backbone;
 
 /// A server in front of the engine, with one channel.
 pub(super) struct Peer {

@@ -11,7 +11,7 @@ use rustix::event::PollFd;
 use rustls::{ClientConnection, Stream};
 use socket2::Socket;
 
-use crate::resp::{self, Value};
+use crate::backbone::resp::{self, Value};
 
 /// An open connection.
 pub(crate) struct Connection {

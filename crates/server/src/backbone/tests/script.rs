@@ -10,10 +10,10 @@ use proptest::test_runner::{Config, TestRunner};
 use super::cases::{Script, judge};
 use super::model;
 use super::process::{Engine, LIMITS, soon};
-use crate::connection::Connection;
-use crate::greeting::greet;
-use crate::requests::{AHEAD_MAX, Requests};
-use crate::resp::Value;
+use crate::backbone::connection::Connection;
+use crate::backbone::greeting::greet;
+use crate::backbone::requests::{AHEAD_MAX, Requests};
+use crate::backbone::resp::Value;
 
 /// A database of a real engine.
 struct Real {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use crate::peers::dial::{Dialed, dial};
+use crate::peers::registry::{BACKBONE, DialTarget, PeerRegistry};
 use mles_connection::admission::Admission;
 use mles_sansio::Event;
-use mles_server::peers::dial::{Dialed, dial};
-use mles_server::peers::registry::{BACKBONE, DialTarget, PeerRegistry};
 
-use crate::Backbone;
+use crate::backbone::Backbone;
 
 /// Connects to other servers for a node.
 #[derive(Clone, Debug)]

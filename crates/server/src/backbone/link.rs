@@ -14,10 +14,10 @@ use mles_common::websocket::{
 use mles_sansio::{Closing, Name};
 use rustix::event::PollFd;
 
-use crate::advice::{ahead, lost};
-use crate::connection::Connection;
-use crate::requests::Requests;
-use crate::resp::Value;
+use crate::backbone::advice::{ahead, lost};
+use crate::backbone::connection::Connection;
+use crate::backbone::requests::Requests;
+use crate::backbone::resp::Value;
 
 /// The upper end of a link.
 pub(crate) struct Link {

@@ -12,9 +12,9 @@ use std::time::Instant;
 use mles_backbone::{Action, Event, SentById, Snapshot};
 use mles_sansio::{Entry, Name, NodeId, Sent};
 
-use crate::entry;
-use crate::greeting::{Greeting, IDENTITY, identity};
-use crate::resp::{Value, request};
+use crate::backbone::entry;
+use crate::backbone::greeting::{Greeting, IDENTITY, identity};
+use crate::backbone::resp::{Value, request};
 
 /// Adds entries, reads a channel, reads the counts of many, and corrects dates: [`Greeting::scripts`] has their hashes.
 pub(crate) const SCRIPTS: [&str; 4] = [
@@ -241,7 +241,7 @@ impl Requests {
             return self.published(push);
         }
         if let Value::Error(error) = &value {
-            return Err(crate::advice::explain(error));
+            return Err(crate::backbone::advice::explain(error));
         }
         let (_, awaited) = self.awaited.pop_front().ok_or(STRANGE)?;
         match (awaited, value) {

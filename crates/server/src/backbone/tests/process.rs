@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use mles_server::config::engine_address::EngineAddress;
+use crate::config::engine_address::EngineAddress;
 
-use crate::connection::Connection;
-use crate::resp::{Value, request};
-use crate::{Backbone, Limits};
+use crate::backbone::connection::Connection;
+use crate::backbone::resp::{Value, request};
+use crate::backbone::{Backbone, Limits};
 
 /// A process that ends with the test.
 pub(super) struct Engine {

@@ -2,14 +2,14 @@
 
 use std::time::Instant;
 
+use crate::config::engine_address::EngineAddress;
 use mles_common::io::random;
 use mles_sansio::NodeId;
-use mles_server::config::engine_address::EngineAddress;
 
-use crate::advice::{OTHER_SERVER, explain, lost};
-use crate::connection::Connection;
-use crate::requests::{CHECK, SCRIPTS};
-use crate::resp::{Value, request};
+use crate::backbone::advice::{OTHER_SERVER, explain, lost};
+use crate::backbone::connection::Connection;
+use crate::backbone::requests::{CHECK, SCRIPTS};
+use crate::backbone::resp::{Value, request};
 
 /// What the engine answered.
 #[derive(Debug)]

@@ -18,6 +18,13 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::config::Config;
+use crate::config::engine_address::{EngineAddress, Place};
+use crate::peers;
+use crate::peers::registry::{
+    BACKBONE, DIAL_TIMEOUT, DialFailure, PeerRegistry, unreachable, untrusted,
+};
+use crate::tls::peer_trust::SystemRoots;
 use connection::Connection;
 use link::Link;
 use mles_backbone::{Adapter, Opening};
@@ -30,13 +37,6 @@ use mles_connection::connections::Opened;
 use mles_connection::transport::Tls;
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
 use mles_sansio::{Key, Nonces, Role, Source};
-use mles_server::config::Config;
-use mles_server::config::engine_address::{EngineAddress, Place};
-use mles_server::peers;
-use mles_server::peers::registry::{
-    BACKBONE, DIAL_TIMEOUT, DialFailure, PeerRegistry, unreachable, untrusted,
-};
-use mles_server::tls::peer_trust::SystemRoots;
 use requests::{Limits, Requests};
 use rustls::ClientConfig;
 use socket2::{Domain, SockAddr, SockRef, Socket, Type};

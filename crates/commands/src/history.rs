@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use data_encoding::BASE64;
-use mles_history::contents::{ChannelSummary, back_up, channels, export, forget};
 use mles_sansio::{Entry, Kind};
 use mles_server::config::{HistoryCommand, HistoryTask};
+use mles_server::history::contents::{ChannelSummary, back_up, channels, export, forget};
 use serde_json::json;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 

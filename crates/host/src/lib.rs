@@ -14,9 +14,9 @@ mod node;
 mod server;
 
 pub use input::{Arrival, Input};
-pub use mles_history::Recorder;
 #[cfg(feature = "push")]
 pub use mles_push::Push;
+pub use mles_server::history::Recorder;
 pub use mles_web::{SENDING_INTERVAL, Web};
 #[cfg(not(feature = "push"))]
 pub use no_push::Push;

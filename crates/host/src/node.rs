@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 use mles_connection::connections::Command;
-use mles_history::Recorder;
 use mles_sansio::access::Rules;
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
 use mles_sansio::{Action, Event, Frame, Notice, Now, Record, push};
 use mles_server::Node;
+use mles_server::history::Recorder;
 use mles_server::keys::WatchedKeys;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;

@@ -15,6 +15,7 @@ pub mod config;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]
 pub mod echo;
+pub mod history;
 pub mod keys;
 pub mod observe;
 pub mod peers;

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use crate::Node;
+use crate::observe::metrics::HistoryFile;
 use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::{BATCH, DateCorrection};
-use mles_server::Node;
-use mles_server::observe::metrics::HistoryFile;
 
-use crate::database::{Database, LOG_KEPT, Trouble};
-use crate::queue::{Queue, Stored};
-use crate::recorder::{HOUR, Recorder, WriterHandle};
-use crate::restore::{open, open_first, replace};
+use crate::history::database::{Database, LOG_KEPT, Trouble};
+use crate::history::queue::{Queue, Stored};
+use crate::history::recorder::{HOUR, Recorder, WriterHandle};
+use crate::history::restore::{open, open_first, replace};
 
 /// Restores the history and starts the thread, unless the file must not be used.
 pub(crate) fn start(

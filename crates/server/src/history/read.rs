@@ -8,7 +8,7 @@ use mles_sansio::{Entry, Frame, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, Row};
 
-use crate::database::{BUSY_TIMEOUT, Trouble, has_sent, has_tables};
+use crate::history::database::{BUSY_TIMEOUT, Trouble, has_sent, has_tables};
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
 pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {

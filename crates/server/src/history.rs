@@ -17,29 +17,29 @@
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
 
 #[cfg_attr(
-    not(feature = "sqlite"),
+    not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
 )]
 mod queue;
 mod recorder;
 
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 pub mod contents;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod database;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod flusher;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod lock;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod read;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod restore;
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod writer;
 
 pub use recorder::Recorder;
 
 #[cfg(test)]
-#[cfg(feature = "sqlite")]
+#[cfg(feature = "history")]
 mod tests;

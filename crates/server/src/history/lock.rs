@@ -8,7 +8,7 @@ use mles_common::io::file::with_suffix;
 use rustix::fs::{FlockOperation, fcntl_lock, flock};
 use rustix::io::Errno;
 
-use crate::database::Trouble;
+use crate::history::database::Trouble;
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]

@@ -13,9 +13,9 @@ use mles_sansio::{DateCorrection, Kind, Name, Record};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 
-use crate::flusher::Flusher;
-use crate::lock::Lock;
-use crate::queue::Stored;
+use crate::history::flusher::Flusher;
+use crate::history::lock::Lock;
+use crate::history::queue::Stored;
 
 /// Why a file can't be used.
 #[derive(Debug)]
@@ -170,7 +170,7 @@ impl Database {
 
     /// Passes all entries to `restore`, in the order of their arrival.
     pub(crate) fn read(&self, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {
-        crate::read::read(&self.connection, "id", restore)
+        crate::history::read::read(&self.connection, "id", restore)
     }
 
     /// Begins a transaction, with new dates for what is in the file.

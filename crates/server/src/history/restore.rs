@@ -5,14 +5,14 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use crate::Node;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::with_suffix;
 use mles_sansio::{Action, Name, Notice, Now, Record};
-use mles_server::Node;
 
-use crate::database::{Database, Trouble, set_aside};
-use crate::read::read_only;
-use crate::recorder::HOUR;
+use crate::history::database::{Database, Trouble, set_aside};
+use crate::history::read::read_only;
+use crate::history::recorder::HOUR;
 
 /// Opens the file for writing, after all its entries were passed to `restore`. A damaged one is set aside, and a new one
 /// takes its place.

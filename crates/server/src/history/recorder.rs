@@ -6,11 +6,11 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use crate::Node;
+use crate::program::startup::Startup;
 use mles_sansio::{Config, DateCorrection, Entry, Event, Name, Record, Sent};
-use mles_server::Node;
-use mles_server::program::startup::Startup;
 
-use crate::queue::{Queue, Stored};
+use crate::history::queue::{Queue, Stored};
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
@@ -43,16 +43,21 @@ impl Recorder {
     /// # Errors
     /// One line that says what to do: this program can't have such a file.
     #[cfg_attr(
-        not(feature = "sqlite"),
+        not(feature = "history"),
         expect(unused_variables, reason = "no writer")
     )]
     pub fn start(ready: &mut Startup, wake: impl Fn() + Send + 'static) -> Result<Self, String> {
         let Some(path) = ready.config.history_file.clone() else {
             return Ok(Self::default());
         };
-        #[cfg(feature = "sqlite")]
-        return crate::writer::start(path, &mut ready.node, ready.meter.history_file(), wake);
-        #[cfg(not(feature = "sqlite"))]
+        #[cfg(feature = "history")]
+        return crate::history::writer::start(
+            path,
+            &mut ready.node,
+            ready.meter.history_file(),
+            wake,
+        );
+        #[cfg(not(feature = "history"))]
         Err(format!(
             "--history-file '{}': this program was built without SQLite; leave the option out, or build it with the \
              feature history",

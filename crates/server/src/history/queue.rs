@@ -5,9 +5,9 @@ use std::sync::mpsc::SyncSender;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::Node;
 use mles_common::io::thread::lock;
 use mles_sansio::{BATCH, DateCorrection, Name, Record, StoredAt};
-use mles_server::Node;
 
 /// An entry and its channel.
 pub(crate) type Stored = (Name, Record);

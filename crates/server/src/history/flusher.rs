@@ -9,7 +9,7 @@ use mles_common::io::file::with_suffix;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use rusqlite::Connection;
 
-use crate::database::{PAGE_SIZE, Trouble, checkpoint, connect};
+use crate::history::database::{PAGE_SIZE, Trouble, checkpoint, connect};
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]

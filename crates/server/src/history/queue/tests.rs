@@ -1,7 +1,7 @@
 use std::time::Instant;
 
+use crate::Node;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
-use mles_server::Node;
 
 use super::{COST_MAX, Queue, Stored};
 

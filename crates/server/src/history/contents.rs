@@ -13,9 +13,9 @@ use mles_sansio::Entry;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::database::{Trouble, checkpoint, connect, has_tables};
-use crate::lock::Lock;
-use crate::read::{entry, open_to_read};
+use crate::history::database::{Trouble, checkpoint, connect, has_tables};
+use crate::history::lock::Lock;
+use crate::history::read::{entry, open_to_read};
 
 /// A channel in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,18 +7,18 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use crate::Node;
+use crate::observe::metrics::HistoryFile;
 use mles_sansio::{
     Action, Config, ConnId, DateCorrection, Entry, Event, Frame, Now, Role, Seed, Source,
 };
-use mles_server::Node;
-use mles_server::observe::metrics::HistoryFile;
 use rusqlite::Connection;
 use rustix::fs::{FlockOperation, flock};
 
-use crate::Recorder;
-use crate::contents::{back_up, channels, export};
-use crate::queue::COST_MAX;
-use crate::restore::open;
+use crate::history::Recorder;
+use crate::history::contents::{back_up, channels, export};
+use crate::history::queue::COST_MAX;
+use crate::history::restore::open;
 
 mod contents;
 
@@ -42,7 +42,8 @@ impl Host {
         let (wake, woken) = channel();
         let wake = move || _ = wake.send(());
         let counters = Arc::new(HistoryFile::default());
-        let recorder = crate::writer::start(path.to_owned(), &mut node, &counters, wake).unwrap();
+        let recorder =
+            crate::history::writer::start(path.to_owned(), &mut node, &counters, wake).unwrap();
         Self {
             node,
             recorder,

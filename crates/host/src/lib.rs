@@ -14,9 +14,9 @@ mod node;
 mod server;
 
 pub use input::{Arrival, Input};
-#[cfg(feature = "push")]
-pub use mles_push::Push;
 pub use mles_server::history::Recorder;
+#[cfg(feature = "push")]
+pub use mles_server::push::Push;
 pub use mles_web::{SENDING_INTERVAL, Web};
 #[cfg(not(feature = "push"))]
 pub use no_push::Push;
@@ -27,5 +27,5 @@ pub use server::{AcceptContext, Running, Server};
 /// `main`.
 pub fn register_checks() {
     #[cfg(feature = "push")]
-    mles_server::config::check_push_files_with(mles_push::check_files);
+    mles_server::config::check_push_files_with(mles_server::push::check_files);
 }

@@ -20,6 +20,8 @@ pub mod keys;
 pub mod observe;
 pub mod peers;
 pub mod program;
+#[cfg(feature = "push")]
+pub mod push;
 #[cfg(test)]
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;

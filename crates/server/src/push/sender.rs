@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use mles_server::observe::metrics::PushCounters;
+use crate::observe::metrics::PushCounters;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::encryption::{encrypt, plaintext};
-use crate::key::ServerKey;
-use crate::log::LogLimit;
-use crate::queue::{Content, Job, Queue};
-use crate::reply::{Reply, origin, printable, retry_delay};
-use crate::reports::Reports;
+use crate::push::encryption::{encrypt, plaintext};
+use crate::push::key::ServerKey;
+use crate::push::log::LogLimit;
+use crate::push::queue::{Content, Job, Queue};
+use crate::push::reply::{Reply, origin, printable, retry_delay};
+use crate::push::reports::Reports;
 
 pub(crate) struct Sender {
     key: ServerKey,

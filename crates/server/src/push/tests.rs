@@ -1,11 +1,11 @@
+use crate::config::Config;
 use data_encoding::BASE64URL_NOPAD;
-use mles_server::config::Config;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::encryption::{Secrets, encrypt, plaintext};
-use crate::reply::{origin, parse_retry_after, printable, retry_delay};
-use crate::sender::has_topic;
+use crate::push::encryption::{Secrets, encrypt, plaintext};
+use crate::push::reply::{origin, parse_retry_after, printable, retry_delay};
+use crate::push::sender::has_topic;
 
 mod files;
 

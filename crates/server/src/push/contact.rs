@@ -2,7 +2,7 @@
 //!
 //! Apple rejects a token without a contact, and a token whose contact is in a private domain.
 
-use mles_server::config::Config;
+use crate::config::Config;
 
 /// The first public email address, or else the first public name of the server.
 pub(crate) fn contact(config: &Config, certificate_names: &[String]) -> String {

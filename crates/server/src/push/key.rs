@@ -14,7 +14,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, Ke
 use rustls::pki_types::PrivateKeyDer;
 use serde_json::json;
 
-use crate::file;
+use crate::push::file;
 
 pub(crate) struct ServerKey {
     pair: EcdsaKeyPair,

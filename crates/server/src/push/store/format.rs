@@ -9,7 +9,7 @@ use mles_common::io::text;
 use mles_sansio::push::{Stored, Subscription};
 use serde_json::{Value, json};
 
-use crate::file;
+use crate::push::file;
 
 /// What the file contains.
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use ring::hmac;
 use ring::rand::{SystemRandom, generate};
 use serde_json::json;
 
-use crate::queue::{Content, Job};
+use crate::push::queue::{Content, Job};
 
 /// The JSON of a notification (N2.4). With a very long channel name, the sender and the text are cut to fit.
 pub(crate) fn plaintext(job: &Job) -> Vec<u8> {

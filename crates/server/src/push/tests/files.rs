@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use mles_sansio::{Key, Node, Now, Seed};
 
 use super::*;
-use crate::store::{WriteRate, format};
+use crate::push::store::{WriteRate, format};
 use crate::test_dir::TestDir;
 
 const KEY: &str = include_str!("../samples/push.key");

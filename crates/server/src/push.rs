@@ -10,12 +10,12 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use crate::observe::metrics::PushCounters;
+use crate::program::startup::Startup;
+use crate::tls::self_signed::data_directory;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_sansio::Name;
 use mles_sansio::push::{Cause, Effect, Input, Output, Services, Stored, Subscription};
-use mles_server::observe::metrics::PushCounters;
-use mles_server::program::startup::Startup;
-use mles_server::tls::self_signed::data_directory;
 use rustix::fs::{FlockOperation, flock};
 
 mod check;
@@ -29,9 +29,6 @@ mod reply;
 mod reports;
 mod sender;
 mod store;
-#[cfg(test)]
-#[path = "../../common/src/io/test_dir.rs"]
-mod test_dir;
 #[cfg(test)]
 mod tests;
 

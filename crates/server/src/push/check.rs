@@ -1,10 +1,10 @@
 //! What `--check-config` says about the files of push.
 
-use mles_server::tls::self_signed::data_directory;
+use crate::tls::self_signed::data_directory;
 
-use crate::key::ServerKey;
-use crate::store::format;
-use crate::{KEY_FILE, SUBSCRIPTIONS_FILE};
+use crate::push::key::ServerKey;
+use crate::push::store::format;
+use crate::push::{KEY_FILE, SUBSCRIPTIONS_FILE};
 
 /// Reads `push.key` and `push.json` without changing them. Returns a line for each file with which
 /// the server would send no notifications.

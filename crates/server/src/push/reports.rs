@@ -8,7 +8,7 @@ use mles_common::io::thread::lock;
 use mles_sansio::Name;
 use mles_sansio::push::Subscription;
 
-use crate::queue::{Id, id};
+use crate::push::queue::{Id, id};
 
 #[derive(Debug, Default)]
 pub(crate) struct Reports(Mutex<State>);

@@ -1,4 +1,4 @@
-//! See `mles_web::channels::fuzz`.
+//! See `mles_server::web::channels::fuzz`.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|request: &[u8]| mles_web::channels::fuzz(request));
+libfuzzer_sys::fuzz_target!(|request: &[u8]| mles_server::web::channels::fuzz(request));

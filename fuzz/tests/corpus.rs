@@ -88,7 +88,7 @@ fn key_file() {
 
 #[test]
 fn request() {
-    replay_bytes("request", mles_web::channels::fuzz);
+    replay_bytes("request", mles_server::web::channels::fuzz);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use mles_connection::incoming::IncomingBudget;
 use mles_connection::reader::Reader;
 use mles_connection::transport::Tls;
 use mles_sansio::{Event, Role};
-use mles_web::channels::{Call, Host};
+use mles_server::web::channels::{Call, Host};
 
 use crate::{Arrival, Input};
 

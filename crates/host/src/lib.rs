@@ -17,7 +17,7 @@ pub use input::{Arrival, Input};
 pub use mles_server::history::Recorder;
 #[cfg(feature = "push")]
 pub use mles_server::push::Push;
-pub use mles_web::{SENDING_INTERVAL, Web};
+pub use mles_server::web::{SENDING_INTERVAL, Web};
 #[cfg(not(feature = "push"))]
 pub use no_push::Push;
 pub use node::{NodeHost, SideEffect};

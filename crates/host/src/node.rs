@@ -12,7 +12,7 @@ use mles_server::history::Recorder;
 use mles_server::keys::WatchedKeys;
 use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::DialTarget;
-use mles_web::channels::Call;
+use mles_server::web::channels::Call;
 
 use crate::Push;
 

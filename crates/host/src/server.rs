@@ -19,9 +19,9 @@ use mles_server::observe::metrics::Meter;
 use mles_server::peers::registry::unreachable;
 use mles_server::program::services::{Services, Signals, receive_signals};
 use mles_server::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
-use mles_web::Web;
-use mles_web::channels::Call;
-use mles_web::hosting::Hosting;
+use mles_server::web::Web;
+use mles_server::web::channels::Call;
+use mles_server::web::hosting::Hosting;
 
 use crate::calls::Calls;
 use crate::{Arrival, Input, NodeHost, Push, SideEffect};

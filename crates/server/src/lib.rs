@@ -26,6 +26,7 @@ pub mod push;
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;
 pub mod tls;
+pub mod web;
 
 #[cfg(feature = "echo")]
 pub use echo::Node;

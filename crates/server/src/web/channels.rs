@@ -1,0 +1,322 @@
+//! Channels over plain HTTP: `/mles/CHANNEL` and `/mles/CHANNEL/messages` (`spec/http.md`).
+//!
+//! The thread of the connection parses a request, reads its body, and waits for the node's answer. A connection that reads
+//! messages then becomes a session, and its thread ends.
+
+use std::net::IpAddr;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::{Duration, SystemTime};
+
+use crate::config::Config;
+use mles_common::client::link::Link;
+use mles_connection::admission::{Accepted, refusals};
+use mles_connection::http::{Head, Refusal};
+use mles_connection::incoming::IncomingBudget;
+use mles_connection::json;
+use mles_connection::pending::Policy;
+use mles_connection::reader::Reader;
+use mles_connection::transport::Tls;
+use mles_sansio::access::{Denial, Rights};
+use mles_sansio::header::compose_watcher;
+use mles_sansio::publish::{Caller, Identity, Published, Rejection};
+use mles_sansio::{Event, Frame, Kind};
+
+use crate::web::changed_link;
+use crate::web::message::{Request, Response};
+use crate::web::requests::Reply;
+use content::{Content, Warning};
+use patience::Patience;
+use target::{Selection, Target};
+use uploads::Uploads;
+
+mod content;
+mod fuzz;
+mod patience;
+mod target;
+mod uploads;
+
+#[doc(hidden)]
+pub use fuzz::fuzz;
+
+/// The way to the node's thread.
+pub trait Host: Send + Sync {
+    /// Passes a call on, or drops it if the node has ended.
+    fn call(&self, call: Call);
+
+    /// Starts the session of a connection that reads messages.
+    fn open(&self, accepted: Accepted, tls: Tls, reader: Box<Reader>);
+
+    /// The memory budget that uploads share with sessions. Without one, uploads have a budget of their own.
+    fn incoming_budget(&self) -> Option<IncomingBudget> {
+        None
+    }
+
+    /// Tells the node that an upload has evicted a session from the shared budget.
+    fn report(&self, _event: Event) {}
+}
+
+/// A question to the node, with the place for its answer.
+#[derive(Debug)]
+pub enum Call {
+    /// Whether a caller has these rights.
+    Identify(Caller, Rights, SyncSender<Result<Identity, Rejection>>),
+    /// Whether it accepts a message.
+    Publish(Caller, Frame, SyncSender<Result<Receipt, Rejection>>),
+}
+
+/// An accepted message. If the server has a history file, the receiver gets a signal when the message is in there.
+pub type Receipt = (Published, Option<Receiver<()>>);
+
+/// Answers requests for channels.
+pub(crate) struct Channels {
+    pub(crate) host: Box<dyn Host>,
+    uploads: Uploads,
+    /// In bytes.
+    max_message: usize,
+}
+
+impl std::fmt::Debug for Channels {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Channels").finish_non_exhaustive()
+    }
+}
+
+impl Channels {
+    pub(crate) fn new(config: &Config, host: Box<dyn Host>) -> Self {
+        let uploads = Uploads::new(config, host.incoming_budget());
+        Self {
+            host,
+            uploads,
+            max_message: config.max_message,
+        }
+    }
+
+    /// Answers a request whose path continues after `/mles` with `path`.
+    pub(crate) fn respond(
+        &self,
+        request: &mut Request<'_, '_>,
+        path: &str,
+        accepted: &Accepted,
+    ) -> Reply {
+        // A proxy sends the requests of many clients over one connection.
+        let response = match accepted.check(request.head) {
+            Some(refusal) => Err(refused(refusal)),
+            None => self.route(request, path, accepted),
+        };
+        match response {
+            Ok(Reply::Response(response)) => Reply::Response(for_any_origin(response)),
+            Ok(reply @ (Reply::Last(_) | Reply::Session(_))) => reply,
+            // Q2.4: each guess at a key costs a connection, which the limits count.
+            Err(response) => Reply::Last(for_any_origin(response)),
+        }
+    }
+
+    fn route(
+        &self,
+        request: &mut Request<'_, '_>,
+        path: &str,
+        accepted: &Accepted,
+    ) -> Result<Reply, Response> {
+        let head = request.head;
+        // Q1.4: the page gets to see the refusal of the request itself.
+        if head.method() == "OPTIONS" {
+            let response = Response::new(204)
+                .with("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT")
+                .with("Access-Control-Allow-Headers", "Authorization, *")
+                .with("Access-Control-Max-Age", "86400");
+            return Ok(Reply::Response(response));
+        }
+        let target = Target::parse(path)?;
+        match (head.method(), target.is_messages) {
+            ("POST" | "PUT", false) => {
+                let caller = target::caller(head, target.channel)?;
+                self.publish(request, caller, accepted).map(Reply::Response)
+            }
+            ("GET" | "HEAD", false) if target::tries_to_publish(head) => {
+                Err(Response::text(405, NOT_WITH_GET).with("Allow", "OPTIONS, POST, PUT"))
+            }
+            ("GET" | "HEAD", false) => Ok(Reply::Response(to_chat(&target.channel, path))),
+            ("GET" | "HEAD", true) => {
+                let caller = target::caller(head, target.channel)?;
+                self.read(request, caller, accepted)
+            }
+            (_, true) => Err(Response::text(405, ONLY_READ).with("Allow", "GET, HEAD, OPTIONS")),
+            (_, false) => Err(Response::text(405, "Publish with POST or PUT.")
+                .with("Allow", "GET, HEAD, OPTIONS, POST, PUT")),
+        }
+    }
+
+    fn publish(
+        &self,
+        request: &mut Request<'_, '_>,
+        caller: Caller,
+        accepted: &Accepted,
+    ) -> Result<Response, Response> {
+        let (head, client) = (request.head, request.client);
+        if !head.has_body() && head.content_length().is_none() {
+            return Err(Response::text(411, NO_LENGTH)); // Q3.1
+        }
+        self.uploads.check_head(head)?;
+        // Q3.1. A small body has arrived anyway, and saves a call.
+        if uploads::is_worth_a_check(head) {
+            self.ask(client, |reply| {
+                Call::Identify(caller.clone(), Rights::Write, reply)
+            })?;
+        }
+        let _patience = Patience::for_body(head, &accepted.stream);
+        // The body counts against the budget until the node and the history file have dealt with it.
+        let (body, reservation) = self.uploads.read(request.body, accepted, &*self.host)?;
+        let Content {
+            frame,
+            mut warnings,
+        } = Content::new(head, caller.name.as_deref(), body, self.max_message);
+        warnings
+            .extend(changed_link::is_fragment(&caller.channel).then_some(Warning::LinkAsChannel));
+        let kind = frame.kind;
+        self.uploads.check_length(frame.payload.len() as u64)?;
+        // A text may have grown in its conversion to UTF-8.
+        uploads::count(&reservation, frame.payload.len(), &*self.host);
+        let (published, commit) = self.ask(client, |reply| Call::Publish(caller, frame, reply))?;
+        // Q3.5
+        let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
+        let is_stored = published.is_kept && commit.is_none_or(is_written);
+        let status = if is_stored { 200 } else { 202 };
+        let answer = answer(&published, kind, &warnings);
+        Ok(Response::uncached(status, "", "application/json", answer))
+    }
+
+    fn read(
+        &self,
+        request: &Request<'_, '_>,
+        mut caller: Caller,
+        accepted: &Accepted,
+    ) -> Result<Reply, Response> {
+        let (head, channel) = (request.head, caller.channel.clone());
+        let Selection {
+            last,
+            since,
+            follows,
+        } = Selection::parse(head)?;
+        let has_body = head.method() != "HEAD";
+        let (last, follows) = if has_body {
+            (last, follows)
+        } else {
+            (Some(0), false)
+        };
+        caller.user = None; // A watcher takes no name.
+        let call = |reply| Call::Identify(caller, Rights::Read, reply);
+        let Identity { uid, key, .. } = self.ask(request.client, call)?;
+        let header = compose_watcher(&uid, &channel, key.as_ref(), last, &since);
+        let header = header.ok_or_else(|| Response::text(400, target::TOO_LONG))?;
+        let response = Response::new(200)
+            .with("Content-Type", "application/x-ndjson; charset=utf-8")
+            .with("Cache-Control", "no-store, no-transform")
+            .with("X-Accel-Buffering", "no")
+            .with("X-Content-Type-Options", "nosniff");
+        // Q5.4
+        if let Some(refusal) = accepted.start_session().refusal() {
+            return Err(refused(refusal));
+        }
+        let head_bytes = stream_head(&for_any_origin(response), head);
+        let reader = Reader::new(
+            header,
+            channel,
+            head_bytes,
+            follows,
+            has_body && head.is_http11(),
+        );
+        Ok(Reply::Session(Box::new(reader)))
+    }
+
+    /// Waits for the node's answer. A denial is logged as that of a join.
+    fn ask<T>(
+        &self,
+        client: IpAddr,
+        call: impl FnOnce(SyncSender<Result<T, Rejection>>) -> Call,
+    ) -> Result<T, Response> {
+        let (reply, answer) = sync_channel(1);
+        self.host.call(call(reply));
+        match answer.recv() {
+            Ok(Ok(answer)) => Ok(answer),
+            Ok(Err(Rejection::Denied(refusal))) => {
+                let (client, who) = (client.to_canonical(), refusal.who.as_deref());
+                refusals::log_denial(client, refusal.denial, who, false); // Q2.4
+                Err(denied(refusal.denial))
+            }
+            Ok(Err(Rejection::ShuttingDown)) | Err(_) => Err(refused(Refusal::ShuttingDown)),
+        }
+    }
+}
+
+/// The JSON object that confirms a message (Q3.5).
+fn answer(published: &Published, kind: Kind, warnings: &[Warning]) -> String {
+    let (id, time) = (published.id, json::time(published.ts));
+    let kind = match kind {
+        Kind::Text => "text",
+        Kind::Binary => "binary",
+    };
+    let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}""#);
+    if !warnings.is_empty() {
+        let sentences = Vec::from_iter(warnings.iter().map(Warning::to_string));
+        answer += &format!(r#","warning":"{}""#, sentences.join(" "));
+    }
+    answer + "}\n"
+}
+
+/// Q1.4: no cookie or stored password counts here, so another site can do nothing that a WebSocket could not.
+fn for_any_origin(response: Response) -> Response {
+    response.with("Access-Control-Allow-Origin", "*")
+}
+
+/// The head of a response whose length is not known.
+fn stream_head(response: &Response, request: &Head<'_>) -> Vec<u8> {
+    let date = httpdate::fmt_http_date(SystemTime::now());
+    let coding = match request.is_http11() {
+        true => "Transfer-Encoding: chunked\r\n",
+        false => "",
+    };
+    let own = format!("Date: {date}\r\n{coding}Connection: close\r\n");
+    [&response.head(&own, None)[..], b"\r\n"].concat()
+}
+
+/// Q1.2. The address is relative: a proxy may have cut off the beginning of the path.
+fn to_chat(channel: &str, path: &str) -> Response {
+    let mut link = Link::parse(if path.ends_with('/') { "../" } else { "./" });
+    link.channel = Some(channel.to_owned());
+    let sentence = "This is a channel: open it in a browser, publish with curl -d TEXT, or add /messages to read it.";
+    Response::text(303, sentence).with("Location", link.reveal())
+}
+
+fn refused(refusal: Refusal) -> Response {
+    crate::web::message::from_bytes(refusal.into())
+}
+
+/// Q2.4
+fn denied(denial: Denial) -> Response {
+    let sentence = match denial {
+        Denial::NoKey => "This needs a key: send it as Authorization: Bearer KEY, or add ?key=KEY.",
+        Denial::UnknownKey => "The key is wrong: send all of it, and percent-encode it in ?key=.",
+        Denial::Expired => "This key has expired: ask for a new one.",
+        Denial::NameTaken
+        | Denial::OtherName
+        | Denial::OtherChannel
+        | Denial::ReadOnly
+        | Denial::WriteOnly
+        | Denial::Withdrawn
+        | _ => {
+            let (first, rest) = denial.reason().split_at(1);
+            return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));
+        }
+    };
+    // With Basic, a browser would keep the password, and add it to what other sites send here.
+    Response::text(401, sentence).with("WWW-Authenticate", "Bearer")
+}
+
+const NOT_WITH_GET: &str = "Publish with POST or PUT: a GET request publishes nothing, and a redirect can turn a \
+    POST into a GET. To read the channel, add /messages to the path.";
+const NO_LENGTH: &str =
+    "Send the message as the body, as curl -d TEXT does, with a Content-Length header or chunked.";
+const ONLY_READ: &str = "This address is for reading: publish to /mles/CHANNEL, without /messages.";
+
+/// How long an answer waits for the history file.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,0 +1,155 @@
+//! What path, query and `Authorization` of a request say (spec: Q1, Q2).
+
+use std::borrow::Cow;
+
+use data_encoding::BASE64_NOPAD;
+use mles_common::client::{chat, link};
+use mles_connection::http::Head;
+use mles_sansio::publish::Caller;
+use mles_sansio::{EntryId, HEADER_MAX, Key, Name, header};
+use percent_encoding::percent_decode_str;
+
+use crate::web::message::Response;
+
+/// The path below `/mles`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Target {
+    pub(super) channel: Name,
+    /// Whether `/messages` follows.
+    pub(super) is_messages: bool,
+}
+
+impl Target {
+    /// `path` begins with a slash (Q1.1).
+    pub(super) fn parse(path: &str) -> Result<Self, Response> {
+        let path = path.strip_prefix('/').unwrap_or(path);
+        let path = path.strip_suffix('/').unwrap_or(path);
+        let (channel, is_messages) = match path.split_once('/') {
+            None => (path, false),
+            Some((channel, "messages")) => (channel, true),
+            Some(_) => return Err(Response::text(404, SECOND_PART)),
+        };
+        let channel = name(&decode(channel).ok_or_else(|| Response::text(400, BAD_CHANNEL))?);
+        match channel.ok_or_else(|| Response::text(400, BAD_CHANNEL))? {
+            channel if channel.is_empty() => Err(Response::text(404, NO_CHANNEL)),
+            channel => Ok(Self {
+                channel,
+                is_messages,
+            }),
+        }
+    }
+}
+
+/// Who sends a request (Q2.1, Q2.3).
+pub(super) fn caller(head: &Head<'_>, channel: Name) -> Result<Caller, Response> {
+    let mut caller = Caller::new(channel);
+    let (user, password) = authorization(head).unwrap_or_default();
+    // A plus sign stays: keys in base64 have them.
+    let key = parameter(head, "key").map(|key| Cow::from(percent_decode_str(key)));
+    let key = key.and_then(|key| Key::new(&key));
+    caller.key = key.or_else(|| Key::new(&password));
+    let usable = |bytes: &[u8]| name(bytes).filter(|name| chat::is_usable(name));
+    caller.user = usable(&user);
+    if let Some(value) = parameter(head, "name") {
+        let name = decode(&value.replace('+', " ")).and_then(|name| usable(&name));
+        caller.name = Some(name.ok_or_else(|| Response::text(400, BAD_NAME))?);
+    }
+    // Q1.1
+    let longest = header::announcement("", &caller.channel).payload.len() + UID_ROOM;
+    match longest <= HEADER_MAX {
+        true => Ok(caller),
+        false => Err(Response::text(400, TOO_LONG)),
+    }
+}
+
+/// Whether a GET request for a channel comes from a sender, and not from a person who opens the chat (Q1.2).
+pub(super) fn tries_to_publish(head: &Head<'_>) -> bool {
+    // Behind a proxy with its own login, a browser sends a Basic password with every request.
+    let is_browser = head.lists("accept", "text/html");
+    let is_key = |value: &[u8]| !is_browser || value.to_ascii_lowercase().starts_with(b"bearer ");
+    let parameters = ["key", "name", "filename", "message", "text"];
+    head.has_body()
+        || head.values("authorization").any(is_key)
+        || parameters
+            .iter()
+            .any(|name| parameter(head, name).is_some())
+}
+
+/// Which messages a reader wants (Q5.1).
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Selection {
+    pub(super) last: Option<u64>,
+    pub(super) since: Vec<EntryId>,
+    pub(super) follows: bool,
+}
+
+impl Selection {
+    pub(super) fn parse(head: &Head<'_>) -> Result<Self, Response> {
+        let last = parameter(head, "last").map(str::parse).transpose();
+        let since = parameter(head, "since").unwrap_or_default();
+        let since = percent_decode_str(since).decode_utf8_lossy();
+        let since = since.split([' ', '+', ',']).filter(|id| !id.is_empty());
+        let since: Option<Vec<_>> = since.map(EntryId::parse).collect();
+        Ok(Self {
+            last: last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))?,
+            since: since.ok_or_else(|| Response::text(400, BAD_SINCE))?,
+            follows: parameter(head, "follow").is_some_and(|it| {
+                !["0", "false", "no", "off"].contains(&&*it.to_ascii_lowercase())
+            }),
+        })
+    }
+}
+
+/// The raw value of the first parameter with this name.
+pub(super) fn parameter<'h>(head: &Head<'h>, name: &str) -> Option<&'h str> {
+    let mut parameters = head.query()?.split('&');
+    parameters.find_map(|it| match it.strip_prefix(name)? {
+        "" => Some(""),
+        rest => rest.strip_prefix('='),
+    })
+}
+
+/// User and key in the header `Authorization`.
+fn authorization(head: &Head<'_>) -> Option<(Vec<u8>, Vec<u8>)> {
+    let value = head.values("authorization").next()?;
+    let (scheme, value) = value.split_at(value.iter().position(|byte| *byte == b' ')?);
+    let value = value.trim_ascii();
+    if scheme.eq_ignore_ascii_case(b"bearer") {
+        return Some((Vec::new(), value.to_vec()));
+    }
+    let value = scheme.eq_ignore_ascii_case(b"basic").then_some(value)?;
+    let unpadded = value.split(|byte| *byte == b'=').next()?;
+    let mut user = BASE64_NOPAD.decode(unpadded).ok()?;
+    let password = user.split_off(user.iter().position(|byte| *byte == b':')? + 1);
+    user.pop();
+    Some((user, password))
+}
+
+/// Decodes once. `None` if a percent sign lacks its two digits.
+fn decode(text: &str) -> Option<Vec<u8>> {
+    let has_digits = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let is_valid = text.split('%').skip(1).all(has_digits);
+    is_valid.then(|| percent_decode_str(text).collect())
+}
+
+/// A name as the page and `mles pub` would take it.
+fn name(bytes: &[u8]) -> Option<Name> {
+    let name = std::str::from_utf8(bytes).ok()?;
+    (!name.contains('\0')).then(|| link::visible(name).into())
+}
+
+/// Bytes of a header that the channel has to leave for the sender's name: 64 characters with their longest escapes.
+const UID_ROOM: usize = 6 * 64;
+
+const NO_CHANNEL: &str = "Name a channel: /mles/CHANNEL.";
+const SECOND_PART: &str = "A channel is one part of the path: write a slash in its name as %2F, and give curl -T an \
+    address without a slash at the end. Only /messages may follow it.";
+const BAD_CHANNEL: &str = "Write the channel in UTF-8 with percent-encoding, a percent sign as %25, and without a zero byte.";
+const BAD_NAME: &str = "Give ?name= 1 to 64 characters in UTF-8 with percent-encoding, without a line end, and without a \
+    colon that a space follows.";
+const BAD_SINCE: &str = "Give ?since= the id of a message, such as 4f1c09ab77e2.813.";
+pub(super) const TOO_LONG: &str =
+    "Use a shorter name for the channel, at most 3,600 bytes, or fewer ids in ?since=.";
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,130 @@
+//! Reads the bodies of requests within the limits for messages (spec: Q3.1).
+
+use std::io::{ErrorKind, Read};
+
+use crate::config::{Config, session_budget};
+use mles_connection::admission::Accepted;
+use mles_connection::http::{Head, Refusal};
+use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
+
+use super::Host;
+use crate::web::message::{Response, from_bytes};
+
+/// The limits on the bodies that are arriving.
+pub(super) struct Uploads {
+    max_message: u64,
+    budget: IncomingBudget,
+}
+
+/// Whether the client should learn of a refusal before it sends its body.
+pub(super) fn is_worth_a_check(head: &Head<'_>) -> bool {
+    let is_small = head.content_length().is_some_and(|it| it <= SMALL);
+    !is_small || head.lists("expect", "100-continue")
+}
+
+impl Uploads {
+    pub(super) fn new(config: &Config, shared: Option<IncomingBudget>) -> Self {
+        Self {
+            max_message: config.max_message as u64,
+            budget: shared.unwrap_or_else(|| IncomingBudget::new(session_budget(config))),
+        }
+    }
+
+    pub(super) fn check_head(&self, head: &Head<'_>) -> Result<(), Response> {
+        let mut codings = head.elements("content-encoding");
+        if codings.any(|coding| !coding.is_empty() && !coding.eq_ignore_ascii_case(b"identity")) {
+            return Err(Response::text(
+                415,
+                "Send the body as it is, without a Content-Encoding.",
+            ));
+        }
+        self.check_length(head.content_length().unwrap_or(0))
+    }
+
+    pub(super) fn check_length(&self, length: u64) -> Result<(), Response> {
+        let most = self.max_message;
+        if length <= most {
+            return Ok(());
+        }
+        let sentence = format!("Send a smaller message: this server takes at most {most} bytes.");
+        Err(Response::text(413, &sentence))
+    }
+
+    /// Reads a body to its end. Memory grows with what arrives, not with what is announced. The body counts against the
+    /// budget until the caller drops the reservation.
+    pub(super) fn read(
+        &self,
+        body: &mut dyn Read,
+        client: &Accepted,
+        host: &dyn Host,
+    ) -> Result<(Vec<u8>, Reservation), Response> {
+        let reservation = self.budget.for_upload(client.stream.clone());
+        let read = self.read_within(&reservation, body, host);
+        // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
+        reservation.complete().map_err(evicted)?;
+        let mut bytes = read?;
+        if bytes.is_empty() {
+            let sentence = "The message is empty: send it as the body, as curl -d TEXT does.";
+            return Err(Response::text(400, sentence));
+        }
+        bytes.shrink_to_fit(); // The history keeps it.
+        Ok((bytes, reservation))
+    }
+
+    fn read_within(
+        &self,
+        reservation: &Reservation,
+        body: &mut dyn Read,
+        host: &dyn Host,
+    ) -> Result<Vec<u8>, Response> {
+        let mut bytes = Vec::new();
+        let mut piece = SMALL + 1;
+        loop {
+            reservation.check().map_err(evicted)?;
+            let has_ended = read_piece(body, &mut bytes, piece)?;
+            self.check_length(bytes.len() as u64)?;
+            count(reservation, bytes.len(), host);
+            if has_ended {
+                return Ok(bytes);
+            }
+            piece = PIECE;
+        }
+    }
+}
+
+/// Sets the size of an upload in the budget, and reports the sessions that this evicts.
+pub(super) fn count(reservation: &Reservation, bytes: usize, host: &dyn Host) {
+    if bytes as u64 > SMALL {
+        let evictions = reservation.resize(bytes, false);
+        evictions.into_iter().for_each(|event| host.report(event));
+    }
+}
+
+fn evicted(why: Evicted) -> Response {
+    if why == Evicted::ShuttingDown {
+        return from_bytes(Refusal::ShuttingDown.into());
+    }
+    let sentence = "Too many large messages are arriving at once: try again in ten seconds.";
+    Response::text(503, sentence).with("Retry-After", "10")
+}
+
+/// Appends up to `most` bytes. Returns whether the body has ended before that.
+fn read_piece(body: &mut dyn Read, bytes: &mut Vec<u8>, most: u64) -> Result<bool, Response> {
+    match body.take(most).read_to_end(bytes) {
+        Ok(count) => Ok((count as u64) < most),
+        Err(error) if error.kind() == ErrorKind::TimedOut => Err(Response::text(
+            408,
+            "The request body did not arrive in time.",
+        )),
+        Err(_) => Err(Response::text(
+            400,
+            "The request body is incomplete, or not valid HTTP/1.1.",
+        )),
+    }
+}
+
+/// Bytes of a body that need no place in the budget: `--filelimit` bounds the number of connections.
+const SMALL: u64 = 16 * 1024;
+
+/// Bytes between two updates of the budget.
+const PIECE: u64 = 64 * 1024;

@@ -11,8 +11,8 @@ use mles_common::io::clock::Clock;
 use mles_connection::batch::Batch;
 use mles_connection::connections::Command;
 use mles_connection::groups::thread;
-use mles_host::NodeHost;
 use mles_sansio::Event;
+use mles_server::host::NodeHost;
 
 use crate::handover::{Handover, ThreadInput};
 use crate::route::Routes;

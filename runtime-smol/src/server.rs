@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
-use mles_host::{Input, SENDING_INTERVAL, Server};
 use mles_server::config::Config;
+use mles_server::host::{Input, SENDING_INTERVAL, Server};
 use mles_server::program::logging;
 
 use crate::handover::Handover;

@@ -10,9 +10,9 @@ use mles_connection::connections::Opened;
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::transport::Tls;
-use mles_host::{AcceptContext, Arrival};
 use mles_sansio::ConnId;
 use mles_server::config::Config;
+use mles_server::host::{AcceptContext, Arrival};
 use smol::LocalExecutor;
 
 use crate::handover::Handover;

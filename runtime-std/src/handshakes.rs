@@ -14,7 +14,7 @@ use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::socket::TcpSocket;
 use mles_connection::transport::Tls;
-use mles_host::{AcceptContext, Arrival};
+use mles_server::host::{AcceptContext, Arrival};
 use slab::Slab;
 
 use crate::inbox::Inbox;
@@ -25,7 +25,7 @@ pub(crate) struct Handshakes(Inboxes);
 type Inboxes = Arc<[Inbox<Input>]>;
 
 /// Leads to the main loop.
-type Sessions = Arc<Inbox<mles_host::Input>>;
+type Sessions = Arc<Inbox<mles_server::host::Input>>;
 
 enum Input {
     Listen(Acceptor),
@@ -218,7 +218,8 @@ impl Thread {
                     tls,
                     place: accepted.place,
                 });
-                self.sessions.put(mles_host::Input::Session(arrival));
+                self.sessions
+                    .put(mles_server::host::Input::Session(arrival));
             }
             (Progress::Web(received), Ok(())) => {
                 if let Some(web) = &self.context.web {

@@ -8,6 +8,6 @@ mod main_loop;
 mod server;
 
 fn main() -> ExitCode {
-    mles_host::register_checks();
+    mles_server::host::register_checks();
     mles_commands::main(server::run)
 }

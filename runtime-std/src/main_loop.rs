@@ -12,8 +12,8 @@ use mles_connection::batch::Batch;
 use mles_connection::connections::Connections;
 use mles_connection::groups::slot;
 use mles_connection::socket::TcpSocket;
-use mles_host::{Arrival, Input, NodeHost};
 use mles_sansio::Event;
+use mles_server::host::{Arrival, Input, NodeHost};
 
 use crate::inbox::Inbox;
 

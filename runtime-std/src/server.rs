@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use mio::Poll;
 use mles_connection::connections::Connections;
-use mles_host::{SENDING_INTERVAL, Server};
 use mles_server::config::Config;
+use mles_server::host::{SENDING_INTERVAL, Server};
 
 use crate::handshakes::Handshakes;
 use crate::inbox::Inbox;

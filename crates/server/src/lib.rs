@@ -16,6 +16,7 @@ pub mod config;
 #[path = "../../../tests/autobahn/echo.rs"]
 pub mod echo;
 pub mod history;
+pub mod host;
 pub mod keys;
 pub mod observe;
 pub mod peers;

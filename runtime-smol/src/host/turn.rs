@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use mles_common::io::clock::Clock;
-use mles_host::NodeHost;
 use mles_server::Node;
+use mles_server::host::NodeHost;
 use mles_server::observe::metrics::Meter;
 use smol::io::{AsyncRead, AsyncWrite};
 
 use super::{Handover, IoThread};
 use crate::node_loop;
-pub use mles_host::SideEffect;
+pub use mles_server::host::SideEffect;
 
 #[deprecated(note = "use the new names in host::turn")]
 pub use self::{SideEffect as Aside, run_io_thread as relay};
@@ -31,7 +31,7 @@ pub async fn run<S: AsyncRead + AsyncWrite + Unpin, A>(
     let mut host = NodeHost {
         calls: None,
         node,
-        history: &mut mles_host::Recorder::default(),
+        history: &mut mles_server::host::Recorder::default(),
         push: None,
         meter,
         run_side_effect,

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use mles_connection::groups::conn_id;
 use mles_connection::socket::TcpSocket;
-use mles_host::{Recorder, SideEffect};
 use mles_sansio::{Action, Role, Seed, Source};
 use mles_server::Node;
 use mles_server::config::Config;
+use mles_server::host::{Recorder, SideEffect};
 use mles_server::program::startup::Startup;
 
 use super::*;

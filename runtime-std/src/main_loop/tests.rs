@@ -11,10 +11,10 @@ use mles_connection::connections::Opened;
 use mles_connection::http::{Availability, Health};
 use mles_connection::pending::Policy;
 use mles_connection::transport::Tls;
-use mles_host::SideEffect;
 use mles_sansio::{Role, Seed, Source};
 use mles_server::Node;
 use mles_server::config::Config;
+use mles_server::host::SideEffect;
 use mles_server::observe::metrics::Meter;
 
 use super::*;
@@ -41,7 +41,7 @@ fn run(main_loop: MainLoop, config: &Config) {
     main_loop.run(NodeHost {
         calls: None,
         node: &mut Node::new(config.node().unwrap(), &Seed([0; 32])),
-        history: &mut mles_host::Recorder::default(),
+        history: &mut mles_server::host::Recorder::default(),
         push: None,
         meter: &meter,
         run_side_effect: &|_: SideEffect| {},

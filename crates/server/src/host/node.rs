@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
+use crate::Node;
+use crate::history::Recorder;
+use crate::keys::WatchedKeys;
+use crate::observe::metrics::Meter;
+use crate::peers::registry::DialTarget;
+use crate::web::channels::Call;
 use mles_connection::connections::Command;
 use mles_sansio::access::Rules;
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
 use mles_sansio::{Action, Event, Frame, Notice, Now, Record, push};
-use mles_server::Node;
-use mles_server::history::Recorder;
-use mles_server::keys::WatchedKeys;
-use mles_server::observe::metrics::Meter;
-use mles_server::peers::registry::DialTarget;
-use mles_server::web::channels::Call;
 
-use crate::Push;
+use crate::host::Push;
 
 /// An action that does not concern sessions.
 #[derive(Debug)]

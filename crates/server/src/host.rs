@@ -13,11 +13,11 @@ mod no_push;
 mod node;
 mod server;
 
-pub use input::{Arrival, Input};
-pub use mles_server::history::Recorder;
+pub use crate::history::Recorder;
 #[cfg(feature = "push")]
-pub use mles_server::push::Push;
-pub use mles_server::web::{SENDING_INTERVAL, Web};
+pub use crate::push::Push;
+pub use crate::web::{SENDING_INTERVAL, Web};
+pub use input::{Arrival, Input};
 #[cfg(not(feature = "push"))]
 pub use no_push::Push;
 pub use node::{NodeHost, SideEffect};
@@ -27,5 +27,5 @@ pub use server::{AcceptContext, Running, Server};
 /// `main`.
 pub fn register_checks() {
     #[cfg(feature = "push")]
-    mles_server::config::check_push_files_with(mles_server::push::check_files);
+    crate::config::check_push_files_with(crate::push::check_files);
 }

@@ -1,7 +1,7 @@
 //! Takes the place of `mles-push` in a program without the feature `push`.
 
+use crate::program::startup::Startup;
 use mles_sansio::push::{Input, Output};
-use mles_server::program::startup::Startup;
 
 /// It has no values.
 #[derive(Debug)]

@@ -4,27 +4,27 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use crate::Node;
+use crate::backbone::Backbone;
+use crate::backbone::dial::Dialer;
+use crate::config::{Config, session_budget};
+use crate::history::Recorder;
+use crate::observe::metrics::Meter;
+use crate::peers::registry::unreachable;
+use crate::program::services::{Services, Signals, receive_signals};
+use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
+use crate::web::Web;
+use crate::web::channels::Call;
+use crate::web::hosting::Hosting;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_connection::admission::{Accepted, Acceptor, Admission, Place};
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::{AcceptConfig, Pending};
 use mles_connection::transport::Socket;
 use mles_sansio::Event;
-use mles_server::Node;
-use mles_server::backbone::Backbone;
-use mles_server::backbone::dial::Dialer;
-use mles_server::config::{Config, session_budget};
-use mles_server::history::Recorder;
-use mles_server::observe::metrics::Meter;
-use mles_server::peers::registry::unreachable;
-use mles_server::program::services::{Services, Signals, receive_signals};
-use mles_server::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
-use mles_server::web::Web;
-use mles_server::web::channels::Call;
-use mles_server::web::hosting::Hosting;
 
-use crate::calls::Calls;
-use crate::{Arrival, Input, NodeHost, Push, SideEffect};
+use crate::host::calls::Calls;
+use crate::host::{Arrival, Input, NodeHost, Push, SideEffect};
 
 /// What a thread needs to take new connections through their handshakes.
 #[derive(Clone, Debug)]

@@ -2,18 +2,18 @@
 
 use std::sync::mpsc::Sender;
 
+use crate::web::channels::{Call, Host};
 use mles_connection::admission::Accepted;
 use mles_connection::connections::Opened;
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::reader::Reader;
 use mles_connection::transport::Tls;
 use mles_sansio::{Event, Role};
-use mles_server::web::channels::{Call, Host};
 
-use crate::{Arrival, Input};
+use crate::host::{Arrival, Input};
 
 pub(crate) struct Calls<F> {
-    /// [`NodeHost`](crate::NodeHost) has the other end.
+    /// [`NodeHost`](crate::host::NodeHost) has the other end.
     pub(crate) queue: Sender<Call>,
     /// Leads to the main loop.
     pub(crate) send: F,

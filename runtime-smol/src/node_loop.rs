@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::Poll;
+use std::task::{Poll, Waker};
 use std::time::Instant;
 
 use mles_common::io::clock::Clock;
@@ -12,7 +12,7 @@ use mles_connection::batch::Batch;
 use mles_connection::connections::Command;
 use mles_connection::groups::thread;
 use mles_sansio::Event;
-use mles_server::host::NodeHost;
+use mles_server::{Arrival, Driver, Inbox};
 
 use crate::handover::{Handover, ThreadInput};
 use crate::route::Routes;
@@ -20,20 +20,27 @@ use crate::tasks::{TaskSocket, Tasks};
 use crate::timers::Alarm;
 
 /// Runs until the node is shut down and the last connection is closed. `handovers` lead to the I/O threads from number
-/// 1 on.
+/// 1 on. `open` starts the session of a connection that comes through the inbox.
 pub(crate) async fn run_node<S: TaskSocket, A>(
     io: &Tasks<S>,
     handovers: &[Arc<Handover<A>>],
-    host: &mut NodeHost<'_>,
+    driver: &mut Driver<'_>,
+    inbox: &Inbox,
+    open: impl Fn(Arrival),
     clock: &Clock,
     stopping: &AtomicBool,
 ) {
     let mut alarm = Alarm::default();
     let mut threads = Threads::new(io, handovers);
     let mut own = Batch::default();
-    let mut events = Vec::new();
+    let (mut events, mut messages) = (Vec::new(), Vec::new());
+    let mut waker = Waker::noop().clone();
     poll_fn(|cx| {
-        io.set_loop_waker(cx.waker());
+        if !waker.will_wake(cx.waker()) {
+            waker = cx.waker().clone();
+            io.set_loop_waker(&waker);
+            inbox.set_waker(waker.clone());
+        }
         loop {
             if handovers
                 .iter()
@@ -43,26 +50,34 @@ pub(crate) async fn run_node<S: TaskSocket, A>(
             }
             let begin = clock.now().mono;
             io.connections().take(&mut own);
-            host.history.take_events(&mut own.events);
             let mut any = !own.pings.is_empty();
-            any |= threads.handle(host, clock, &mut own.events);
+            any |= threads.handle(driver, clock, &mut own.events);
             io.connections().finish_batch(&mut own);
             for (index, other) in handovers.iter().enumerate() {
                 other.take_events(&mut events);
                 threads.out[index].1 |= !events.is_empty();
-                any |= threads.handle(host, clock, &mut events);
+                any |= threads.handle(driver, clock, &mut events);
+            }
+            inbox.take(&mut messages);
+            let has_messages = !messages.is_empty();
+            for message in messages.drain(..) {
+                let execute = |command| threads.execute(command);
+                if let Some(arrival) = driver.receive(clock.now(), message, execute) {
+                    open(*arrival);
+                }
             }
             // Actions of this iteration must be written before timers that became due in it (J3.5).
-            if host.node.next_timeout().is_some_and(|(at, _)| at < begin) {
+            if driver.next_timeout().is_some_and(|at| at < begin) {
                 events.push(Event::Timeout);
-                any |= threads.handle(host, clock, &mut events);
+                any |= threads.handle(driver, clock, &mut events);
             }
             let lingering = io.connections().end_lingering(Instant::now());
-            if any {
-                host.finish_iteration();
+            if any || has_messages {
+                driver.finish_iteration();
                 threads.hand_over();
                 io.connections().deliver();
-                if handovers.is_empty() {
+                // Other threads may keep sending, and must not starve the connections.
+                if handovers.is_empty() && !has_messages {
                     continue; // Only the delivery can have caused new events.
                 }
                 io.wake_queued();
@@ -71,10 +86,10 @@ pub(crate) async fn run_node<S: TaskSocket, A>(
             }
             io.wake_queued();
             let idle = || io.connections().is_empty() && handovers.iter().all(|it| it.is_idle());
-            if stopping.load(Ordering::Relaxed) && idle() && host.may_stop() {
+            if stopping.load(Ordering::Relaxed) && idle() && driver.may_stop() {
                 return Poll::Ready(());
             }
-            let next = host.node.next_timeout().map(|(at, _)| clock.at(at));
+            let next = driver.next_timeout().map(|at| clock.at(at));
             let next = [next, lingering].into_iter().flatten().min();
             if !alarm.is_due(next, cx) {
                 return Poll::Pending;
@@ -104,31 +119,35 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
     }
 
     /// Handles a batch of events. Returns false if it is empty.
-    fn handle(&mut self, host: &mut NodeHost<'_>, clock: &Clock, events: &mut Vec<Event>) -> bool {
+    fn handle(&mut self, driver: &mut Driver<'_>, clock: &Clock, events: &mut Vec<Event>) -> bool {
         if events.is_empty() {
             return false;
         }
         let now = clock.now();
-        // Borrowed for each action: a side effect may report an event.
-        let own = |action| self.io.connections().execute(action);
         for event in events.drain(..) {
-            if self.handovers.is_empty() {
-                host.handle(now, event, own);
-                continue;
+            if !self.handovers.is_empty() {
+                self.routes.hear(&event);
             }
-            self.routes.hear(&event);
-            let mut to = |thread, command| match thread {
-                0 => own(command),
-                _ => self.out[thread - 1].0.push(command),
-            };
-            host.handle(now, event, |command| match command {
-                Command::Action(action) => {
-                    self.routes.send(action, |thread, it| to(thread, it.into()))
-                }
-                Command::Decision(ref decision) => to(thread(decision.conn), command),
-            });
+            driver.handle(now, event, |command| self.execute(command));
         }
         true
+    }
+
+    /// Executes a command, or queues it for the thread that has its sessions.
+    fn execute(&mut self, command: Command) {
+        // Borrowed for each command: a side effect may report an event.
+        let own = |command| self.io.connections().execute(command);
+        if self.handovers.is_empty() {
+            return own(command);
+        }
+        let mut to = |thread, command| match thread {
+            0 => own(command),
+            _ => self.out[thread - 1].0.push(command),
+        };
+        match command {
+            Command::Action(action) => self.routes.send(action, |thread, it| to(thread, it.into())),
+            Command::Decision(ref decision) => to(thread(decision.conn), command),
+        }
     }
 
     /// Passes the actions of this iteration to the other threads.

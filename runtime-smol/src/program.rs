@@ -6,6 +6,5 @@ use crate::server;
 
 /// Runs `mles` with the arguments of the process.
 pub fn main() -> ExitCode {
-    mles_server::host::register_checks();
     mles_commands::main(server::run)
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
 use mles_server::config::Config;
-use mles_server::host::{Input, SENDING_INTERVAL, Server};
 use mles_server::program::logging;
+use mles_server::web::SENDING_INTERVAL;
+use mles_server::{Inbox, Server};
 
 use crate::handover::Handover;
 use crate::host::OnDrop;
@@ -26,30 +27,23 @@ pub(crate) fn run(config: Config) -> Result<(), String> {
     let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
     let others: Handovers = others.collect::<Result<_, _>>()?;
     let admission = server.context.admission.clone();
-    let (inbox, inputs) = smol::channel::unbounded();
-    // An error means that the server has ended.
-    let (mut running, acceptors) = server.start(move |input| drop(inbox.try_send(input)))?;
+    let inbox = Inbox::default();
+    let (mut running, acceptors) = server.start(&inbox)?;
+    let (worker, handovers) = (own.clone(), others.clone());
+    // A task, so that it is scheduled fairly with the connections.
+    let node_loop = own.executor.spawn(async move {
+        let (clock, stopping) = (Clock::new(), &admission.stopping);
+        let (driver, open) = (&mut running.driver(), |arrival| worker.open(arrival));
+        run_node(
+            &worker.io, &handovers, driver, &inbox, open, &clock, stopping,
+        )
+        .await;
+        running
+    });
     for acceptor in acceptors {
         let task = own.clone().listen(acceptor, others.clone());
         own.executor.spawn(task).detach();
     }
-
-    let worker = own.clone();
-    let _inputs = own.executor.spawn(async move {
-        while let Ok(input) = inputs.recv().await {
-            match input {
-                Input::Event(event) => worker.io.report(event),
-                Input::Session(arrival) => worker.open(*arrival),
-            }
-        }
-    });
-    let worker = own.clone();
-    // A task, so that it is scheduled fairly with the connections.
-    let node_loop = own.executor.spawn(async move {
-        let (clock, stopping) = (Clock::new(), &admission.stopping);
-        run_node(&worker.io, &others, &mut running.host(), &clock, stopping).await;
-        running
-    });
     own.reactor.block_on(own.executor.run(async {
         let is_sending = node_loop.await.finish();
         while is_sending() {

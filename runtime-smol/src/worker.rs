@@ -12,7 +12,7 @@ use mles_connection::pending::{Pending, Progress};
 use mles_connection::transport::Tls;
 use mles_sansio::ConnId;
 use mles_server::config::Config;
-use mles_server::host::{AcceptContext, Arrival};
+use mles_server::{AcceptContext, Arrival};
 use smol::LocalExecutor;
 
 use crate::handover::Handover;

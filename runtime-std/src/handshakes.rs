@@ -14,7 +14,7 @@ use mles_connection::connections::Opened;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::socket::TcpSocket;
 use mles_connection::transport::Tls;
-use mles_server::host::{AcceptContext, Arrival};
+use mles_server::{AcceptContext, Arrival, Message};
 use slab::Slab;
 
 use crate::inbox::Inbox;
@@ -25,7 +25,7 @@ pub(crate) struct Handshakes(Inboxes);
 type Inboxes = Arc<[Inbox<Input>]>;
 
 /// Leads to the main loop.
-type Sessions = Arc<Inbox<mles_server::host::Input>>;
+type Sessions = mles_server::Inbox;
 
 enum Input {
     Listen(Acceptor),
@@ -218,8 +218,7 @@ impl Thread {
                     tls,
                     place: accepted.place,
                 });
-                self.sessions
-                    .put(mles_server::host::Input::Session(arrival));
+                self.sessions.send(Message::Session(arrival));
             }
             (Progress::Web(received), Ok(())) => {
                 if let Some(web) = &self.context.web {
@@ -294,14 +293,12 @@ mod tests {
             rate_limit: None,
         };
         let admission = Arc::new(Admission::new(limits, 1, Health::default()));
-        let poll = Poll::new().unwrap();
         let context = AcceptContext {
             config: Arc::new(AcceptConfig::new(Arc::new(tls), timeout, Arc::default())),
             admission: admission.clone(),
             web: None,
         };
-        let sessions = Arc::new(Inbox::new(poll.registry()).unwrap());
-        let handshakes = Handshakes::start(&context, &sessions);
+        let handshakes = Handshakes::start(&context, &Sessions::default());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let acceptor = Acceptor::new(Listener::Tcp(listener), true, &admission);

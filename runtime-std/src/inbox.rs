@@ -1,4 +1,4 @@
-//! What other threads send to a thread that waits for sockets.
+//! What other threads send to a thread that runs handshakes.
 
 use std::io;
 use std::sync::Mutex;
@@ -32,11 +32,6 @@ impl<T> Inbox<T> {
     pub(crate) fn take(&self, input: &mut Vec<T>) {
         debug_assert!(input.is_empty(), "the buffer must be empty");
         std::mem::swap(input, &mut *lock(&self.input));
-    }
-
-    #[cfg(test)]
-    pub(crate) fn is_empty(&self) -> bool {
-        lock(&self.input).is_empty()
     }
 }
 

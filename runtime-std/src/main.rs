@@ -8,6 +8,5 @@ mod main_loop;
 mod server;
 
 fn main() -> ExitCode {
-    mles_server::host::register_checks();
     mles_commands::main(server::run)
 }

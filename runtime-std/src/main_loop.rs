@@ -1,11 +1,12 @@
 //! The main loop. Its thread owns the node and all sessions, and never blocks on a socket. Each iteration reads what has
 //! arrived, passes it to the node, and then writes.
 
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use mio::{Events, Poll, Token};
+use mio::{Events, Poll, Token, Waker};
 use mles_common::io::clock::Clock;
 use mles_connection::admission::{Admission, Place};
 use mles_connection::batch::Batch;
@@ -13,41 +14,58 @@ use mles_connection::connections::Connections;
 use mles_connection::groups::slot;
 use mles_connection::socket::TcpSocket;
 use mles_sansio::Event;
-use mles_server::host::{Arrival, Input, NodeHost};
-
-use crate::inbox::Inbox;
+use mles_server::{Arrival, Driver, Inbox};
 
 pub(crate) struct MainLoop {
-    pub(crate) poll: Poll,
-    pub(crate) inbox: Arc<Inbox<Input>>,
-    pub(crate) connections: Connections<TcpSocket<Place>>,
-    pub(crate) admission: Arc<Admission>,
+    poll: Poll,
+    pub(crate) inbox: Inbox,
+    connections: Connections<TcpSocket<Place>>,
+    admission: Arc<Admission>,
 }
 
 impl MainLoop {
+    /// # Errors
+    /// The system has no file descriptors left.
+    pub(crate) fn new(
+        connections: Connections<TcpSocket<Place>>,
+        admission: Arc<Admission>,
+    ) -> io::Result<Self> {
+        let (poll, inbox) = (Poll::new()?, Inbox::default());
+        let waker = Waker::new(poll.registry(), INBOX)?;
+        // Waking can't fail: this loop has the other end.
+        inbox.wake_with(move || _ = waker.wake());
+        Ok(Self {
+            poll,
+            inbox,
+            connections,
+            admission,
+        })
+    }
+
     /// Runs until the node is shut down and the last session has ended.
-    pub(crate) fn run(mut self, mut host: NodeHost<'_>) {
+    pub(crate) fn run(mut self, mut driver: Driver<'_>) {
         let clock = Clock::new();
-        let (mut events, mut input) = (Events::with_capacity(EVENTS), Vec::new());
+        let (mut events, mut messages) = (Events::with_capacity(EVENTS), Vec::new());
         let (mut batch, mut queue) = (Batch::default(), Vec::new());
         loop {
             // A connection that was just admitted may become a session.
             let stops = self.admission.stopping.load(Ordering::Relaxed);
             let is_idle = self.connections.is_empty() && !self.connections.has_work();
-            if stops && is_idle && self.admission.sessions() == 0 && host.may_stop() {
+            if stops && is_idle && self.admission.sessions() == 0 && driver.may_stop() {
                 return;
             }
             let lingering = self.connections.end_lingering(Instant::now());
-            let node = host.node.next_timeout().map(|(at, _)| clock.at(at));
+            let node = driver.next_timeout().map(|at| clock.at(at));
             let late = stops.then(|| Instant::now() + SHUTDOWN_POLL_INTERVAL);
             let next = [node, lingering, late].into_iter().flatten().min();
             self.wait(&mut events, next);
 
-            self.inbox.take(&mut input);
-            for input in input.drain(..) {
-                match input {
-                    Input::Event(event) => self.connections.report(event),
-                    Input::Session(arrival) => self.open(*arrival),
+            let begin = clock.now();
+            self.inbox.take(&mut messages);
+            for message in messages.drain(..) {
+                let execute = |command| self.connections.execute(command);
+                if let Some(arrival) = driver.receive(begin, message, execute) {
+                    self.open(*arrival);
                 }
             }
             self.connections.take_queue(&mut queue);
@@ -56,20 +74,18 @@ impl MainLoop {
             }
 
             self.connections.take(&mut batch);
-            host.history.take_events(&mut batch.events);
             let now = clock.now();
             let mut execute = |action| self.connections.execute(action);
             for event in batch.events.drain(..) {
-                host.handle(now, event, &mut execute);
+                driver.handle(now, event, &mut execute);
             }
             // Actions of this iteration must be written before timers that became due in it (J3.5).
-            let next = host.node.next_timeout();
-            if next.is_some_and(|(at, _)| at < now.mono) {
-                host.handle(clock.now(), Event::Timeout, &mut execute);
+            if driver.next_timeout().is_some_and(|at| at < begin.mono) {
+                driver.handle(clock.now(), Event::Timeout, &mut execute);
             }
             self.connections.finish_batch(&mut batch);
             self.connections.deliver();
-            host.finish_iteration();
+            driver.finish_iteration();
         }
     }
 
@@ -95,6 +111,9 @@ impl MainLoop {
         });
     }
 }
+
+/// Not the token of a socket.
+const INBOX: Token = Token(usize::MAX);
 
 /// Sockets of one wait.
 const EVENTS: usize = 1024;

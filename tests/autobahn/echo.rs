@@ -3,15 +3,11 @@
 
 use std::collections::HashMap;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::time::Duration;
+use std::vec::Drain;
 
-use mles_sansio::access::{Decision, Rules};
-use mles_sansio::publish::{Caller, Published, Rejection};
-use mles_sansio::push::{Input, Services, Subscription};
-use mles_sansio::{
-    Action, Config, ConnId, Ending, Event, Frame, GroupId, Name, Now, Record, Role, Seed, Sent,
-};
+use mles_sansio::publish::Rejection;
+use mles_sansio::{Config, ConnId, Ending, Event, Frame, GroupId, Input, Now, Output, Role, Seed};
 
 /// Printed at startup.
 pub const WARNING: &str =
@@ -22,7 +18,7 @@ pub const WARNING: &str =
 pub struct Node {
     node: mles_sansio::Node,
     groups: HashMap<ConnId, GroupId>,
-    actions: Vec<Action>,
+    outputs: Vec<Output>,
 }
 
 impl Node {
@@ -40,12 +36,26 @@ impl Node {
         Self {
             node: mles_sansio::Node::new(settings, seed),
             groups: HashMap::new(),
-            actions: Vec::new(),
+            outputs: Vec::new(),
         }
     }
 
-    /// Handles an event and returns the actions.
-    pub fn handle(&mut self, now: Now, event: Event) -> Actions<'_> {
+    /// Handles an input and returns the outputs. The echo server admits everybody, and has no other features.
+    pub fn step(&mut self, now: Now, input: impl Into<Input>) -> Drain<'_, Output> {
+        let input = input.into();
+        if let Input::Event(event) = input {
+            self.handle(now, event);
+        } else if let Input::Identify { .. } = input {
+            self.outputs
+                .push(Output::Identified(Err(Rejection::ShuttingDown)));
+        } else if let Input::Publish { .. } = input {
+            self.outputs
+                .push(Output::Published(Err(Rejection::ShuttingDown)));
+        }
+        self.outputs.drain(..)
+    }
+
+    fn handle(&mut self, now: Now, event: Event) {
         if let Event::Opened {
             conn,
             role: Role::Accepted | Role::Peer(_),
@@ -63,45 +73,6 @@ impl Node {
         } else {
             self.pass(now, event);
         }
-        Actions(self.actions.drain(..))
-    }
-
-    /// It keeps no history.
-    pub fn restore(&mut self, _: Now, _: &Name, _: Record) -> Actions<'_> {
-        Actions(self.actions.drain(..))
-    }
-
-    /// It admits everybody.
-    pub fn set_rules(&mut self, _: Now, _: Arc<Rules>) -> Actions<'_> {
-        Actions(self.actions.drain(..))
-    }
-
-    /// It has no channels to publish on.
-    pub fn publish(
-        &mut self,
-        _: Now,
-        _: &Caller,
-        _: Frame,
-    ) -> (Result<Published, Rejection>, Actions<'_>) {
-        (
-            Err(Rejection::ShuttingDown),
-            Actions(self.actions.drain(..)),
-        )
-    }
-
-    /// It notifies nobody.
-    pub fn enable_push(&mut self, _: Now, _: Services, _: Vec<Arc<Subscription>>) -> Actions<'_> {
-        Actions(self.actions.drain(..))
-    }
-
-    /// It has no subscriptions.
-    pub fn handle_push(&mut self, _: Now, _: Input) -> Actions<'_> {
-        Actions(self.actions.drain(..))
-    }
-
-    /// It knows no devices.
-    pub fn forget_device(&mut self, _: Now, _: &Name) -> Actions<'_> {
-        Actions(self.actions.drain(..))
     }
 
     fn pass(&mut self, now: Now, event: Event) {
@@ -112,13 +83,13 @@ impl Node {
         {
             self.groups.remove(&conn);
         }
-        for action in self.node.handle(now, event) {
-            if let Action::Join { conn, group } = action {
+        for output in self.node.step(now, event) {
+            if let Output::Join { conn, group } = output {
                 self.groups.insert(conn, group);
-            } else if let Action::Close { conn, .. } = action {
+            } else if let Output::Close { conn, .. } = output {
                 self.groups.remove(&conn);
             }
-            self.actions.push(action);
+            self.outputs.push(output);
         }
     }
 
@@ -127,39 +98,15 @@ impl Node {
         let Some(&group) = self.groups.get(&conn) else {
             return;
         };
-        for action in &mut self.actions {
-            if let Action::StoreHistory { entry, .. } = action {
-                *action = Action::Broadcast {
+        for output in &mut self.outputs {
+            if let Output::Store { record, .. } = output {
+                *output = Output::Broadcast {
                     group,
                     except: None,
-                    frames: entry.frame.clone().into(),
+                    frames: record.frame.clone().into(),
                 };
             }
         }
-    }
-}
-
-/// The actions of an event.
-#[derive(Debug)]
-pub struct Actions<'a>(std::vec::Drain<'a, Action>);
-
-impl Actions<'_> {
-    /// There are none.
-    pub fn take_decisions(&mut self) -> impl Iterator<Item = Decision> {
-        std::iter::empty()
-    }
-
-    /// No session has a token.
-    pub fn with_sent(self) -> impl Iterator<Item = (Action, Option<Sent>)> {
-        self.map(|action| (action, None))
-    }
-}
-
-impl Iterator for Actions<'_> {
-    type Item = Action;
-
-    fn next(&mut self) -> Option<Action> {
-        self.0.next()
     }
 }
 

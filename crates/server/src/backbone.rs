@@ -1,6 +1,6 @@
 //! Connects a server to the Valkey or Redis database that it shares with others, the *engine*.
 //!
-//! [`Dialer::dial`](dial::Dialer::dial) does what a node wants from a dial: it returns a stream to a peer. That peer is an
+//! [`Dialer::dial`](crate::peers::dialer::Dialer::dial) does what a node wants from a dial: it returns a stream to a peer. That peer is an
 //! [`Adapter`] on a thread of its own, which turns the frames of the link into requests. The runtime uses the stream
 //! like a connection to a server after the upgrade, but without TLS.
 //!
@@ -44,7 +44,6 @@ use socket2::{Domain, SockAddr, SockRef, Socket, Type};
 mod advice;
 mod connection;
 mod deprecated;
-pub mod dial;
 mod entry;
 mod greeting;
 mod link;
@@ -85,7 +84,7 @@ impl Backbone {
     ///
     /// # Errors
     /// The engine can't be used; one line that says what to do.
-    fn dial_link(
+    pub(crate) fn dial_link(
         &self,
         peers: &PeerRegistry,
         is_cancelled: &dyn Fn() -> bool,

@@ -58,7 +58,6 @@ pub use mles_common::io::file::NamedFile;
 pub use mles_common::io::network::Network;
 pub use peering::{BRIDGES_MAX, NamedUrl, PEERS_MAX, Peering};
 pub use proxy::{Place, ProxyRule, Target};
-pub use push::check_push_files_with;
 pub use secret::SecretCommand;
 pub use session_limits::budget as session_budget;
 pub use warnings::{unknown_variables, variable_warnings};

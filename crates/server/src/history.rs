@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! node's thread                          writer's thread
-//!   Recorder::store, iterate ──► Queue ──► Writer ──► Database
-//!                            ◄── restored entries ──┘
+//!   Recorder::store, flush ──► Queue ──► Writer ──► Database
+//!   Inbox ◄── restored entries, requests for the list ──┘
 //! ```
 //!
 //! - **Nothing waits for the disk.** The node's thread moves accepted entries into a bounded `queue`. When it is full,
@@ -16,6 +16,7 @@
 //! - **An incomplete file gets nothing new** before that comparison, which is one transaction. After a crash the
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
 
+pub(crate) mod counters;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")

@@ -9,18 +9,20 @@ use mles_common::io::text;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 
+mod counters;
 mod dates;
 mod diagnosis;
 mod line;
 mod reload;
 mod resemblance;
 
+pub use crate::released::WatchedKeys;
+pub(crate) use counters::{KeyCounters, Usage};
 pub use line::Line;
 #[cfg(test)]
 pub(crate) use line::{DAY_MICROS, last_day};
 pub(crate) use line::{end_of, parse_last_day, parse_who};
-pub(crate) use reload::Usage;
-pub use reload::{KeysWatch, WatchedKeys};
+pub use reload::KeysWatch;
 
 use line::{DATE_IN_NAME, Parsed};
 

@@ -1,35 +1,60 @@
-//! What a Mles server has around its connections.
+//! A Mles server, without the event loop that waits for sockets.
 //!
-//! | module | content |
+//! This crate is internal: see `docs/stability.md`. A runtime uses it in three steps:
+//!
+//! 1. [`Server::new`] prepares everything that can fail.
+//! 2. [`Server::start`] starts the threads of all features, and returns the listening sockets.
+//! 3. The main loop passes the events of its sessions to [`Driver::handle`], and each [`Message`] from the [`Inbox`] to
+//!    [`Driver::receive`].
+//!
+//! ```text
+//! threads of the features ─► Inbox ─► Driver ─► Node::step ─► Driver ─► sessions, history, push, dialing
+//! ```
+//!
+//! Each feature has a folder with its settings, counters, threads and routes:
+//!
+//! | folder | feature |
 //! |---|---|
-//! | [`config`] | settings |
-//! | [`keys`] | the file with a key for each person |
-//! | [`tls`] | the server's certificates, and the trust in other servers |
-//! | [`peers`] | the servers that this one connects to |
+//! | [`keys`] | the shared key and the key file |
+//! | [`history`] | the history file |
+//! | `push` | notifications |
+//! | [`web`] | the HTTP API, the chat page, websites and the proxy |
+//! | [`tls`] | certificates from files, and self-signed ones |
+//! | [`acme`] | certificates from a certificate authority |
+//! | [`peers`] | connections to other servers |
+//! | [`backbone`] | a database that several servers share |
 //! | [`observe`] | metrics |
-//! | [`program`] | startup, shutdown, log, and the threads for signals, metrics and changed files |
+//!
+//! [`config`] reads the settings, and [`program`] contains what concerns the whole process.
 
+mod accept;
 pub mod acme;
 pub mod backbone;
 pub mod config;
+mod driver;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]
 pub mod echo;
 pub mod history;
-pub mod host;
+mod inbox;
 pub mod keys;
 pub mod observe;
 pub mod peers;
 pub mod program;
-#[cfg(feature = "push")]
-pub mod push;
+mod push;
+pub mod released;
+mod run;
 #[cfg(test)]
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;
 pub mod tls;
 pub mod web;
 
+pub use accept::{AcceptContext, Arrival};
+pub use driver::{Driver, SideEffect};
 #[cfg(feature = "echo")]
 pub use echo::Node;
+pub use inbox::{Inbox, Message};
 #[cfg(not(feature = "echo"))]
 pub use mles_sansio::Node;
+pub use run::{Running, Server, Stop};

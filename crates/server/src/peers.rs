@@ -1,7 +1,9 @@
 //! The servers that this one connects to: peers, and servers without peering at the end of a bridge.
 
 pub mod dial;
+pub mod dialer;
 pub mod fetch;
 pub mod list;
 pub mod notices;
 pub mod registry;
+pub(crate) mod watch;

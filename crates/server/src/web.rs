@@ -20,11 +20,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::Config;
+use crate::inbox::Inbox;
 use mles_common::io::deadline::DeadlineStream;
 use mles_common::io::thread::SERVICE;
 use mles_connection::admission::proxies::Proxies as TrustedProxies;
 use mles_connection::admission::{Accepted, Admission, AdmittedConnection};
 use mles_connection::http::{self, Health};
+use mles_connection::incoming::IncomingBudget;
 use mles_connection::transport::Tls;
 use mles_connection::upgrade::{LINGER_BYTES, LINGER_TIMEOUT, close_and_discard};
 
@@ -50,7 +52,7 @@ mod write;
 
 pub use deprecated::*;
 
-use channels::{Channels, Host};
+use channels::Channels;
 use connection::Connection;
 use message::{Request, from_bytes, is_read, redirect_to_folder};
 use page::PackedPage;
@@ -64,7 +66,7 @@ pub struct Web {
     health: Arc<Health>,
     proxies: Proxies,
     sites: Option<Sites>,
-    channels: OnceLock<Channels>,
+    pub(crate) channels: OnceLock<Channels>,
     page: PackedPage,
     /// Whether there are sites or a proxy, whose downloads must not delay messages.
     has_downloads: bool,
@@ -107,8 +109,9 @@ impl Web {
     }
 
     /// Answers requests for channels from now on.
-    pub fn serve_channels(&self, config: &Config, host: Box<dyn Host>) {
-        self.channels.get_or_init(|| Channels::new(config, host));
+    pub(crate) fn start_channels(&self, config: &Config, inbox: &Inbox, budget: IncomingBudget) {
+        self.channels
+            .get_or_init(|| Channels::new(config, inbox.clone(), Some(budget)));
     }
 
     /// Whether responses are being sent that the end of the process would cut off.
@@ -142,7 +145,7 @@ impl Web {
                 Ok(End::Upgrade(received)) => resume(accepted, tls, received),
                 Ok(End::Session(reader)) => {
                     if let Some(channels) = web.channels.get() {
-                        channels.host.open(accepted, tls, reader);
+                        channels.open(accepted, tls, reader);
                     }
                 }
                 Ok(End::Close | End::CloseDuringUpload) => {}

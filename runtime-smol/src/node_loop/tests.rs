@@ -6,8 +6,9 @@ use mles_connection::groups::conn_id;
 use mles_connection::socket::TcpSocket;
 use mles_sansio::{Action, Role, Seed, Source};
 use mles_server::Node;
+use mles_server::SideEffect;
 use mles_server::config::Config;
-use mles_server::host::{Recorder, SideEffect};
+use mles_server::history::Recorder;
 use mles_server::program::startup::Startup;
 
 use super::*;
@@ -24,14 +25,8 @@ fn constant_events_do_not_stop_the_clock() {
         ..config.node().unwrap()
     };
     let mut node = Node::new(settings, &Seed([0; 32]));
-    let mut host = NodeHost {
-        calls: None,
-        node: &mut node,
-        history: &mut Recorder::default(),
-        push: None,
-        meter: &meter,
-        run_side_effect: &|_: SideEffect| {},
-    };
+    let (mut history, ignore) = (Recorder::default(), |_: SideEffect| {});
+    let mut driver = Driver::new(&mut node, &mut history, &meter, &ignore);
     let handovers = [Arc::new(Handover::<()>::default())];
     let (clock, stopping) = (Clock::new(), AtomicBool::new(false));
     let conn = conn_id(1, 1, 0);
@@ -52,6 +47,15 @@ fn constant_events_do_not_stop_the_clock() {
             }
         }
     });
-    let run = run_node(&io, &handovers, &mut host, &clock, &stopping);
+    let inbox = Inbox::default();
+    let run = run_node(
+        &io,
+        &handovers,
+        &mut driver,
+        &inbox,
+        drop,
+        &clock,
+        &stopping,
+    );
     smol::block_on(smol::future::or(run, other));
 }

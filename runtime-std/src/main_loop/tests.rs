@@ -14,8 +14,9 @@ use mles_connection::transport::Tls;
 use mles_sansio::{Role, Seed, Source};
 use mles_server::Node;
 use mles_server::config::Config;
-use mles_server::host::SideEffect;
+use mles_server::history::Recorder;
 use mles_server::observe::metrics::Meter;
+use mles_server::{Message, SideEffect};
 
 use super::*;
 
@@ -26,26 +27,16 @@ fn main_loop(config: &Config) -> MainLoop {
         per_ip_limit: NonZeroU32::new(1),
         rate_limit: None,
     };
-    let poll = Poll::new().unwrap();
-    MainLoop {
-        inbox: Arc::new(Inbox::new(poll.registry()).unwrap()),
-        poll,
-        connections: Connections::new(0, config),
-        admission: Arc::new(Admission::new(limits, 1, Health::default())),
-    }
+    let admission = Arc::new(Admission::new(limits, 1, Health::default()));
+    MainLoop::new(Connections::new(0, config), admission).unwrap()
 }
 
 /// Runs the loop until it ends.
 fn run(main_loop: MainLoop, config: &Config) {
     let meter = Meter::new(&main_loop.admission, config);
-    main_loop.run(NodeHost {
-        calls: None,
-        node: &mut Node::new(config.node().unwrap(), &Seed([0; 32])),
-        history: &mut mles_server::host::Recorder::default(),
-        push: None,
-        meter: &meter,
-        run_side_effect: &|_: SideEffect| {},
-    });
+    let mut node = Node::new(config.node().unwrap(), &Seed([0; 32]));
+    let (mut history, ignore) = (Recorder::default(), |_: SideEffect| {});
+    main_loop.run(Driver::new(&mut node, &mut history, &meter, &ignore));
 }
 
 fn config() -> Config {
@@ -53,7 +44,7 @@ fn config() -> Config {
 }
 
 /// A connection with an open WebSocket and without TLS, and its client.
-fn connection(admission: &Arc<Admission>) -> (Input, TcpStream) {
+fn connection(admission: &Arc<Admission>) -> (Message, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
     let (stream, address) = listener.accept().unwrap();
@@ -71,7 +62,7 @@ fn connection(admission: &Arc<Admission>) -> (Input, TcpStream) {
         },
         place: accepted.place,
     };
-    (Input::Session(Box::new(arrival)), client)
+    (Message::Session(Box::new(arrival)), client)
 }
 
 /// The close code that a client gets.
@@ -93,8 +84,8 @@ fn sessions_opened_during_shutdown_are_closed() {
     let main_loop = main_loop(&config);
     let (session, client) = connection(&main_loop.admission);
     main_loop.admission.stopping.store(true, Ordering::Relaxed);
-    main_loop.inbox.put(Input::Event(Event::Shutdown));
-    main_loop.inbox.put(session);
+    main_loop.inbox.send(Event::Shutdown);
+    main_loop.inbox.send(session);
     let client = closed(client);
     run(main_loop, &config);
     assert_eq!(client.join().unwrap(), 1012);
@@ -107,14 +98,14 @@ fn shutdown_waits_for_admitted_connections() {
     let main_loop = main_loop(&config);
     let (session, client) = connection(&main_loop.admission);
     main_loop.admission.stopping.store(true, Ordering::Relaxed);
-    main_loop.inbox.put(Input::Event(Event::Shutdown));
+    main_loop.inbox.send(Event::Shutdown);
     let inbox = main_loop.inbox.clone();
     let late = std::thread::spawn(move || {
         // The shutdown reaches the node before the session does.
         while !inbox.is_empty() {
             std::thread::yield_now();
         }
-        inbox.put(session);
+        inbox.send(session);
         closed(client).join().unwrap()
     });
     run(main_loop, &config);

@@ -67,7 +67,7 @@ pub(super) fn check(
         let (file, most) = (file.display(), units::show_size(config.history_file_max()));
         format!("history: kept in '{file}', which can grow to {most}")
     });
-    check.warnings.extend(super::push::file_warnings());
+    check.warnings.extend(crate::push::check_files());
     let is_valid = check.mistakes.is_empty();
     let warnings = lines("warning", &check.warnings);
     // What follows it is on stderr.

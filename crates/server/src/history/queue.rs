@@ -91,7 +91,7 @@ impl Queue {
         self.hurry(&mut waiting);
     }
 
-    /// Starts a list of all that the node holds. The node's thread has to be woken for each part.
+    /// Starts a list of all that the node holds. The writer has to request each part.
     pub(crate) fn begin_list(&self) {
         let mut waiting = lock(&self.waiting);
         // The last list may have been given up.

@@ -1,14 +1,14 @@
 //! The side of the node's thread.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crate::Node;
+use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use mles_sansio::{Config, DateCorrection, Entry, Event, Name, Record, Sent};
+use mles_sansio::{Config, DateCorrection, Name, Record};
 
 use crate::history::queue::{Queue, Stored};
 
@@ -17,15 +17,11 @@ use crate::history::queue::{Queue, Stored};
 pub struct Recorder {
     /// `None` without `--history-file`.
     pub(crate) writer: Option<WriterHandle>,
-    /// For each restored entry that the node has not handled yet, what its event has no place for.
-    pub(crate) restored_sent: VecDeque<Option<Sent>>,
 }
 
 #[derive(Debug)]
 pub(crate) struct WriterHandle {
     pub(crate) queue: Arc<Queue>,
-    /// Entries of a file that could not be opened at the start of the server.
-    pub(crate) restored: Receiver<Vec<Stored>>,
     pub(crate) thread: JoinHandle<()>,
     /// New entries of this iteration of the node's loop.
     pub(crate) new: Vec<Stored>,
@@ -36,7 +32,7 @@ pub(crate) struct WriterHandle {
 
 impl Recorder {
     /// Restores the history from `--history-file`, and starts the thread that writes it. Call it before anybody can
-    /// connect. `wake` has to start an iteration of the node's loop, from any thread.
+    /// connect. The thread sends its messages to `inbox`.
     ///
     /// No state of the file is an error: then the log says so, and the server runs without it.
     ///
@@ -46,7 +42,7 @@ impl Recorder {
         not(feature = "history"),
         expect(unused_variables, reason = "no writer")
     )]
-    pub fn start(ready: &mut Startup, wake: impl Fn() + Send + 'static) -> Result<Self, String> {
+    pub(crate) fn start(ready: &mut Startup, inbox: &Inbox) -> Result<Self, String> {
         let Some(path) = ready.config.history_file.clone() else {
             return Ok(Self::default());
         };
@@ -55,7 +51,7 @@ impl Recorder {
             path,
             &mut ready.node,
             ready.meter.history_file(),
-            wake,
+            inbox.clone(),
         );
         #[cfg(not(feature = "history"))]
         Err(format!(
@@ -65,9 +61,9 @@ impl Recorder {
         ))
     }
 
-    /// Takes an entry that the node has emitted with [`StoreHistory`](mles_sansio::Action::StoreHistory).
+    /// Takes an entry that the node has emitted with [`Output::Store`](mles_sansio::Output::Store).
     /// An entry that the history does not admit never reaches the file (M3.4, M3.8).
-    pub fn store(&mut self, channel: Name, entry: impl Into<Record>) {
+    pub(crate) fn store(&mut self, channel: Name, entry: impl Into<Record>) {
         let record = entry.into();
         if let Some(writer) = &mut self.writer
             && writer.config.history_admits(&channel, &record)
@@ -78,7 +74,7 @@ impl Recorder {
 
     /// Asks for all entries so far to be written at once; `None` without a file. The receiver gets a signal when a killed
     /// server would not lose them, and is disconnected if the file can't take them now.
-    pub fn commit(&mut self) -> Option<Receiver<()>> {
+    pub(crate) fn commit(&mut self) -> Option<Receiver<()>> {
         let writer = self.writer.as_mut()?;
         let (waiter, signal) = sync_channel(1);
         writer.queue.put(&mut writer.new);
@@ -86,8 +82,8 @@ impl Recorder {
         Some(signal)
     }
 
-    /// Corrects dates as the node has done, and warns. Call it after each event with [`mles_sansio::Node::date_corrections`].
-    pub fn correct_dates(&mut self, corrections: &[DateCorrection]) {
+    /// Corrects dates as the node has done, and warns.
+    pub(crate) fn correct_dates(&mut self, corrections: &[DateCorrection]) {
         if corrections.is_empty() {
             return;
         }
@@ -105,24 +101,8 @@ impl Recorder {
         }
     }
 
-    /// Adds events for the node. Call it at the start of each iteration of the node's loop.
-    pub fn take_events(&mut self, events: &mut Vec<Event>) {
-        let writer = self.writer.iter();
-        let restored = writer.filter_map(|writer| writer.restored.try_recv().ok());
-        for (channel, Record { entry, sent }) in restored.flatten() {
-            self.restored_sent.push_back(sent);
-            events.push(Event::Restored { channel, entry });
-        }
-    }
-
-    /// Completes the entry of the next [`Event::Restored`] from [`take_events`](Self::take_events).
-    pub fn restored_record(&mut self, entry: Entry) -> Record {
-        let sent = self.restored_sent.pop_front().flatten();
-        Record { entry, sent }
-    }
-
-    /// Passes the entries on. Call it at the end of each iteration of the node's loop.
-    pub fn iterate(&mut self, node: &Node) {
+    /// Passes the new entries to the writer. Call it at the end of each iteration of the node's loop.
+    pub(crate) fn flush(&mut self) {
         // It ends early if the file must not be used.
         self.writer.take_if(|writer| writer.thread.is_finished());
         let Some(writer) = &mut self.writer else {
@@ -136,27 +116,33 @@ impl Recorder {
                 );
             }
         }
-        writer.queue.list(node);
+    }
+
+    /// Answers [`Message::ListHistory`](crate::Message::ListHistory).
+    pub(crate) fn list(&mut self, node: &Node) {
+        // Otherwise the writer would get a new entry again after the list.
+        self.flush();
+        if let Some(writer) = &self.writer {
+            writer.queue.list(node);
+        }
     }
 
     /// Makes the writer complete and close the file, without waiting for it. Call it when the node has handled
-    /// [`Event::Shutdown`]: the node accepts no more messages, and the file must not wait for slow clients.
-    pub fn close(&mut self) {
+    /// `Event::Shutdown`: the node accepts no more messages, and the file must not wait for slow clients.
+    pub(crate) fn close(&mut self) {
         if let Some(writer) = &mut self.writer {
             writer.queue.put(&mut writer.new);
             writer.queue.close();
         }
     }
 
-    /// Waits until everything is in the file, or until `deadline`: the disk may be slow. Call it at the end of the node's
-    /// loop.
-    pub fn finish(mut self, node: &Node, deadline: Instant) {
-        self.iterate(node);
-        let Some(mut writer) = self.writer else {
+    /// Waits until everything is in the file, or until `deadline`: the disk may be slow. Call it when the node's loop
+    /// has ended, and the inbox is closed.
+    pub(crate) fn finish(mut self, node: &Node, deadline: Instant) {
+        self.list(node);
+        let Some(writer) = self.writer else {
             return;
         };
-        // The writer may be waiting for the node to take entries.
-        writer.restored = std::sync::mpsc::channel().1;
         writer.queue.close();
         while !writer.thread.is_finished() && Instant::now() < deadline {
             std::thread::sleep(FINISH_POLL_INTERVAL);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::Node;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::with_suffix;
-use mles_sansio::{Action, Name, Notice, Now, Record};
+use mles_sansio::{Input, Name, Notice, Now, Output, Record};
 
 use crate::history::database::{Database, Trouble, set_aside};
 use crate::history::read::read_only;
@@ -67,12 +67,12 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
     let mono = mles_sansio::Instant::default();
     let unix = Clock::new().now().unix;
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
-    let mut restore = |channel, entry: Record| {
+    let mut restore = |channel, record: Record| {
         start.get_or_insert_with(Instant::now);
         entries += 1;
-        newest = newest.max(entry.ts);
-        for action in node.restore(Now { mono, unix }, &channel, entry) {
-            let is_skipped = matches!(action, Action::Notice(Notice::NotRestored { .. }));
+        newest = newest.max(record.ts);
+        for output in node.step(Now { mono, unix }, Input::Restore { channel, record }) {
+            let is_skipped = matches!(output, Output::Notice(Notice::NotRestored { .. }));
             skipped += u64::from(is_skipped);
         }
     };

@@ -8,9 +8,10 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use crate::Node;
+use crate::inbox::{Inbox, Message};
 use crate::observe::metrics::HistoryFile;
 use mles_sansio::{
-    Action, Config, ConnId, DateCorrection, Entry, Event, Frame, Now, Role, Seed, Source,
+    Config, ConnId, DateCorrection, Entry, Event, Frame, Input, Now, Output, Role, Seed, Source,
 };
 use rusqlite::Connection;
 use rustix::fs::{FlockOperation, flock};
@@ -26,6 +27,7 @@ mod contents;
 struct Host {
     node: Node,
     recorder: Recorder,
+    inbox: Inbox,
     woken: Receiver<()>,
     start: Instant,
     conns: u64,
@@ -40,13 +42,16 @@ impl Host {
         };
         let mut node = Node::new(config, &Seed(seed));
         let (wake, woken) = channel();
-        let wake = move || _ = wake.send(());
+        let inbox = Inbox::default();
+        inbox.wake_with(move || _ = wake.send(()));
         let counters = Arc::new(HistoryFile::default());
         let recorder =
-            crate::history::writer::start(path.to_owned(), &mut node, &counters, wake).unwrap();
+            crate::history::writer::start(path.to_owned(), &mut node, &counters, inbox.clone())
+                .unwrap();
         Self {
             node,
             recorder,
+            inbox,
             woken,
             start: Instant::now(),
             conns: 0,
@@ -54,20 +59,26 @@ impl Host {
     }
 
     fn iterate(&mut self) {
-        let mut events = Vec::new();
-        self.recorder.take_events(&mut events);
-        events.into_iter().for_each(|event| self.handle(event));
-        self.recorder.iterate(&self.node);
+        let mut messages = Vec::new();
+        self.inbox.take(&mut messages);
+        for message in messages {
+            if let Message::Input(input) = message {
+                self.handle(input);
+            } else if let Message::ListHistory = message {
+                self.recorder.list(&self.node);
+            }
+        }
+        self.recorder.flush();
     }
 
-    fn handle(&mut self, event: Event) {
+    fn handle(&mut self, input: impl Into<Input>) {
         let unix = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros();
         // For so long that the clock is right (S2.5).
         let mono = HOUR + self.start.elapsed().as_micros() as u64;
         let (mono, unix) = (mles_sansio::Instant::from_micros(mono), unix as u64);
-        for action in self.node.handle(Now { mono, unix }, event) {
-            if let Action::StoreHistory { channel, entry } = action {
-                self.recorder.store(channel, entry);
+        for output in self.node.step(Now { mono, unix }, input) {
+            if let Output::Store { channel, record } = output {
+                self.recorder.store(channel, record);
             }
         }
     }
@@ -89,6 +100,7 @@ impl Host {
 
     fn stop(self) {
         let deadline = Instant::now() + Duration::from_secs(30);
+        self.inbox.close();
         self.recorder.finish(&self.node, deadline);
     }
 

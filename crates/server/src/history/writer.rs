@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
 
 use crate::Node;
+use crate::inbox::{Inbox, Message};
 use crate::observe::metrics::HistoryFile;
 use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_sansio::{BATCH, DateCorrection};
+use mles_sansio::{BATCH, DateCorrection, Input};
 
 use crate::history::database::{Database, LOG_KEPT, Trouble};
 use crate::history::queue::{Queue, Stored};
@@ -21,19 +22,17 @@ pub(crate) fn start(
     path: PathBuf,
     node: &mut Node,
     counters: &Arc<HistoryFile>,
-    wake: impl Fn() + Send + 'static,
+    inbox: Inbox,
 ) -> Result<Recorder, String> {
     let opened = open_first(&path, node);
     let queue = Arc::new(Queue::default());
-    let (sender, restored) = sync_channel(1);
     let now = Instant::now();
     let mut writer = Writer {
         path,
         database: None,
         is_complete: true,
         queue: queue.clone(),
-        restored: sender,
-        wake: Box::new(wake),
+        inbox,
         counters: counters.clone(),
         missed: 0,
         corrections: Vec::new(),
@@ -67,16 +66,12 @@ pub(crate) fn start(
     let thread = thread.map_err(|error| format!("cannot start a thread: {error}"))?;
     let writer = Some(WriterHandle {
         queue,
-        restored,
         thread,
         new: Vec::new(),
         no_warning_before: None,
         config: node.config().clone(),
     });
-    Ok(Recorder {
-        writer,
-        ..Recorder::default()
-    })
+    Ok(Recorder { writer })
 }
 
 struct Writer {
@@ -86,10 +81,7 @@ struct Writer {
     /// Whether the file has all that the node has emitted. Otherwise it gets nothing before [`Writer::complete`].
     is_complete: bool,
     queue: Arc<Queue>,
-    /// Entries of the file, for the node.
-    restored: SyncSender<Vec<Stored>>,
-    /// Starts an iteration of the node's loop.
-    wake: Box<dyn Fn() + Send>,
+    inbox: Inbox,
     counters: Arc<HistoryFile>,
     /// Messages that could not be written at first.
     missed: u64,
@@ -222,7 +214,7 @@ impl Writer {
         let (mut numbers, mut held) = (database.numbers()?, 0);
         self.queue.begin_list();
         loop {
-            (self.wake)();
+            self.inbox.send(Message::ListHistory);
             let taken = self.queue.take(Instant::now() + COMMIT_INTERVAL, None);
             self.waiters.extend(taken.waiters);
             if taken.lost > 0 {
@@ -350,23 +342,16 @@ impl Writer {
 
     /// Opens the file after the start of the server, and passes what it has to the node.
     fn open(&self) -> Result<Database, Trouble> {
-        let (mut read, mut batch) = (0, Vec::new());
-        let send = |batch| {
-            // It fails when the node has ended.
-            let _ = self.restored.send(batch);
-            (self.wake)();
-        };
-        let opened = open(&self.path, Duration::ZERO, &mut |channel, entry| {
+        let mut read = 0;
+        let opened = open(&self.path, Duration::ZERO, &mut |channel, record| {
+            self.inbox.send(Input::Restore { channel, record });
             read += 1;
-            batch.push((channel, entry));
-            if batch.len() == BATCH {
-                send(std::mem::take(&mut batch));
+            if read % BATCH == 0 {
+                self.inbox.wait_until_handled();
             }
         });
         if read > 0 {
-            send(batch);
-            // The channel has room for one batch, so this waits until the node has taken the last one.
-            send(Vec::new());
+            self.inbox.wait_until_handled();
             let path = self.path.display();
             tracing::info!("--history-file: read {read} messages from '{path}'");
         }

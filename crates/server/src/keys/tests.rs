@@ -262,9 +262,9 @@ fn a_date_in_a_name_disables_its_line() {
 
         let dir = TestDir::new();
         let file = NamedFile::new("--keys", dir.file("keys", text));
-        let (keys, warnings) = WatchedKeys::new(&file, None, None).unwrap();
+        let (keys, warnings) = KeysWatch::new(&file, None, None).unwrap();
         assert_eq!(warnings, about(&file, errors), "{date}");
-        let rules = keys.take_changed().unwrap();
+        let rules = keys.rules;
         let denial = |key: &[u8], uid| {
             let decided = rules.decide(Key::new(key).as_ref(), uid, "a", FEBRUARY);
             decided.err().map(|refusal| refusal.denial)
@@ -295,16 +295,13 @@ fn files_of_office_programs() {
 fn reloading() {
     let dir = TestDir::new();
     let file = NamedFile::new("--keys", dir.file("keys", "a key-a read x\n"));
-    let (keys, _) = WatchedKeys::new(&file, None, None).unwrap();
-    let mut watch = keys.take_watch().unwrap();
-    assert!(keys.take_changed().is_some());
+    let (mut watch, _) = KeysWatch::new(&file, None, None).unwrap();
+    let keys = watch.counters.clone();
     let mut check = |text: Option<&str>, asked| {
         if let Some(text) = text {
             fs::write(&file.path, text).unwrap();
         }
-        let changed = watch
-            .check(&keys, asked)
-            .then(|| keys.take_changed().unwrap());
+        let changed = watch.check(asked);
         changed.map(|rules| rules.iter().map(|rule| &*rule.who).collect::<String>())
     };
     let rules = |who: &str| Some(who.to_owned());

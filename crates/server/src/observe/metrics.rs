@@ -11,14 +11,12 @@ use mles_sansio::{Closing, Node, NodeId, Stats};
 use rustix::time::ClockId;
 
 mod exposition;
-mod history_file;
 mod meter;
-mod push;
 
-pub use history_file::HistoryFile;
-use history_file::HistoryFileState;
+pub use crate::history::counters::HistoryFile;
+use crate::history::counters::HistoryFileState;
+pub use crate::push::counters::PushCounters;
 pub use meter::Meter;
-pub use push::PushCounters;
 
 /// All metrics at one moment.
 #[derive(Clone, Debug)]

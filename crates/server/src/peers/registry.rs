@@ -33,7 +33,7 @@ pub struct PeerRegistry {
     peers: Option<Mutex<PeerList>>,
 }
 
-/// The id of the backbone, if there is one (G2). The runtime dials it with the crate `mles-engine`.
+/// The id of the backbone, if there is one (G2). [`Dialer`](super::dialer::Dialer) connects to it.
 pub const BACKBONE: PeerId = PeerId(u32::MAX);
 
 /// A server to dial.

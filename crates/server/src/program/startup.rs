@@ -15,11 +15,11 @@ use mles_connection::admission::limits::{self, Limits};
 use mles_connection::admission::proxies::Proxies;
 use mles_connection::admission::refusals;
 use mles_connection::http::Health;
-use mles_sansio::Seed;
+use mles_sansio::{Input, Seed};
 
 use crate::Node;
 use crate::config::{self, CommandConfig, Config, Exit, KeySource};
-use crate::keys::WatchedKeys;
+use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
 use crate::program::banner::{self, Banner};
@@ -95,16 +95,15 @@ pub struct Startup {
 }
 
 impl Startup {
-    /// Prepares everything that can fail.
+    /// Prepares everything that can fail. Also returns the key file, whose rules the node already has.
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn new(config: Config) -> Result<Self, String> {
+    pub(crate) fn prepare(config: Config) -> Result<(Self, Option<KeysWatch>), String> {
         // Steps that can fail come first, so that a failed start prints a single line.
         let metrics = config.metrics.map(listen::bind_metrics).transpose()?;
         let settings = config.node_without_rules()?;
-        let read =
-            |file| WatchedKeys::new(file, settings.key.clone(), settings.peering.key.clone());
+        let read = |file| KeysWatch::new(file, settings.key.clone(), settings.peering.key.clone());
         let (keys, key_warnings) = config.keys.as_ref().map(read).transpose()?.unzip();
         let others = Arc::new(PeerRegistry::new(&config.peering)?);
         let bound = listen::bind(&config.listen)?;
@@ -136,11 +135,12 @@ impl Startup {
             health
         };
         let mut node = Node::new(settings, &Seed(seed));
-        if let Some(rules) = keys.as_ref().and_then(WatchedKeys::take_changed) {
-            // The runtime's clock starts later. Without sessions there are no actions.
+        if let Some(keys) = &keys {
+            // The runtime's clock starts later. Without sessions there are no outputs.
             let mut now = Clock::new().now();
             now.mono = mles_sansio::Instant::default();
-            drop(node.set_rules(now, rules));
+            node.step(now, Input::SetRules(keys.rules.clone()))
+                .for_each(drop);
         }
         match config.peering.is_on() {
             // Other servers log this id.
@@ -157,8 +157,8 @@ impl Startup {
         let admission = Admission::new(limits, config.io_threads(), health).with_proxies(proxies);
         let admission = Arc::new(admission);
         let meter = Meter::new(&admission, &config).with_certificates(certificates.shown().clone());
-        Ok(Self {
-            meter: Arc::new(meter.with_keys(keys)),
+        let ready = Self {
+            meter: Arc::new(meter.with_keys(keys.as_ref().map(|it| it.counters.clone()))),
             config: Arc::new(config),
             door: admission,
             others,
@@ -167,7 +167,8 @@ impl Startup {
             plain,
             metrics,
             certificates,
-        })
+        };
+        Ok((ready, keys))
     }
 
     /// Takes the listening sockets for connections, and whether those are without TLS.

@@ -9,7 +9,7 @@ use crate::push::{KEY_FILE, SUBSCRIPTIONS_FILE};
 /// Reads `push.key` and `push.json` without changing them. Returns a line for each file with which
 /// the server would send no notifications.
 #[must_use]
-pub fn check_files() -> Vec<String> {
+pub(crate) fn check_files() -> Vec<String> {
     let directory = data_directory(&|name| std::env::var_os(name));
     let Some(directory) = directory.filter(|it| it.is_dir()) else {
         return Vec::new();

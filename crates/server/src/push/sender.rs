@@ -9,12 +9,14 @@ use crate::observe::metrics::PushCounters;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
+use crate::inbox::Inbox;
 use crate::push::encryption::{encrypt, plaintext};
 use crate::push::key::ServerKey;
 use crate::push::log::LogLimit;
 use crate::push::queue::{Content, Job, Queue};
 use crate::push::reply::{Reply, origin, printable, retry_delay};
-use crate::push::reports::Reports;
+use crate::push::store::Store;
+use mles_sansio::push::Input;
 
 pub(crate) struct Sender {
     key: ServerKey,
@@ -53,8 +55,8 @@ impl Sender {
         }
     }
 
-    /// Sends until the process ends. `wake` is called when `reports` has something new.
-    pub(crate) fn run(mut self, reports: &Reports, wake: impl Fn()) {
+    /// Sends until the process ends. The node learns through `inbox` what the push services answer.
+    pub(crate) fn run(mut self, inbox: &Inbox, store: &Store) {
         let mut log = LogLimit::default();
         loop {
             let job = self.queue.take();
@@ -65,20 +67,25 @@ impl Sender {
             let mut service = self.services.remove(&origin).unwrap_or_default();
             match service.paused_until.filter(|until| *until > Instant::now()) {
                 Some(until) => self.queue.retry(job, until),
-                None => self.send(job, &mut service, &mut log, reports),
-            }
-            if reports.take_is_new() {
-                wake();
+                None => self.send(job, &mut service, &mut log, inbox, store),
             }
             self.services.insert(origin, service);
         }
     }
 
-    fn send(&mut self, mut job: Job, service: &mut Service, log: &mut LogLimit, reports: &Reports) {
+    fn send(
+        &mut self,
+        mut job: Job,
+        service: &mut Service,
+        log: &mut LogLimit,
+        inbox: &Inbox,
+        store: &Store,
+    ) {
         let (endpoint, started) = (job.subscription.endpoint.clone(), Instant::now());
         let Ok(body) = encrypt(&job.subscription, &plaintext(&job)) else {
             self.counters.gone.fetch_add(1, Ordering::Relaxed);
-            return reports.gone(endpoint);
+            inbox.send(Input::Gone(endpoint));
+            return;
         };
         let reply = self.post(&job, &body, service);
         let reply = reply.unwrap_or_else(Reply::missing);
@@ -90,13 +97,15 @@ impl Sender {
         let (counter, consequence) = match reply.status {
             200..300 => {
                 // N3.4: a warning renews nothing.
-                if matches!(job.content, Content::Message { .. }) {
-                    reports.delivered(job.subscription);
+                if matches!(job.content, Content::Message { .. })
+                    && !inbox.send(Input::Delivered(job.subscription.clone()))
+                {
+                    store.renew(&job.subscription); // The node has ended.
                 }
                 (&self.counters.sent, "")
             }
             404 | 410 => {
-                reports.gone(endpoint.clone()); // N3.3
+                inbox.send(Input::Gone(endpoint.clone())); // N3.3
                 (&self.counters.gone, "")
             }
             _ if reply.is_temporary() && job.created.elapsed() < TTL => {

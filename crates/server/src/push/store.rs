@@ -91,7 +91,11 @@ impl Store {
     }
 
     /// Notes a delivery that the node no longer hears of, because it has stopped.
-    pub(crate) fn renew(&self, subscription: &Subscription, unix: u64) {
+    pub(crate) fn renew(&self, subscription: &Subscription) {
+        let unix = std::time::UNIX_EPOCH
+            .elapsed()
+            .unwrap_or_default()
+            .as_micros() as u64;
         let stored = lock(&self.state)
             .subscriptions
             .get(&id(subscription))

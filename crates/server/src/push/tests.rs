@@ -2,7 +2,17 @@ use crate::config::Config;
 use data_encoding::BASE64URL_NOPAD;
 use serde_json::{Value, json};
 
-use super::*;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use mles_sansio::push::{Effect, Services, Stored, Subscription};
+
+use super::contact::contact;
+use super::counters::PushCounters;
+use super::key::ServerKey;
+use super::queue::{Content, Job, Queue};
+use super::store::Store;
 use crate::push::encryption::{Secrets, encrypt, plaintext};
 use crate::push::reply::{origin, parse_retry_after, printable, retry_delay};
 use crate::push::sender::has_topic;

@@ -4,12 +4,16 @@
 //! messages then becomes a session, and its thread ends.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, SystemTime};
 
+use crate::accept::Arrival;
 use crate::config::Config;
+use crate::inbox::{Inbox, Message};
 use mles_common::client::link::Link;
 use mles_connection::admission::{Accepted, refusals};
+use mles_connection::connections::Opened;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::json;
@@ -19,7 +23,7 @@ use mles_connection::transport::Tls;
 use mles_sansio::access::{Denial, Rights};
 use mles_sansio::header::compose_watcher;
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{Event, Frame, Kind};
+use mles_sansio::{Frame, Kind, Role};
 
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
@@ -36,24 +40,9 @@ mod target;
 mod uploads;
 
 #[doc(hidden)]
+pub use crate::released::Host;
+#[doc(hidden)]
 pub use fuzz::fuzz;
-
-/// The way to the node's thread.
-pub trait Host: Send + Sync {
-    /// Passes a call on, or drops it if the node has ended.
-    fn call(&self, call: Call);
-
-    /// Starts the session of a connection that reads messages.
-    fn open(&self, accepted: Accepted, tls: Tls, reader: Box<Reader>);
-
-    /// The memory budget that uploads share with sessions. Without one, uploads have a budget of their own.
-    fn incoming_budget(&self) -> Option<IncomingBudget> {
-        None
-    }
-
-    /// Tells the node that an upload has evicted a session from the shared budget.
-    fn report(&self, _event: Event) {}
-}
 
 /// A question to the node, with the place for its answer.
 #[derive(Debug)]
@@ -69,7 +58,9 @@ pub type Receipt = (Published, Option<Receiver<()>>);
 
 /// Answers requests for channels.
 pub(crate) struct Channels {
-    pub(crate) host: Box<dyn Host>,
+    inbox: Inbox,
+    /// Opens the sessions in a program that uses the [interface of version 0.1](crate::released).
+    pub(crate) released_host: Option<Arc<dyn Host>>,
     uploads: Uploads,
     /// In bytes.
     max_message: usize,
@@ -82,13 +73,29 @@ impl std::fmt::Debug for Channels {
 }
 
 impl Channels {
-    pub(crate) fn new(config: &Config, host: Box<dyn Host>) -> Self {
-        let uploads = Uploads::new(config, host.incoming_budget());
+    /// Without a shared `budget`, uploads have one of their own.
+    pub(crate) fn new(config: &Config, inbox: Inbox, budget: Option<IncomingBudget>) -> Self {
         Self {
-            host,
-            uploads,
+            inbox,
+            released_host: None,
+            uploads: Uploads::new(config, budget),
             max_message: config.max_message,
         }
+    }
+
+    /// Turns a connection that reads messages into a session.
+    pub(crate) fn open(&self, accepted: Accepted, tls: Tls, reader: Box<Reader>) {
+        if let Some(host) = &self.released_host {
+            return host.open(accepted, tls, reader);
+        }
+        let mut opened = Opened::new(Role::Accepted, accepted.source(), Vec::new());
+        opened.reader = Some(reader);
+        self.inbox.send(Message::Session(Box::new(Arrival {
+            stream: accepted.stream,
+            tls,
+            opened,
+            place: accepted.place,
+        })));
     }
 
     /// Answers a request whose path continues after `/mles` with `path`.
@@ -165,7 +172,7 @@ impl Channels {
         }
         let _patience = Patience::for_body(head, &accepted.stream);
         // The body counts against the budget until the node and the history file have dealt with it.
-        let (body, reservation) = self.uploads.read(request.body, accepted, &*self.host)?;
+        let (body, reservation) = self.uploads.read(request.body, accepted, &self.inbox)?;
         let Content {
             frame,
             mut warnings,
@@ -175,7 +182,7 @@ impl Channels {
         let kind = frame.kind;
         self.uploads.check_length(frame.payload.len() as u64)?;
         // A text may have grown in its conversion to UTF-8.
-        uploads::count(&reservation, frame.payload.len(), &*self.host);
+        uploads::count(&reservation, frame.payload.len(), &self.inbox);
         let (published, commit) = self.ask(client, |reply| Call::Publish(caller, frame, reply))?;
         // Q3.5
         let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
@@ -235,7 +242,7 @@ impl Channels {
         call: impl FnOnce(SyncSender<Result<T, Rejection>>) -> Call,
     ) -> Result<T, Response> {
         let (reply, answer) = sync_channel(1);
-        self.host.call(call(reply));
+        self.inbox.send(Message::Call(call(reply)));
         match answer.recv() {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(Rejection::Denied(refusal))) => {

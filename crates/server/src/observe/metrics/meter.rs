@@ -5,11 +5,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use mles_common::io::thread::lock;
 use mles_connection::admission::Admission;
-use mles_sansio::{Closing, Node};
+use mles_sansio::{Closing, Name, Node};
 
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
 use crate::config::Config;
-use crate::keys::WatchedKeys;
+use crate::keys::{KeyCounters, WatchedKeys};
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -22,7 +22,9 @@ pub struct Meter {
     peering: bool,
     started: Duration,
     certificates: Option<Arc<CertificateResolver>>,
-    keys: Option<WatchedKeys>,
+    keys: Option<Arc<KeyCounters>>,
+    /// Empty, unless a program uses the [interface of version 0.1](crate::released).
+    pub(crate) released_keys: OnceLock<WatchedKeys>,
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
@@ -41,6 +43,7 @@ impl Meter {
             started: now.unwrap_or_default(),
             certificates: None,
             keys: None,
+            released_keys: OnceLock::new(),
             push: OnceLock::new(),
             node: Mutex::default(),
         }
@@ -55,13 +58,15 @@ impl Meter {
         }
     }
 
-    pub(crate) fn with_keys(self, keys: Option<WatchedKeys>) -> Self {
+    pub(crate) fn with_keys(self, keys: Option<Arc<KeyCounters>>) -> Self {
         Self { keys, ..self }
     }
 
-    /// The state of the file of `--keys`, for the node's thread and the one that reads it.
-    pub fn keys(&self) -> Option<&WatchedKeys> {
-        self.keys.as_ref()
+    /// Counts a use of the key file's line with this `who`, or a refusal.
+    pub(crate) fn count_key_use(&self, who: Option<&Name>, is_refused: bool) {
+        if let Some(keys) = &self.keys {
+            keys.count(who, is_refused);
+        }
     }
 
     /// Adds the metrics of push. Only the first call counts.
@@ -106,7 +111,7 @@ impl Meter {
             limits: self.admission.limits,
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
-            keys: self.keys.as_ref().map(WatchedKeys::usage),
+            keys: self.keys.as_deref().map(KeyCounters::usage),
             push: self.push.get().cloned(),
             started: self.started,
             uptime: self.admission.uptime(),

@@ -7,7 +7,7 @@ use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
 
-use super::Host;
+use crate::inbox::Inbox;
 use crate::web::message::{Response, from_bytes};
 
 /// The limits on the bodies that are arriving.
@@ -56,10 +56,10 @@ impl Uploads {
         &self,
         body: &mut dyn Read,
         client: &Accepted,
-        host: &dyn Host,
+        inbox: &Inbox,
     ) -> Result<(Vec<u8>, Reservation), Response> {
         let reservation = self.budget.for_upload(client.stream.clone());
-        let read = self.read_within(&reservation, body, host);
+        let read = self.read_within(&reservation, body, inbox);
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
         reservation.complete().map_err(evicted)?;
         let mut bytes = read?;
@@ -75,7 +75,7 @@ impl Uploads {
         &self,
         reservation: &Reservation,
         body: &mut dyn Read,
-        host: &dyn Host,
+        inbox: &Inbox,
     ) -> Result<Vec<u8>, Response> {
         let mut bytes = Vec::new();
         let mut piece = SMALL + 1;
@@ -83,7 +83,7 @@ impl Uploads {
             reservation.check().map_err(evicted)?;
             let has_ended = read_piece(body, &mut bytes, piece)?;
             self.check_length(bytes.len() as u64)?;
-            count(reservation, bytes.len(), host);
+            count(reservation, bytes.len(), inbox);
             if has_ended {
                 return Ok(bytes);
             }
@@ -93,10 +93,12 @@ impl Uploads {
 }
 
 /// Sets the size of an upload in the budget, and reports the sessions that this evicts.
-pub(super) fn count(reservation: &Reservation, bytes: usize, host: &dyn Host) {
+pub(super) fn count(reservation: &Reservation, bytes: usize, inbox: &Inbox) {
     if bytes as u64 > SMALL {
         let evictions = reservation.resize(bytes, false);
-        evictions.into_iter().for_each(|event| host.report(event));
+        evictions
+            .into_iter()
+            .for_each(|event| _ = inbox.send(event));
     }
 }
 

@@ -4,11 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use crate::peers::dial::{Dialed, dial};
-use crate::peers::registry::{BACKBONE, DialTarget, PeerRegistry};
-use mles_connection::admission::Admission;
+use crate::peers::registry::{BACKBONE, DialTarget, PeerRegistry, unreachable};
+use mles_common::io::thread::{SERVICE, spawn};
+use mles_connection::admission::{Admission, Place};
 use mles_sansio::Event;
 
+use crate::accept::Arrival;
 use crate::backbone::Backbone;
+use crate::inbox::{Inbox, Message};
 
 /// Connects to other servers for a node.
 #[derive(Clone, Debug)]
@@ -22,6 +25,27 @@ pub struct Dialer {
 }
 
 impl Dialer {
+    /// Dials on a new thread, which sends the connection or the failure to the node.
+    pub(crate) fn spawn(&self, target: DialTarget, inbox: &Inbox) {
+        let (dialer, to_node) = (self.clone(), inbox.clone());
+        let body = move || {
+            to_node.send(match dialer.dial(target) {
+                Ok(None) => return,
+                Ok(Some(dialed)) => Message::Session(Box::new(Arrival {
+                    stream: Arc::new(dialed.stream),
+                    tls: dialed.tls,
+                    opened: dialed.opened,
+                    place: Place::dialed(&dialer.admission),
+                })),
+                Err(event) => event.into(),
+            });
+        };
+        if let Err(error) = spawn("dial", SERVICE, body) {
+            let failed = unreachable(format!("cannot start a thread: {error}"));
+            inbox.send(self.peers.dial_failed(target, failed));
+        }
+    }
+
     /// Opens a WebSocket. This blocks. During the shutdown, there is neither a result nor an error.
     ///
     /// # Errors

@@ -1,29 +1,30 @@
-//! Takes the place of `mles-push` in a program without the feature `push`.
+//! Replaces push in a program without the feature `push`.
 
+use crate::inbox::Inbox;
 use crate::program::startup::Startup;
 use mles_sansio::push::{Input, Output};
 
+pub(crate) fn check_files() -> Vec<String> {
+    Vec::new()
+}
+
 /// It has no values.
 #[derive(Debug)]
-pub enum Push {}
+pub(crate) enum Push {}
 
 impl Push {
-    pub(crate) fn start(ready: &Startup, _wake: impl Fn()) -> Option<Self> {
+    pub(crate) fn start(ready: &Startup, _: &Inbox) -> Option<Self> {
         if !ready.config.push_services.is_empty() {
             tracing::warn!("--push-service has no effect: this program was built without push");
         }
         None
     }
 
-    pub(crate) fn take_inputs(&self) -> Vec<Input> {
-        match *self {}
-    }
-
     pub(crate) fn apply(&self, _: &[Output]) {
         match *self {}
     }
 
-    pub(crate) fn begin_shutdown(&self) {
+    pub(crate) fn begin_shutdown(&self) -> std::time::Instant {
         match *self {}
     }
 
@@ -31,7 +32,7 @@ impl Push {
         match *self {}
     }
 
-    pub(crate) fn finish(&self) {
+    pub(crate) fn finish(&self, _: Vec<Input>) {
         match *self {}
     }
 }

@@ -1,0 +1,183 @@
+//! Passes inputs to the node, and each output to the part of the server that executes it.
+
+use mles_connection::connections::Command;
+use mles_sansio::publish::{Identity, Rejection};
+use mles_sansio::{Action, Event, Input, Instant, Notice, Now, Output};
+
+use crate::Node;
+use crate::accept::Arrival;
+use crate::history::Recorder;
+use crate::inbox::Message;
+use crate::observe::metrics::Meter;
+use crate::peers::registry::DialTarget;
+use crate::push::Push;
+use crate::web::channels::Call;
+
+/// An output for the threads that dial, or for the log.
+#[derive(Debug)]
+pub enum SideEffect {
+    /// Connect to this server.
+    Dial(DialTarget),
+    /// Log this notice.
+    Notice(Notice),
+}
+
+/// The node, and the parts that execute its outputs. The runtime's main loop calls it, and executes only the commands
+/// for sessions itself.
+pub struct Driver<'a> {
+    pub(crate) node: &'a mut Node,
+    pub(crate) history: &'a mut Recorder,
+    pub(crate) push: Option<&'a Push>,
+    pub(crate) meter: &'a Meter,
+    pub(crate) run_side_effect: &'a dyn Fn(SideEffect),
+}
+
+impl<'a> Driver<'a> {
+    /// A driver without push notifications. [`Running::driver`](crate::Running::driver) returns a complete one.
+    pub fn new(
+        node: &'a mut Node,
+        history: &'a mut Recorder,
+        meter: &'a Meter,
+        run_side_effect: &'a dyn Fn(SideEffect),
+    ) -> Self {
+        Self {
+            node,
+            history,
+            push: None,
+            meter,
+            run_side_effect,
+        }
+    }
+
+    /// Handles an event of a session, or a timeout. `execute` gets the commands for sessions, in order.
+    #[inline]
+    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Command)) {
+        self.step(now, event.into(), &mut execute);
+    }
+
+    /// Handles a message from the [`Inbox`](crate::Inbox). Returns a connection that the runtime has to open.
+    #[must_use]
+    pub fn receive(
+        &mut self,
+        now: Now,
+        message: Message,
+        mut execute: impl FnMut(Command),
+    ) -> Option<Box<Arrival>> {
+        match message {
+            Message::Input(input) => _ = self.step(now, input, &mut execute),
+            Message::Call(call) => self.answer(now, call, &mut execute),
+            Message::Session(arrival) => return Some(arrival),
+            Message::ListHistory => self.history.list(self.node),
+            Message::Barrier(_) => {}
+        }
+        None
+    }
+
+    /// Sending the answer fails only if the caller has stopped waiting.
+    fn answer(&mut self, now: Now, call: Call, execute: &mut impl FnMut(Command)) {
+        match call {
+            Call::Identify(caller, needs, reply) => {
+                let answer = self.step(now, Input::Identify { caller, needs }, execute);
+                if let Some(Output::Identified(result)) = answer {
+                    if let Err(rejection) = &result {
+                        self.count_use(Err(rejection));
+                    }
+                    let _ = reply.try_send(result);
+                }
+            }
+            Call::Publish(caller, frame, reply) => {
+                let answer = self.step(now, Input::Publish { caller, frame }, execute);
+                if let Some(Output::Published(result)) = answer {
+                    self.count_use(result.as_ref().map(|it| &it.sender));
+                    let receipt = result.map(|published| (published, self.history.commit()));
+                    let _ = reply.try_send(receipt);
+                }
+            }
+        }
+    }
+
+    fn count_use(&self, result: Result<&Identity, &Rejection>) {
+        match result {
+            Ok(identity) => self.meter.count_key_use(identity.who.as_ref(), false),
+            Err(Rejection::Denied(it)) => self.meter.count_key_use(it.who.as_ref(), true),
+            Err(Rejection::ShuttingDown) => {}
+        }
+    }
+
+    /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one.
+    fn step(
+        &mut self,
+        now: Now,
+        input: Input,
+        execute: &mut impl FnMut(Command),
+    ) -> Option<Output> {
+        let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
+        let (mut answer, mut for_push) = (None, Vec::new());
+        let (meter, run_side_effect) = (self.meter, self.run_side_effect);
+        for output in self.node.step(now, input) {
+            match output {
+                Output::Store { channel, record } => self.history.store(channel, record),
+                Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
+                Output::Push(output) => for_push.push(output),
+                Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),
+                Output::DialBridge { bridge, dial } => {
+                    run_side_effect(SideEffect::Dial(DialTarget::Bridge(bridge, dial)));
+                }
+                Output::Notice(notice) => run_side_effect(SideEffect::Notice(notice)),
+                Output::Identified(_) | Output::Published(_) => answer = Some(output),
+                Output::Decision(decision) => {
+                    meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
+                    // The session logs it with the client's address, and keeps the reason for its close frame.
+                    execute(Command::Decision(decision));
+                }
+                Output::Close { conn, why } => {
+                    let why = why.closing();
+                    meter.count_close(why);
+                    execute(Action::Close { conn, why }.into());
+                }
+                Output::Send { .. }
+                | Output::Broadcast { .. }
+                | Output::Replay { .. }
+                | Output::Join { .. }
+                | Output::Leave { .. }
+                | Output::Resume { .. }
+                | Output::Ping { .. }
+                | Output::Discard { .. }
+                | _ => match Action::try_from(output) {
+                    Ok(action) => execute(action.into()),
+                    Err(_) => debug_assert!(false, "nothing executes this output"),
+                },
+            }
+        }
+        if let Some(push) = self.push {
+            push.apply(&for_push);
+        }
+        if is_shutdown {
+            self.history.close();
+            self.push
+                .into_iter()
+                .for_each(|push| _ = push.begin_shutdown());
+        }
+        answer
+    }
+
+    /// When the node needs [`Event::Timeout`].
+    #[must_use]
+    pub fn next_timeout(&self) -> Option<Instant> {
+        self.node.next_timeout().map(|(at, _)| at)
+    }
+
+    /// Whether the loop may end once the server is stopping and has no sessions. The node must first handle
+    /// [`Event::Shutdown`], which makes it send the notifications that wait.
+    #[must_use]
+    pub fn may_stop(&self) -> bool {
+        self.push.is_none_or(Push::is_shutting_down)
+    }
+
+    /// Updates the metrics, and passes new messages to the history file. Call it at the end of each iteration in which
+    /// the node had input.
+    pub fn finish_iteration(&mut self) {
+        self.meter.update(self.node);
+        self.history.flush();
+    }
+}

@@ -86,6 +86,7 @@ mod account;
 mod certificate;
 mod challenges;
 mod clock;
+pub(crate) mod config;
 mod failure;
 mod http;
 mod legacy;
@@ -96,8 +97,8 @@ mod service;
 mod settings;
 mod store;
 
-pub use crate::config::external_key;
 pub use challenges::{ACME_TLS, Challenges};
 pub use clock::{Clock, Wake};
+pub use config::external_key;
 pub use service::Acme;
 pub use settings::{LETS_ENCRYPT, LETS_ENCRYPT_STAGING, Settings};

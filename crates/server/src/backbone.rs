@@ -18,8 +18,8 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::backbone::address::{EngineAddress, Place};
 use crate::config::Config;
-use crate::config::engine_address::{EngineAddress, Place};
 use crate::peers;
 use crate::peers::registry::{
     BACKBONE, DIAL_TIMEOUT, DialFailure, PeerRegistry, unreachable, untrusted,
@@ -41,6 +41,7 @@ use requests::{Limits, Requests};
 use rustls::ClientConfig;
 use socket2::{Domain, SockAddr, SockRef, Socket, Type};
 
+pub mod address;
 mod advice;
 mod connection;
 mod deprecated;

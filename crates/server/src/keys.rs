@@ -9,6 +9,7 @@ use mles_common::io::text;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 
+pub(crate) mod config;
 mod counters;
 mod dates;
 mod diagnosis;
@@ -143,7 +144,7 @@ impl KeyList {
         let mut warnings = Vec::from_iter(self.disabled_lines());
         for (number, Line(rule)) in &self.lines {
             let mut found = match &rule.key {
-                Some(key) => crate::config::key_warnings(key.as_bytes()),
+                Some(key) => mles_common::io::key::warnings(key.as_bytes()),
                 None => Vec::new(),
             };
             if rule

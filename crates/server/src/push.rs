@@ -9,6 +9,7 @@ use crate::inbox::Message;
 
 #[cfg(feature = "push")]
 mod check;
+pub(crate) mod config;
 #[cfg(feature = "push")]
 mod contact;
 pub(crate) mod counters;

@@ -1,5 +1,6 @@
 //! The server's certificates, and its trust in other servers.
 
+pub(crate) mod config;
 mod files;
 pub mod peer_trust;
 pub mod reload;

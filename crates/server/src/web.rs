@@ -35,6 +35,7 @@ mod buffered;
 mod changed_link;
 pub mod channels;
 mod compress;
+pub(crate) mod config;
 pub mod connection;
 mod deprecated;
 pub mod hosting;

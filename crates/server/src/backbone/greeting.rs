@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use crate::config::engine_address::EngineAddress;
+use crate::backbone::address::EngineAddress;
 use mles_common::io::random;
 use mles_sansio::NodeId;
 

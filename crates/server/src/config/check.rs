@@ -7,37 +7,34 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ArgMatches;
+use mles_common::io::file::NamedFile;
 use mles_common::io::text::{OWN_LINE, trimmed};
 
 use super::document::Document;
 use super::kind::Kind;
-use super::layer::RawValue;
-use super::report::{DEFAULT, WRONG};
-use super::settings::{self, CONFIG};
-use super::{LogFormat, NamedFile, cli, units};
-
-/// Looks up a variable of the environment.
-pub(super) type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+use super::layer::{Env, RawValue};
+use super::settings::CONFIG;
+use super::{settings, units};
 
 /// The settings that were given, and what was found out about them.
 #[derive(Default)]
-pub(super) struct Check {
+pub(crate) struct Check {
     /// By key.
     given: BTreeMap<&'static str, RawValue>,
-    pub(super) mistakes: Vec<String>,
+    pub(crate) mistakes: Vec<String>,
     /// Only `--check-config` looks for them.
-    pub(super) warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
     /// What `--check-config` shows in place of the default of the table, by key.
-    pub(super) values: BTreeMap<&'static str, String>,
+    pub(crate) values: BTreeMap<&'static str, String>,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
     incomplete: bool,
 }
 
 impl Check {
     /// Takes each setting of the server from the first layer that has it.
-    pub(super) fn of_server(options: &ArgMatches, env: Env<'_>) -> Check {
+    pub(crate) fn of_server(options: &ArgMatches, env: Env<'_>) -> Check {
         let mut check = Check::default();
-        check.add(CONFIG.key, cli::texts(options, CONFIG.key), env);
+        check.add(CONFIG.key, texts(options, CONFIG.key), env);
         let mut document = Document::default();
         match check.file(CONFIG.key).map(|file| Document::read(&file)) {
             Some(Ok(read)) => document = read,
@@ -48,7 +45,7 @@ impl Check {
         }
         for key in settings::all().map(|setting| setting.key) {
             check.given.extend(document.take(key).map(|raw| (key, raw)));
-            check.add(key, cli::texts(options, key), env);
+            check.add(key, texts(options, key), env);
         }
         check.incomplete = document.damaged;
         check.mistakes.extend(document.mistakes());
@@ -57,7 +54,7 @@ impl Check {
 
     /// Takes a setting from its option, which has one text for each time that it was given, or else from its variable.
     /// Both replace the value of the file.
-    pub(super) fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
+    pub(crate) fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
         let raw = match texts.is_empty() {
             false => Some(RawValue::untyped(texts, format!("--{key}"))),
             true => RawValue::of_variable(settings::get(key), env),
@@ -66,17 +63,17 @@ impl Check {
     }
 
     /// What was written for this setting.
-    pub(super) fn given(&self, key: &str) -> Option<&RawValue> {
+    pub(crate) fn given(&self, key: &str) -> Option<&RawValue> {
         self.given.get(key)
     }
 
     /// Where this setting was written: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3`, `default`.
-    pub(super) fn origin(&self, key: &str) -> &str {
+    pub(crate) fn origin(&self, key: &str) -> &str {
         self.given(key).map_or(DEFAULT, |raw| &raw.origin)
     }
 
     /// What a line about this setting begins with: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3: limit`.
-    pub(super) fn name(&self, key: &str) -> String {
+    pub(crate) fn name(&self, key: &str) -> String {
         match self.origin(key) {
             DEFAULT => format!("{key} ({DEFAULT})"),
             origin if origin.starts_with("--") || origin.starts_with("MLES_") => origin.to_owned(),
@@ -85,12 +82,12 @@ impl Check {
     }
 
     /// Reports a mistake in this setting.
-    pub(super) fn refuse(&mut self, key: &str, what: impl Display) {
+    pub(crate) fn refuse(&mut self, key: &str, what: impl Display) {
         self.mistakes.push(format!("{}: {what}", self.name(key)));
     }
 
     /// Reports a setting that is given without `other`. `what` completes "… needs".
-    pub(super) fn needs(&mut self, key: &str, other: &str, what: &str) {
+    pub(crate) fn needs(&mut self, key: &str, other: &str, what: &str) {
         if self.given(key).is_some() && self.given(other).is_none() && !self.incomplete {
             let mistake = format!("{} needs {what}", self.name(key));
             self.mistakes.push(mistake);
@@ -98,26 +95,26 @@ impl Check {
     }
 
     /// Reports two settings of which only one can apply.
-    pub(super) fn exclude(&mut self, one: &str, other: &str) {
+    pub(crate) fn exclude(&mut self, one: &str, other: &str) {
         let (one, other) = (self.name(one), self.name(other));
         let mistake = format!("{one} and {other} are both given: keep one of them");
         self.mistakes.push(mistake);
     }
 
     /// Gives a setting another default than the table.
-    pub(super) fn set_default(&mut self, key: &'static str, value: String) {
+    pub(crate) fn set_default(&mut self, key: &'static str, value: String) {
         let raw = RawValue::untyped(vec![value.into()], DEFAULT.to_owned());
         self.given.entry(key).or_insert(raw);
     }
 
     /// Records the origin of a secret, without the secret itself.
-    pub(super) fn add_secret(&mut self, key: &'static str, origin: &str) {
+    pub(crate) fn add_secret(&mut self, key: &'static str, origin: &str) {
         let raw = RawValue::untyped(Vec::new(), origin.to_owned());
         self.given.insert(key, raw);
     }
 
     /// Converts the value of a setting. `None` if it is not given, or wrong, which is reported.
-    pub(super) fn read<T>(
+    pub(crate) fn read<T>(
         &mut self,
         key: &'static str,
         convert: impl FnOnce(&RawValue) -> Result<T, Vec<String>>,
@@ -145,7 +142,7 @@ impl Check {
     }
 
     /// Converts a single text.
-    pub(super) fn text<T>(
+    pub(crate) fn text<T>(
         &mut self,
         key: &'static str,
         parse: impl FnOnce(&str) -> Result<T, String>,
@@ -163,7 +160,7 @@ impl Check {
     }
 
     /// Converts each text of a list, which commas can separate.
-    pub(super) fn list<T>(
+    pub(crate) fn list<T>(
         &mut self,
         key: &'static str,
         mut parse: impl FnMut(&str) -> Result<T, String>,
@@ -174,7 +171,7 @@ impl Check {
     }
 
     /// Converts each text of a list, which `parts` separates.
-    pub(super) fn split<T>(
+    pub(crate) fn split<T>(
         &mut self,
         key: &'static str,
         parts: impl Fn(&RawValue) -> Vec<String>,
@@ -208,13 +205,13 @@ impl Check {
     }
 
     /// The number of this setting, which has one by default.
-    pub(super) fn number<T: TryFrom<u64>>(&mut self, key: &'static str) -> T {
+    pub(crate) fn number<T: TryFrom<u64>>(&mut self, key: &'static str) -> T {
         self.optional_number(key)
             .expect("the default is a number in range")
     }
 
     /// The number of this setting; a duration is in milliseconds.
-    pub(super) fn optional_number<T: TryFrom<u64>>(&mut self, key: &'static str) -> Option<T> {
+    pub(crate) fn optional_number<T: TryFrom<u64>>(&mut self, key: &'static str) -> Option<T> {
         let setting = settings::get(key);
         let Kind::Number(unit, range) = &setting.kind else {
             return None;
@@ -224,13 +221,13 @@ impl Check {
         T::try_from(number.or_else(|| setting.default_number())?).ok()
     }
 
-    pub(super) fn duration(&mut self, key: &'static str) -> Duration {
+    pub(crate) fn duration(&mut self, key: &'static str) -> Duration {
         Duration::from_millis(self.number(key))
     }
 
     /// The bytes kept per channel, at most those of all channels together. By default at most a quarter of `all`, so that
     /// the history of a channel and its replays fit (L3.9).
-    pub(super) fn history_channel_bytes(&mut self, all: u64) -> u64 {
+    pub(crate) fn history_channel_bytes(&mut self, all: u64) -> u64 {
         let key = "history-channel-bytes";
         let default = settings::get(key).default_number().unwrap_or(all);
         self.set_default(key, units::show_size(default.min(all / 4)));
@@ -247,18 +244,7 @@ impl Check {
         bytes
     }
 
-    pub(super) fn log_format(&mut self) -> LogFormat {
-        let parse = |text: &str| match &*text.to_ascii_lowercase() {
-            "text" => Ok(LogFormat::Text),
-            "json" => Ok(LogFormat::Json),
-            _ => Err(format!("'{text}' is not a log format: give text or json")),
-        };
-        let show = |format: &LogFormat| format!("{format:?}").to_lowercase();
-        self.text("log-format", parse, show)
-            .unwrap_or(LogFormat::Text)
-    }
-
-    pub(super) fn switch(&mut self, key: &'static str) -> bool {
+    pub(crate) fn switch(&mut self, key: &'static str) -> bool {
         let parse = |text: &str| {
             let wrong = || format!("'{text}' is neither true nor false: give one of them");
             units::boolean(text).ok_or_else(wrong)
@@ -267,16 +253,16 @@ impl Check {
     }
 
     /// The path of a directory, or of a file that need not exist.
-    pub(super) fn path(&mut self, key: &'static str) -> Option<PathBuf> {
+    pub(crate) fn path(&mut self, key: &'static str) -> Option<PathBuf> {
         self.file(key).map(|file| file.path)
     }
 
-    pub(super) fn file(&mut self, key: &'static str) -> Option<NamedFile> {
+    pub(crate) fn file(&mut self, key: &'static str) -> Option<NamedFile> {
         self.files(key).pop()
     }
 
     /// The files of this setting; none if a name is wrong.
-    pub(super) fn files(&mut self, key: &'static str) -> Vec<NamedFile> {
+    pub(crate) fn files(&mut self, key: &'static str) -> Vec<NamedFile> {
         let several = settings::get(key).kind.most() > 1;
         let name = self.name(key);
         let convert = |raw: &RawValue| {
@@ -290,17 +276,29 @@ impl Check {
 }
 
 /// The mistake in a list without values.
-pub(super) const EMPTY: &str = "the value is empty: give one, or leave the setting out";
+pub(crate) const EMPTY: &str = "the value is empty: give one, or leave the setting out";
 
 /// Values with commas between them.
-pub(super) fn joined<T>(values: &[T], show: impl Fn(&T) -> String) -> String {
+pub(crate) fn joined<T>(values: &[T], show: impl Fn(&T) -> String) -> String {
     values.iter().map(show).collect::<Vec<_>>().join(", ")
 }
 
 /// The mistake in one of several texts, which may be several itself.
-pub(super) fn about_item(mistake: String, text: &str) -> String {
+pub(crate) fn about_item(mistake: String, text: &str) -> String {
     match text.contains([' ', ';', '|']) {
         true => format!("{mistake}; separate several with commas"),
         false => mistake,
     }
+}
+
+/// The origin of a default.
+pub(crate) const DEFAULT: &str = "default";
+
+/// The value of a setting with a mistake.
+pub(crate) const WRONG: &str = "?";
+
+/// The values of an option, as they were written.
+pub(crate) fn texts(options: &ArgMatches, option: &str) -> Vec<OsString> {
+    let texts = options.get_many::<OsString>(option).into_iter().flatten();
+    texts.cloned().collect()
 }

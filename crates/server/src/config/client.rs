@@ -3,164 +3,37 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
-use clap::Args;
-use clap::builder::{PathBufValueParser, TypedValueParser};
 use mles_common::client::chat;
 use mles_common::client::link::{self, Link};
 use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::parse_fingerprint;
-use options::{Pub, Sub, Talk};
 
-use super::check::{Check, Env};
-use super::key::SHARED_KEY;
+use super::check::Check;
+use super::client::common::CommandConfig;
+use super::exit::{Exit, IN_ARGUMENTS};
+use super::key_variables::SHARED_KEY;
+use super::layer::Env;
 use super::settings::CLIENT_TIMEOUT;
-use super::{Exit, KeySource, NamedFile, cli, secret};
+use super::{arguments, secret};
+use crate::keys::config::KeySource;
 
+use options::{Pub, Sub, Talk};
+use task::{Format, Publication, PublishInput, Subscription, Task};
+
+pub(super) mod common;
 mod options;
-
-/// The configuration of a client program, and the options that all of them have.
-#[derive(Args, Clone, Debug, PartialEq, Eq)]
-pub struct CommandConfig {
-    /// Address of the server: wss://HOST or wss://HOST:PORT. You can also give a link from the
-    /// chat page or from mles invite, and omit --channel. Put the link in quotes.
-    #[arg(value_name = "URL", verbatim_doc_comment)]
-    pub url: String,
-
-    /// Channel to join.
-    #[arg(
-        short,
-        long,
-        value_name = "NAME",
-        default_value = "",
-        hide_default_value = true
-    )]
-    pub channel: String,
-
-    /// File whose first line is your key. You can set MLES_KEY to the key instead, but not both.
-    #[arg(long, value_name = "FILE")]
-    key_file: Option<OsString>,
-
-    /// File that contains the link or the secret of a private channel. Replaces --channel. You
-    /// can set MLES_SECRET to the link or secret instead, but not both.
-    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
-    secret_file: Option<OsString>,
-
-    /// PEM file with the server's certificate, or the certificate of the CA that signed it.
-    #[arg(long, value_name = "FILE", group = "trust", value_parser = named_file("--ca"))]
-    pub ca: Option<NamedFile>,
-
-    /// SHA-256 fingerprint of the server's certificate, as the server prints it.
-    #[arg(long, value_name = "SHA256", group = "trust")]
-    pub fingerprint: Option<String>,
-
-    /// Accept any certificate. Anyone on the network path can then read and change messages.
-    #[arg(long, group = "trust")]
-    pub insecure: bool,
-
-    /// Keep trying if the first connection attempt fails.
-    #[arg(long)]
-    pub retry: bool,
-
-    /// The name of the client; `None` is that of the user, or a similar one.
-    #[arg(skip)]
-    pub uid: Option<String>,
-
-    /// `url` as it was given, with secret, title, key and name of a private channel.
-    #[arg(skip)]
-    pub link: Link,
-
-    /// The key (A1.1), from the link, `key_file` or the environment.
-    #[arg(skip = KeySource::None)]
-    pub key: KeySource,
-
-    /// What it does on the channel.
-    #[arg(skip = Task::Talk { plain: false })]
-    pub task: Task,
-
-    /// The value of `mles pub --filename`.
-    #[arg(skip)]
-    pub filename: Option<String>,
-}
-
-/// Parses the path of a file for the option of this name.
-fn named_file(option: &'static str) -> impl TypedValueParser<Value = NamedFile> {
-    PathBufValueParser::new().map(move |path| NamedFile::new(option, path))
-}
-
-/// What a client does on its channel.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Task {
-    /// Chat.
-    Talk {
-        /// Whether messages have no names at a terminal, too.
-        plain: bool,
-    },
-    /// Send.
-    Pub(Publication),
-    /// Receive.
-    Sub(Subscription),
-}
-
-/// What `mles pub` sends, and how.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Publication {
-    /// The content.
-    pub source: PublishInput,
-    /// Whether the messages are binary.
-    pub binary: bool,
-    /// Whether each message begins with the name.
-    pub names: bool,
-    /// Time without the server after which it gives up, if any.
-    pub timeout: Option<Duration>,
-}
-
-/// What `mles sub` prints.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Subscription {
-    /// Messages after which it ends.
-    pub count: Option<u64>,
-    /// How they are printed.
-    pub format: Format,
-    /// Whether the history is left out.
-    pub live: bool,
-    /// Whether it ends after the history.
-    pub history: bool,
-    /// Whether the sender's name is separated from the message.
-    pub names: bool,
-    /// Time after which it ends, if any.
-    pub timeout: Option<Duration>,
-}
-
-/// What `mles pub` sends.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PublishInput {
-    /// This message.
-    Message(OsString),
-    /// Each line of stdin.
-    Lines,
-    /// A file, as one message.
-    File(NamedFile),
-    /// All of stdin, as one message.
-    Stdin,
-}
-
-/// How `mles sub` prints.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// Each message and a line feed.
-    Lines,
-    /// The bytes of the messages, with nothing between them.
-    Raw,
-    /// One JSON object per line.
-    Json,
-}
+pub(super) mod task;
 
 /// The commands that are clients.
 pub const CLIENT_COMMANDS: [&str; 3] = ["talk", "pub", "sub"];
 
 /// Their command lines, as subcommands.
 pub(super) fn commands() -> [clap::Command; 3] {
-    let commands = [cli::of::<Talk>(), cli::of::<Pub>(), cli::of::<Sub>()];
+    let commands = [
+        arguments::of::<Talk>(),
+        arguments::of::<Pub>(),
+        arguments::of::<Sub>(),
+    ];
     let mut names = CLIENT_COMMANDS.into_iter();
     commands.map(|command| command.name(names.next().unwrap_or_default()))
 }
@@ -232,7 +105,7 @@ impl CommandConfig {
         };
         // As the name of a host, it would go to the name server.
         if Secret::parse(&config.url).is_some() {
-            return Err(Exit::mistakes(&[secret::IN_ARGUMENTS.to_owned()]));
+            return Err(Exit::mistakes(&[IN_ARGUMENTS.to_owned()]));
         }
         let mut link = Link::parse(&config.url);
         let given = link::visible(&config.channel);

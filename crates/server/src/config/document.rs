@@ -10,9 +10,11 @@ use std::path::{Path, PathBuf};
 use mles_common::io::file::NamedFile;
 use toml::de::{DeTable, DeValue, Error};
 
-use super::key::refusal as secret_refusal;
-use super::layer::{RawValue, ValueKind};
-use super::settings::{self, Setting};
+use super::key_variables::refusal as secret_refusal;
+use super::kind::ValueKind;
+use super::layer::RawValue;
+use super::settings;
+use super::settings::Setting;
 use super::typos::{self, ESCAPE, NOT_UTF8};
 
 /// A configuration file in its parts.

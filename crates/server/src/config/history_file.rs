@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use clap::Parser;
 use mles_common::io::file::mistyped;
 
-use super::{Exit, cli, hyphens};
+use super::exit::Exit;
+use super::{arguments, hyphens};
 
 /// What `mles history` does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,7 +62,7 @@ const NAME: &str = "history";
 
 /// Its command line, as a subcommand.
 pub(super) fn command() -> clap::Command {
-    cli::of::<History>().name(NAME)
+    arguments::of::<History>().name(NAME)
 }
 
 impl HistoryCommand {
@@ -74,7 +75,7 @@ impl HistoryCommand {
             return Ok(None);
         }
         let args = hyphens::join_values(args, &["--export", "--forget"], command());
-        let given: History = cli::parse(args)?;
+        let given: History = arguments::parse(args)?;
         let (file, backup) = (given.file, given.backup);
         for path in [Some(&file), backup.as_ref()].into_iter().flatten() {
             if let Some(hint) = mistyped(path).filter(|_| !path.exists()) {

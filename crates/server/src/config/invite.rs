@@ -4,22 +4,28 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::SystemTime;
 
-use clap::Parser;
 use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 use mles_common::client::chat;
 use mles_common::client::link::{Link, visible};
-use mles_common::io::address::Address;
 use mles_common::io::channel_list;
+use mles_common::io::file::NamedFile;
 use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
-use super::check::Env;
-use super::{Config, Exit, NamedFile, cli, hyphens};
+use super::exit::Exit;
+use super::layer::Env;
+use super::page_address::{PAGE, page_at};
+use super::server::Config;
+use super::{arguments, hyphens};
 use crate::keys::{self, Line};
 use crate::program::banner;
 use crate::tls::reload::Certificates;
+
+pub(super) mod options;
+
+use options::{Invite, NAME, command};
 
 /// What `mles invite` adds and prints. Line and link have no key yet.
 #[derive(Clone, Debug)]
@@ -36,73 +42,8 @@ pub struct Invitation {
     pub is_default_address: bool,
 }
 
-/// Invite a person or a device. This command adds a personal key to the server's key file, and
-/// prints an invitation link that contains the key.
-///
-/// The link opens the chat page, and also works with mles talk, pub and sub. To show a QR code for
-/// a phone, run: mles invite guest --channel garden | qrencode -t ansiutf8
-///
-/// To revoke a key, delete its line from the key file. The server applies new and revoked keys
-/// without a restart.
-#[derive(Parser)]
-#[command(name = "mles invite", verbatim_doc_comment)]
-struct Invite {
-    /// One-word label for the key, such as guest. The server's log shows this label.
-    #[arg(value_name = "WHO")]
-    who: String,
-
-    /// Channel that the key gives access to. For several channels, repeat the option or use
-    /// commas. The link opens the first channel. 'house.*' matches every channel that starts with
-    /// "house.", and '*' matches all channels. In a name, write a comma as %2C and % as %25.
-    #[arg(
-        short,
-        long,
-        value_name = "NAME",
-        required = true,
-        verbatim_doc_comment
-    )]
-    channel: Vec<String>,
-
-    /// Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key
-    /// works until the end of that day in UTC.
-    #[arg(long, value_name = "DAY", verbatim_doc_comment)]
-    until: Option<String>,
-
-    /// Create a read-only key, for example for a display.
-    #[arg(long)]
-    read: bool,
-
-    /// Create a write-only key, for example for a sensor. Its bound name is WHO, or --name.
-    #[arg(long)]
-    write: bool,
-
-    /// Bind the key to this name, so that no other key can use the name.
-    #[arg(short = 'u', long, value_name = "NAME")]
-    name: Option<String>,
-
-    /// The server's configuration file, which provides the key file and the address. You can also
-    /// set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]
-    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
-    config: Option<OsString>,
-
-    /// Key file, if the configuration does not name one. You can also set MLES_KEYS.
-    #[arg(long, value_name = "FILE")]
-    keys: Option<OsString>,
-
-    /// Address of the chat page, if the configuration does not show it, as behind a proxy.
-    #[arg(long, value_name = "URL")]
-    url: Option<String>,
-}
-
-const NAME: &str = "invite";
-
 /// The settings of the packaged service.
 const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
-
-/// Its command line, as a subcommand.
-pub(super) fn command() -> clap::Command {
-    cli::of::<Invite>().name(NAME)
-}
 
 impl Invitation {
     /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
@@ -117,7 +58,7 @@ impl Invitation {
             return Ok(None);
         }
         let args = hyphens::join_values(args, &["--channel", "-c"], command());
-        let given: Invite = cli::parse(args)?;
+        let given: Invite = arguments::parse(args)?;
         let mistake = |line: String| Exit::mistakes(&[line]);
         let rule = given.rule(Timestamp::now()).map_err(mistake)?;
         let (config, config_file) = given.server(env)?;
@@ -238,25 +179,6 @@ fn span(text: &str) -> Result<Span, &'static str> {
 
 const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
 
-/// The address of `--url`, for a browser.
-pub(super) fn page_at(url: &str) -> Result<String, String> {
-    let address = Address::parse_typed(&Link::parse(url).address);
-    let address = address.map_err(|why| format!("--url: {why}"))?;
-    let path = match address.uri.path() {
-        "/" => PAGE,
-        path => path,
-    };
-    let authority = address.uri.authority().map_or("", |it| it.as_str());
-    // The page loads its files by relative addresses, so the address of a folder must end with a slash.
-    let last = path.rsplit('/').next().unwrap_or_default();
-    let slash = if last.is_empty() || last.contains('.') {
-        ""
-    } else {
-        "/"
-    };
-    Ok(format!("https://{authority}{path}{slash}"))
-}
-
 /// The address of the page, as others reach it.
 fn page_of(config: &Config) -> Result<String, String> {
     let unknown = |why| {
@@ -281,9 +203,6 @@ fn page_of(config: &Config) -> Result<String, String> {
         banner::hosts(&addresses, &names)[0]
     ))
 }
-
-/// The page is there also if the server gets a web site later.
-const PAGE: &str = "/mles/";
 
 #[cfg(test)]
 mod tests {

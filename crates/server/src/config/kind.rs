@@ -2,13 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use super::layer::ValueKind;
 use super::units;
 
 /// What the value of a setting is. Texts are what `--help` calls it, and the numbers beside them how many values there
 /// can be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Number(Unit, RangeInclusive<u64>),
     /// True or false.
     Switch,
@@ -22,7 +21,7 @@ pub(super) enum Kind {
 
 /// What a number counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unit {
+pub(crate) enum Unit {
     /// Things; `--help` calls their number so.
     Count(&'static str),
     Bytes,
@@ -31,14 +30,14 @@ pub(super) enum Unit {
 }
 
 /// As many values as users give.
-pub(super) const ANY: usize = usize::MAX;
+pub(crate) const ANY: usize = usize::MAX;
 
 /// The time to wait for a client: with less nobody could answer, and more would not protect anything.
-pub(super) const TIMEOUT: Kind = Kind::Number(Unit::Time, 10..=3_600_000);
+pub(crate) const TIMEOUT: Kind = Kind::Number(Unit::Time, 10..=3_600_000);
 
 impl Kind {
     /// What `--help` calls a value.
-    pub(super) fn value_name(&self) -> &'static str {
+    pub(crate) fn value_name(&self) -> &'static str {
         match self {
             Kind::Number(Unit::Count(name), _) | Kind::Text(name, _) => name,
             Kind::Number(Unit::Bytes, _) => "SIZE",
@@ -50,7 +49,7 @@ impl Kind {
     }
 
     /// What a value must be, with its article, for an error.
-    pub(super) fn noun(&self) -> &'static str {
+    pub(crate) fn noun(&self) -> &'static str {
         match self {
             Kind::Number(Unit::Count(_), _) => "a whole number",
             Kind::Number(Unit::Bytes, _) => "a size",
@@ -63,7 +62,7 @@ impl Kind {
     }
 
     /// How many values there can be.
-    pub(super) fn most(&self) -> usize {
+    pub(crate) fn most(&self) -> usize {
         match self {
             Kind::Number(..) | Kind::Switch | Kind::Directory => 1,
             Kind::File(most) | Kind::Text(_, most) => *most,
@@ -71,7 +70,7 @@ impl Kind {
     }
 
     /// Whether the configuration file can have a value of that kind for this one.
-    pub(super) fn accepts(&self, written: ValueKind) -> bool {
+    pub(crate) fn accepts(&self, written: ValueKind) -> bool {
         match written {
             ValueKind::Untyped | ValueKind::String => true,
             ValueKind::Integer => {
@@ -87,7 +86,7 @@ impl Kind {
 
 impl Unit {
     /// A number as a user would write it.
-    pub(super) fn show(self, number: u64) -> String {
+    pub(crate) fn show(self, number: u64) -> String {
         match self {
             Unit::Count(_) => number.to_string(),
             Unit::Bytes => units::show_size(number),
@@ -96,7 +95,7 @@ impl Unit {
     }
 
     /// The smallest and the largest value.
-    pub(super) fn show_range(self, range: &RangeInclusive<u64>) -> String {
+    pub(crate) fn show_range(self, range: &RangeInclusive<u64>) -> String {
         let [low, high] = [range.start(), range.end()].map(|bound| self.show(*bound));
         format!("{low} to {high}")
     }
@@ -105,7 +104,7 @@ impl Unit {
     ///
     /// # Errors
     /// What is wrong with it, and what to give.
-    pub(super) fn parse(self, text: &str, range: &RangeInclusive<u64>) -> Result<u64, String> {
+    pub(crate) fn parse(self, text: &str, range: &RangeInclusive<u64>) -> Result<u64, String> {
         let (text, bounds) = (text.trim(), self.show_range(range));
         let (number, wrong) = match self {
             // The unit may follow the number, as in 24MB.
@@ -127,6 +126,36 @@ impl Unit {
             None => Err(format!("'{text}' is not {wrong}")),
             Some(number) if range.contains(&number) => Ok(number),
             Some(_) => Err(format!("{text} is out of range: give {bounds}")),
+        }
+    }
+}
+
+/// The type of a value in the configuration file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ValueKind {
+    /// The text of an option or a variable, which can be of any type.
+    Untyped,
+    Integer,
+    Float,
+    String,
+    Boolean,
+    /// An array of strings.
+    Strings,
+    /// A type that no setting has, with its article: "a date".
+    Other(&'static str),
+}
+
+impl ValueKind {
+    /// Its name with its article, for an error.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            ValueKind::Untyped => "text",
+            ValueKind::Integer => "an integer",
+            ValueKind::Float => "a float",
+            ValueKind::String => "a string",
+            ValueKind::Boolean => "a boolean",
+            ValueKind::Strings => "an array",
+            ValueKind::Other(name) => name,
         }
     }
 }

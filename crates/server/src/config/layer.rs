@@ -6,50 +6,23 @@ use std::path::PathBuf;
 
 use mles_common::io::{file, text};
 
-use super::check::Env;
+use super::kind::ValueKind;
 use super::service_links;
 use super::settings::Setting;
 
+/// Looks up a variable of the environment.
+pub(crate) type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+
 /// The value of a setting as it was written, and where.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct RawValue {
+pub(crate) struct RawValue {
     /// More than one only for a repeated option and an array.
-    pub(super) texts: Vec<OsString>,
+    pub(crate) texts: Vec<OsString>,
     /// Where it was written: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3`.
-    pub(super) origin: String,
-    pub(super) kind: ValueKind,
+    pub(crate) origin: String,
+    pub(crate) kind: ValueKind,
     /// The directory of a relative file name; empty for the working directory.
-    pub(super) directory: PathBuf,
-}
-
-/// The type of a value in the configuration file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ValueKind {
-    /// The text of an option or a variable, which can be of any type.
-    Untyped,
-    Integer,
-    Float,
-    String,
-    Boolean,
-    /// An array of strings.
-    Strings,
-    /// A type that no setting has, with its article: "a date".
-    Other(&'static str),
-}
-
-impl ValueKind {
-    /// Its name with its article, for an error.
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            ValueKind::Untyped => "text",
-            ValueKind::Integer => "an integer",
-            ValueKind::Float => "a float",
-            ValueKind::String => "a string",
-            ValueKind::Boolean => "a boolean",
-            ValueKind::Strings => "an array",
-            ValueKind::Other(name) => name,
-        }
-    }
+    pub(crate) directory: PathBuf,
 }
 
 impl RawValue {
@@ -63,7 +36,7 @@ impl RawValue {
         (!is_empty).then(|| RawValue::untyped(vec![text], name))
     }
 
-    pub(super) fn untyped(texts: Vec<OsString>, origin: String) -> RawValue {
+    pub(crate) fn untyped(texts: Vec<OsString>, origin: String) -> RawValue {
         RawValue {
             texts,
             origin,
@@ -73,14 +46,14 @@ impl RawValue {
     }
 
     /// The values of a list, separated by commas or line ends: no value has one itself.
-    pub(super) fn parts(&self) -> Vec<String> {
+    pub(crate) fn parts(&self) -> Vec<String> {
         let items = self.texts.iter().flat_map(|text| items(text));
         let texts = items.map(|item| text::trimmed(&item.to_string_lossy()).to_owned());
         texts.filter(|text| !text.is_empty()).collect()
     }
 
     /// The values of a list that have commas themselves.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         let texts = self.texts.iter().map(|text| text.to_string_lossy());
         texts
             .flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<_>>())
@@ -91,7 +64,7 @@ impl RawValue {
     ///
     /// # Errors
     /// A path is empty, or mistyped, also if the server would make the file.
-    pub(super) fn paths(&self, several: bool) -> Result<Vec<PathBuf>, String> {
+    pub(crate) fn paths(&self, several: bool) -> Result<Vec<PathBuf>, String> {
         let is_variable = self.kind == ValueKind::Untyped && self.origin.starts_with("MLES_");
         let texts = self.texts.iter();
         let names: Vec<OsString> = match several && is_variable {
@@ -112,7 +85,7 @@ impl RawValue {
     }
 
     /// How to name a file for another setting at the same place.
-    pub(super) fn file_beside(&self, key: &str) -> String {
+    pub(crate) fn file_beside(&self, key: &str) -> String {
         match self.kind == ValueKind::Untyped {
             true => format!("--{key} FILE"),
             false => format!("{key} = \"FILE\""),

@@ -5,8 +5,6 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use mles_common::io::network::{listen_address, local_address, named_port};
 
-use super::Config;
-use super::behind_proxy::PlainAddress;
 use super::check::{Check, EMPTY, about_item, joined};
 use super::layer::RawValue;
 
@@ -112,56 +110,10 @@ impl Check {
         self.read("listen", convert, Listen::to_string)
             .unwrap_or(default)
     }
-
-    /// Reports a port that two settings have: the server could listen there for one of them only.
-    pub(super) fn ports(&mut self, config: &Config) {
-        if !self.mistakes.is_empty() {
-            return; // There would be defaults in place of what was meant.
-        }
-        let mut places = Vec::new();
-        for (key, plan) in config.places() {
-            places.extend(plan.addresses().into_iter().map(|address| (key, address)));
-        }
-        for at in config.listen.addresses().len()..places.len() {
-            let (key, address) = places[at];
-            let mut before = places[..at].iter();
-            if let Some((other, _)) = before.find(|(_, it)| collide(*it, address)) {
-                let name = match self.given(key) {
-                    Some(_) => self.name(key),
-                    None => format!("--{key}"),
-                };
-                self.mistakes.push(format!(
-                    "{name}: {address} is taken by --{other}: choose another port"
-                ));
-            }
-        }
-    }
-}
-
-impl Config {
-    /// What the server listens on, with the keys of the settings; its own addresses first.
-    pub(crate) fn places(&self) -> Vec<(&'static str, Listen)> {
-        let own = match self.listen {
-            Listen::Loopback { .. } | Listen::Everywhere { .. } => "port",
-            Listen::Addresses(_) => "listen",
-        };
-        let mut places = vec![(own, self.listen.clone())];
-        if let Some(port) = self.web.redirect {
-            places.push(("redirect-port", Listen::Everywhere { port }));
-        }
-        for place in &self.behind_proxy.plain {
-            if let PlainAddress::Tcp(address) = place {
-                places.push(("listen-plain", Listen::Addresses(vec![*address])));
-            }
-        }
-        let metrics = self.metrics.map(|address| Listen::Addresses(vec![address]));
-        places.extend(metrics.map(|metrics| ("metrics", metrics)));
-        places
-    }
 }
 
 /// Whether no two sockets can listen on these addresses.
-fn collide(one: SocketAddr, other: SocketAddr) -> bool {
+pub(super) fn collide(one: SocketAddr, other: SocketAddr) -> bool {
     let covers = |one: SocketAddr, other: SocketAddr| {
         one.ip() == other.ip() || one.ip().is_unspecified() && (one.is_ipv6() || other.is_ipv4())
     };

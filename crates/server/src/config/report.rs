@@ -1,28 +1,28 @@
 //! The output of `--check-config`: every value with its origin, and every mistake.
 
-use std::collections::HashSet;
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use mles_common::io::file::NamedFile;
+
 use super::check::Check;
-use super::key::SECRETS;
-use super::settings::{self, CONFIG};
-use super::{
-    AcmeConfig, CertificateFiles, Config, Exit, KeySource, NamedFile, Obstacle, explain, units,
-    unknown_variables, variable_warnings,
-};
+use super::exit::Exit;
+use super::exit::{lines, one_line};
+use super::key_variables::SECRETS;
+use super::server::{Config, Obstacle};
+use super::settings::CONFIG;
+use super::variables::{unknown_variables, variable_warnings};
+use super::{settings, units};
+use crate::acme::config::AcmeConfig;
 use crate::keys::KeyList;
+use crate::keys::config::KeySource;
+use crate::peers::explain;
 use crate::tls;
+use crate::tls::reload::CertificateFiles;
 use crate::tls::reload::ending;
-
-/// The origin of a default.
-pub(super) const DEFAULT: &str = "default";
-
-/// The value of a setting with a mistake.
-pub(super) const WRONG: &str = "?";
 
 /// Checks the settings, and what they name. Nobody notices it: no connection is accepted, and no file written.
 pub(super) fn check(
@@ -57,7 +57,7 @@ pub(super) fn check(
         check.read_acme_files(acme);
     }
     let (peers, mistakes) = explain::peering(&config.peering, &check);
-    let orders = config.acme.as_ref().map(explain::acme);
+    let orders = config.acme.as_ref().map(crate::acme::config::explain);
     check.mistakes.extend(mistakes);
     for files in &config.certificates {
         check.read_certificate(files, now);
@@ -202,25 +202,4 @@ fn paragraph(lines: &[String]) -> String {
     let start = lines.first().map(|_| "\n".to_owned());
     let lines = lines.iter().map(|line| one_line(line) + "\n");
     start.into_iter().chain(lines).collect()
-}
-
-/// Lines of this kind, each once: certificates can share a file.
-pub(super) fn lines(kind: &str, lines: &[String]) -> String {
-    let mut known = HashSet::new();
-    let lines = lines.iter().filter(|line| known.insert(*line));
-    lines
-        .map(|line| format!("{kind}: {}\n", one_line(line)))
-        .collect()
-}
-
-/// The text with control characters escaped: it can be what a user wrote, and goes to a terminal.
-fn one_line(text: &str) -> String {
-    let mut line = String::new();
-    for c in text.chars() {
-        match c.is_control() {
-            true => line.extend(c.escape_default()),
-            false => line.push(c),
-        }
-    }
-    line
 }

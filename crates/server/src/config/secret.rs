@@ -3,12 +3,14 @@
 use std::ffi::OsString;
 
 use clap::Parser;
-use mles_common::client::link::{Link, mentions_secret, visible};
-use mles_common::client::secret::Secret;
+use mles_common::client::link::{Link, visible};
+use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
-use super::check::Env;
-use super::{Exit, NamedFile, cli, invite};
+use super::arguments;
+use super::exit::{Exit, IN_ARGUMENTS};
+use super::layer::Env;
+use super::page_address::page_at;
 
 /// Create a private channel and print its link.
 ///
@@ -39,7 +41,7 @@ const NAME: &str = "secret";
 
 /// Its command line, as a subcommand.
 pub(super) fn command() -> clap::Command {
-    cli::of::<Arguments>().name(NAME)
+    arguments::of::<Arguments>().name(NAME)
 }
 
 impl SecretCommand {
@@ -51,7 +53,7 @@ impl SecretCommand {
         if args.nth(1).is_none_or(|command| command != NAME) {
             return Ok(None);
         }
-        let given: Arguments = cli::parse(args)?;
+        let given: Arguments = arguments::parse(args)?;
         let mistake = |line: String| Exit::mistakes(&[line]);
         let known = read(given.secret_file, &|_| None)
             .map_err(mistake)?
@@ -61,7 +63,7 @@ impl SecretCommand {
             .take()
             .transpose()
             .map_err(|why| mistake(why.to_owned()))?;
-        let address = invite::page_at(&given.url);
+        let address = page_at(&given.url);
         link.address = address.map_err(|why| mistake(why.replacen("--url: ", "", 1)))?;
         (link.channel, link.secret) = (None, known.secret);
         link.title = given
@@ -72,22 +74,6 @@ impl SecretCommand {
             .or(known.title);
         Ok(Some(Self(link)))
     }
-}
-
-/// Refuses arguments that have a link with a secret (D2.4). Errors would repeat it, and `mles invite` would store it.
-pub(super) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
-    let mut texts = args.iter().map(|it| it.to_string_lossy());
-    texts.find(|it| mentions_secret(it)).map_or(Ok(()), |text| {
-        let fault = Link::parse(&text).secret.and_then(Result::err);
-        Err(Exit::mistakes(&[fault.unwrap_or(IN_ARGUMENTS).to_owned()]))
-    })
-}
-
-/// An error with `…` in place of each word that could be a secret (D2.4).
-pub(super) fn hide_in(error: &str) -> String {
-    let words = error.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
-    let secrets = words.filter(|word| Secret::parse(word).is_some());
-    secrets.fold(error.to_owned(), |text, secret| text.replace(secret, "…"))
 }
 
 /// The link or the secret in `--secret-file` or `MLES_SECRET`, if there is one. Errors show nothing of it.
@@ -159,9 +145,6 @@ fn mentions_secret_or_is_one(line: &str) -> bool {
 }
 
 const VARIABLE: &str = "MLES_SECRET";
-
-pub(super) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
-    the file of --secret-file, and give only the server's address here";
 
 /// Bytes of `--secret-file` that are read. A link with the longest key has fewer, also in UTF-16.
 const FILE_MAX: u64 = 64 * 1024;

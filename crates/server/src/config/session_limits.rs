@@ -3,7 +3,7 @@
 use mles_connection::outbound::SessionLimits;
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
 
-use super::Config;
+use super::server::Config;
 
 impl From<&Config> for SessionLimits {
     fn from(config: &Config) -> Self {

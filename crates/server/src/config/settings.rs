@@ -1,13 +1,12 @@
 //! The table of the server's settings. The command line, the variables, the keys of the configuration file,
 //! `examples/mles.toml` and `docs/configuration.md` are made from it.
 //!
-//! To add a setting, add it here, and read it into a field of [`Config`](super::Config) in `Config::read`.
+//! To add a setting, add it here, and read it into a field of [`Config`](super::Config) in `load.rs`.
 
 use super::kind::Kind::{self, Directory, File, Number, Switch, Text};
 use super::kind::Unit::{Bytes, Count, Time};
 use super::kind::{ANY, TIMEOUT};
 use super::units::{GIB, KIB};
-use super::{BRIDGES_MAX, PEERS_MAX};
 
 /// A setting that the option `--KEY`, the variable `MLES_KEY` and the key in the configuration file can give.
 pub(super) struct Setting {
@@ -236,7 +235,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
 
         /// Number of threads that serve connections. Each thread after the second raises the memory limit for messages
         /// by four times `max-message`.
-        "threads": Number(Count("N"), 1..=super::THREADS_MAX as u64), default: "one per core",
+        "threads": Number(Count("N"), 1..=THREADS_MAX as u64), default: "one per core",
             example: &["2"];
     }
     "Peering" {
@@ -384,3 +383,12 @@ impl Setting {
         limit.into_iter().chain([default]).collect()
     }
 }
+
+/// The most bridges: each can have a connection per channel.
+pub const BRIDGES_MAX: usize = 8;
+
+/// The most peers: the server tries them one after the other, with pauses, and would hardly reach more.
+pub const PEERS_MAX: usize = 64;
+
+/// The most threads that serve connections.
+pub const THREADS_MAX: u8 = 64;

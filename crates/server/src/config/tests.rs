@@ -1,10 +1,15 @@
 //! Which layer wins, and what becomes of the values.
 
+use std::ffi::OsString;
+use std::num::NonZeroU32;
+use std::time::{Duration, SystemTime};
+
 use mles_common::io::address::Address;
 use mles_sansio::Key;
+use rustls::pki_types::ServerName;
 
 use super::*;
-use crate::config::engine_address::EngineAddress;
+use crate::backbone::address::EngineAddress;
 use crate::config::settings::Setting;
 use crate::test_dir::TestDir;
 

@@ -1,9 +1,9 @@
 //! Numbers, sizes and durations as users write them.
 
-pub(super) use mles_common::io::units::{GIB, KIB, MIB, bytes, milliseconds, number};
+pub(crate) use mles_common::io::units::{GIB, KIB, MIB, bytes, milliseconds, number};
 
 /// True or false.
-pub(super) fn boolean(text: &str) -> Option<bool> {
+pub(crate) fn boolean(text: &str) -> Option<bool> {
     match &*text.to_ascii_lowercase() {
         "true" | "yes" | "on" | "1" => Some(true),
         "false" | "no" | "off" | "0" => Some(false),
@@ -17,7 +17,7 @@ pub(crate) fn show_size(bytes: u64) -> String {
 }
 
 /// So many milliseconds in the largest unit that divides them.
-pub(super) fn show_duration(milliseconds: u64) -> String {
+pub(crate) fn show_duration(milliseconds: u64) -> String {
     let units = [(3_600_000, "h"), (60_000, "m"), (1_000, "s")];
     show(milliseconds, units, "ms")
 }

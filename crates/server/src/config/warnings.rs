@@ -1,10 +1,9 @@
 //! Warnings about settings that are allowed: each is a line for the log.
 
-use std::ffi::OsString;
 use std::net::SocketAddr;
 
 use super::check::joined;
-use super::{Config, key, service_links, settings};
+use super::server::Config;
 
 impl Config {
     /// Settings that put the server or its users at risk, or that have no effect.
@@ -47,38 +46,4 @@ impl Config {
         ];
         found.into_iter().flatten().collect()
     }
-}
-
-/// Warnings about variables: for a key that looks mistyped, and for a port that is the address of a service. They show
-/// no values.
-pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for (name, value) in variables {
-        let name = name.to_string_lossy();
-        if key::is_variable(&name) {
-            let found = key::warnings(value.as_encoded_bytes()).into_iter();
-            warnings.extend(found.map(|what| format!("{name}: the key {what}")));
-        } else if service_links::is_address(&name, &value) {
-            warnings.push(format!(
-                "{name} is ignored: it holds the address of a service named mles, set by Kubernetes or Docker; \
-                 use --port instead, or enableServiceLinks: false in the pod"
-            ));
-        }
-    }
-    warnings.sort();
-    warnings
-}
-
-/// The variables among these names that begin with `MLES_` but are not settings, sorted: probably typing mistakes.
-/// Those by which Kubernetes and Docker describe services are left out.
-pub fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
-    let names = names.filter_map(|name| name.into_string().ok());
-    let all: Vec<String> = names.filter(|name| name.starts_with("MLES_")).collect();
-    let is_setting = |name: &str| settings::with_variables().any(|it| it.variable() == name);
-    let is_known = |name: &str| is_setting(name) || key::is_variable(name);
-    let unknown = all.iter().filter(|name| !is_known(name));
-    let unknown = unknown.filter(|name| !service_links::describes_a_service(name, &all));
-    let mut unknown: Vec<String> = unknown.cloned().collect();
-    unknown.sort();
-    unknown
 }

@@ -9,8 +9,8 @@ use mles_common::io::thread::lock;
 use mles_connection::admission::limits;
 use mles_sansio::{BridgeId, BridgeTrouble, Notice, PeerId, Source, Trouble};
 
+use crate::backbone::address::EngineAddress;
 use crate::config::Peering;
-use crate::config::engine_address::EngineAddress;
 use crate::peers::registry::{BACKBONE, DialTarget};
 
 /// Addresses of the servers that this one dials, with their last errors.

@@ -25,6 +25,7 @@
 mod exchange;
 mod headers;
 mod link;
+pub(crate) mod rule;
 
 use std::cmp::Reverse;
 use std::io::ErrorKind;

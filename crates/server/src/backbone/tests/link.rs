@@ -1,6 +1,6 @@
 //! Two servers on one engine, and what ends their links.
 
-use crate::config::engine_address::EngineAddress;
+use crate::backbone::address::EngineAddress;
 use mles_sansio::NodeId;
 use rustix::process::Signal;
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::config::engine_address::EngineAddress;
+use crate::backbone::address::EngineAddress;
 
 use crate::backbone::connection::Connection;
 use crate::backbone::resp::{Value, request};

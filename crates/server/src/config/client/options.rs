@@ -5,13 +5,14 @@ use std::ffi::OsString;
 use clap::Parser;
 use mles_common::io::file::NamedFile;
 
-use super::{CommandConfig, Exit, cli, named_file};
-use crate::config::hyphens;
+use crate::config::client::common::{CommandConfig, named_file};
+use crate::config::exit::Exit;
+use crate::config::{arguments, hyphens};
 
 /// Parses the arguments of a client. The value of `--channel` may begin with a hyphen, unless it is an option of the
 /// command: after `--channel $UNSET --live`, the client must not join a channel named `--live`.
 pub(super) fn parse<T: Parser>(arguments: impl Iterator<Item = OsString>) -> Result<T, Exit> {
-    cli::parse(hyphens::join_values(
+    arguments::parse(hyphens::join_values(
         arguments,
         &["--channel", "-c"],
         T::command(),

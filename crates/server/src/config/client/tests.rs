@@ -1,5 +1,7 @@
 //! The command lines of the clients.
 
+use mles_common::io::file::NamedFile;
+
 use super::options::{Pub, Sub, Talk};
 use super::*;
 

@@ -3,13 +3,13 @@
 use mles_common::io::address::Address;
 use rustls::pki_types::ServerName;
 
-use super::CertificateFiles;
-use super::check::Check;
+use crate::config::check::Check;
+use crate::tls::reload::CertificateFiles;
 use crate::tls::self_signed;
 
 impl Check {
     /// Certificates with their keys; none if it is unknown which files belong together.
-    pub(super) fn certificates(&mut self) -> Vec<CertificateFiles> {
+    pub(crate) fn certificates(&mut self) -> Vec<CertificateFiles> {
         let (certs, keys) = (self.files("tls-cert"), self.files("tls-key"));
         for (key, other, what) in [
             ("tls-cert", "tls-key", "private key"),
@@ -37,7 +37,7 @@ impl Check {
     }
 
     /// Names for a certificate that the server makes itself.
-    pub(super) fn self_signed(&mut self) -> Vec<ServerName<'static>> {
+    pub(crate) fn self_signed(&mut self) -> Vec<ServerName<'static>> {
         let parse = |text: &str| {
             host(text).ok_or_else(|| {
                 format!(
@@ -57,7 +57,7 @@ impl Check {
 }
 
 /// The host in its name, its IP address, or the URL of a page on it.
-pub(super) fn host(text: &str) -> Option<ServerName<'static>> {
+pub(crate) fn host(text: &str) -> Option<ServerName<'static>> {
     // `http://` is dropped, as only the name matters.
     let http = text
         .get(..7)

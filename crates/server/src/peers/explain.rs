@@ -1,25 +1,19 @@
-//! What `--check-config` says about certificates to order, and about peers and bridges: which ones the server connects
-//! to, which certificates they can have, and which peers it accepts.
+//! What `--check-config` says about peers and bridges: which ones the server connects to, which certificates they can
+//! have, and which peers it accepts.
 
 use mles_common::io::address::Address;
 
-use super::check::{Check, joined};
-use super::units::show_duration;
-use super::{AcmeConfig, KeySource, Peering};
-use crate::config::engine_address::Place;
+use crate::backbone::address::Place;
+use crate::config::check::Check;
+use crate::config::units::show_duration;
+use crate::keys::config::KeySource;
+use crate::peers::config::Peering;
 use crate::peers::list;
 use crate::tls;
 
-/// The line about certificates that the server gets by itself.
-pub(super) fn acme(acme: &AcmeConfig) -> String {
-    let names = joined(&acme.domains, |name| name.as_ref().to_owned());
-    let directory = &acme.directory;
-    format!("certificates for {names}: kept ones, or new ones from {directory}")
-}
-
 /// The lines for each bridge and each peer, then those about all peers, and the mistakes in the file of peers. Without
 /// peering there are only those of bridges.
-pub(super) fn peering(peering: &Peering, check: &Check) -> (Vec<String>, Vec<String>) {
+pub(crate) fn peering(peering: &Peering, check: &Check) -> (Vec<String>, Vec<String>) {
     let origin = |key| check.origin(key);
     let bridge = |bridge: &Address| {
         let (origin, certificate) = (origin("bridge"), certificate(peering, bridge, true));

@@ -8,10 +8,11 @@ use mles_common::io::address::Address;
 use mles_common::io::file::NamedFile;
 use mles_common::tls::client_trust;
 
-use super::KeySource;
-use super::check::{Check, Env};
-use super::key::PEER_KEY;
-use crate::config::engine_address::{EngineAddress, Place};
+use crate::backbone::address::{EngineAddress, Place};
+use crate::config::check::Check;
+use crate::config::key_variables::PEER_KEY;
+use crate::config::layer::Env;
+use crate::keys::config::KeySource;
 use crate::tls;
 
 /// The network of servers that this one is part of.
@@ -69,12 +70,6 @@ impl fmt::Display for NamedUrl {
     }
 }
 
-/// The most bridges: each can have a connection per channel.
-pub const BRIDGES_MAX: usize = 8;
-
-/// The most peers: the server tries them one after the other, with pauses, and would hardly reach more.
-pub const PEERS_MAX: usize = 64;
-
 impl Peering {
     /// Whether the server connects to peers, or accepts them.
     pub fn is_on(&self) -> bool {
@@ -106,13 +101,13 @@ impl Peering {
     }
 
     /// Whether peers are accepted (O1.5).
-    pub(super) fn takes(&self) -> bool {
+    pub(crate) fn takes(&self) -> bool {
         self.open || self.key != KeySource::None
     }
 }
 
 impl Check {
-    pub(super) fn peering(&mut self, env: Env<'_>) -> Peering {
+    pub(crate) fn peering(&mut self, env: Env<'_>) -> Peering {
         let backbone = self.text("backbone", EngineAddress::parse, EngineAddress::to_string);
         let peers = self.servers("peer");
         let file = self.file("peers-file");

@@ -1,15 +1,14 @@
 //! The keys of the clients (A1) and of the peers (O1.4).
 
-use mles_common::io::key::{KEY_MAX, bare, key_of};
+use mles_common::io::file::NamedFile;
+use mles_common::io::key::{KEY_MAX, bare, key_of, warnings};
 use mles_common::io::text;
 use mles_sansio::Key;
 
-use super::check::{Check, Env};
-use super::report::WRONG;
-use super::{Config, NamedFile};
+use crate::config::check::{Check, WRONG};
+use crate::config::key_variables::Secret;
+use crate::config::layer::Env;
 use crate::keys::Line;
-
-pub(crate) use mles_common::io::key::warnings;
 
 /// The longest key, in bytes: no passphrase is longer, but most other files are.
 pub const MAX_KEY: usize = KEY_MAX;
@@ -36,7 +35,7 @@ impl KeySource {
     }
 
     /// The key, with a warning for each sign that it is mistyped in a file. Those for variables are in
-    /// [`variable_warnings`](super::variable_warnings).
+    /// [`variable_warnings`](crate::config::variable_warnings).
     ///
     /// # Errors
     /// Those of [`KeySource::read`].
@@ -49,49 +48,8 @@ impl KeySource {
     }
 }
 
-/// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
-pub(super) struct Secret {
-    /// What `--check-config` calls it.
-    pub(super) key: &'static str,
-    variable: &'static str,
-    /// The setting that names its file.
-    pub(super) file: &'static str,
-    what: &'static str,
-}
-
-/// The key of the clients (A1.1).
-pub(super) const SHARED_KEY: Secret = Secret {
-    key: "key",
-    variable: "MLES_KEY",
-    file: "key-file",
-    what: "shared key",
-};
-
-/// The key of the servers (O1.4).
-pub(super) const PEER_KEY: Secret = Secret {
-    key: "peer-key",
-    variable: "MLES_PEER_KEY",
-    file: "peer-key-file",
-    what: "key of the servers",
-};
-
-pub(super) const SECRETS: [Secret; 2] = [SHARED_KEY, PEER_KEY];
-
-/// Whether this variable holds a key.
-pub(super) fn is_variable(name: &str) -> bool {
-    SECRETS.iter().any(|secret| secret.variable == name)
-}
-
-/// Why the configuration file has no setting of this name, if it is that of a secret.
-pub(super) fn refusal(key: &str) -> Option<String> {
-    let Secret { variable, file, .. } = SECRETS.iter().find(|it| it.key == key)?;
-    Some(format!(
-        "{key}: the secret does not belong here: put it on the first line of a file of its own and name that with {file}, or set {variable}"
-    ))
-}
-
 impl Check {
-    pub(super) fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
+    pub(crate) fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
         let (variable, what) = (secret.variable, secret.what);
         let (source, origin) = match (env(variable), self.file(secret.file)) {
             (None, None) => return KeySource::None,
@@ -157,27 +115,10 @@ fn is_key_list(bytes: &[u8]) -> bool {
     text.starts_with("# who ") || is_open || lines.any(|line| rule(line).is_some())
 }
 
-impl Config {
-    /// The keys of the clients and of the peers, and a warning for each sign that one is mistyped.
-    pub(super) fn secrets(&self) -> ([Result<Option<Key>, String>; 2], Vec<String>) {
-        let mut warnings = Vec::new();
-        let keys = [&self.key, &self.peering.key].map(|source| {
-            let (key, more) = source.read_with_warnings()?;
-            warnings.extend(more);
-            Ok(key)
-        });
-        if matches!(&keys, [Ok(Some(key)), Ok(Some(peer_key))] if key == peer_key) {
-            let line = "clients and peers have the same key: every client can be a peer, and read and write every channel; \
-                        choose another key for peers";
-            warnings.push(line.to_owned());
-        }
-        (keys, warnings)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
     use crate::test_dir::TestDir;
     use std::path::PathBuf;
 

@@ -6,9 +6,9 @@ use std::str::FromStr;
 
 use http::{HeaderName, HeaderValue};
 
-use super::ProxyRule;
-use super::check::{Check, joined};
-use super::layer::RawValue;
+use crate::config::check::{Check, joined};
+use crate::config::layer::RawValue;
+use crate::web::proxy::rule::ProxyRule;
 
 /// Sites, proxy and redirect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl WebConfig {
     }
 
     /// Warns of a header that replaces the server's own and has no effect.
-    pub(super) fn warning(&self) -> Option<String> {
+    pub(crate) fn warning(&self) -> Option<String> {
         let find = |wanted: &str, fits: fn(&str) -> bool| {
             let mut headers = self.headers.iter();
             headers.find(|(name, value)| name.eq_ignore_ascii_case(wanted) && fits(value))
@@ -55,7 +55,7 @@ impl WebConfig {
 }
 
 impl Check {
-    pub(super) fn web(&mut self) -> WebConfig {
+    pub(crate) fn web(&mut self) -> WebConfig {
         let root = self.path("wwwroot");
         let compression_cache = self.number("compression-cache");
         let cors = self.switch("cors");

@@ -4,7 +4,7 @@ use mles_common::http::host;
 use mles_common::io::address::Address;
 
 /// `HOST[:PORT]` as a URL has it: in lower case, and without `:443`.
-pub(super) fn service(text: &str) -> Result<String, String> {
+pub(crate) fn service(text: &str) -> Result<String, String> {
     let address = Address::parse_https(&format!("https://{text}")).ok();
     let address = address.filter(|_| !text.contains(['/', '?', '#']));
     address.as_ref().map(host).ok_or_else(|| {

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use data_encoding::BASE64URL_NOPAD;
 use mles_common::io::address::{Address, ascii_name};
+use mles_common::io::file::NamedFile;
 use rustls::pki_types::{DnsName, ServerName};
 
-use super::NamedFile;
-use super::certificates::host;
-use super::check::Check;
+use crate::config::check::{Check, joined};
+use crate::tls::config::host;
 
 /// Certificates from an authority that speaks ACME (RFC 8555).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub fn external_key(text: &str) -> Result<Vec<u8>, String> {
 
 impl Check {
     /// The settings for `domains`, if there are any.
-    pub(super) fn acme(&mut self) -> Option<AcmeConfig> {
+    pub(crate) fn acme(&mut self) -> Option<AcmeConfig> {
         let mut domains = Vec::new();
         let parse = |text: &str| {
             let name = domain(text)?;
@@ -180,6 +180,13 @@ const PRODUCTION: &str = "https://acme-v02.api.letsencrypt.org/directory";
 
 /// Its environment for trials.
 const STAGING: &str = "https://acme-staging-v02.api.letsencrypt.org/directory";
+
+/// The line of `--check-config` about certificates that the server gets by itself.
+pub(crate) fn explain(acme: &AcmeConfig) -> String {
+    let names = joined(&acme.domains, |name| name.as_ref().to_owned());
+    let directory = &acme.directory;
+    format!("certificates for {names}: kept ones, or new ones from {directory}")
+}
 
 #[cfg(test)]
 mod tests {

@@ -1,0 +1,69 @@
+//! What the program prints when it ends because of its settings or arguments. That text never contains a secret.
+
+use std::collections::HashSet;
+use std::ffi::OsString;
+
+use mles_common::client::link::{Link, mentions_secret};
+use mles_common::client::secret::Secret;
+
+/// Why the program ends, and what it prints before.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exit {
+    /// The exit code: 0 for `--help`, `--version` and a configuration without mistakes, 2 for mistakes.
+    pub code: u8,
+    /// What was asked for, in whole lines.
+    pub stdout: String,
+    /// Mistakes and warnings, in whole lines that say what to do.
+    pub stderr: String,
+}
+
+impl Exit {
+    /// The end because of these mistakes; one line each, without a line feed.
+    pub fn mistakes(errors: &[String]) -> Exit {
+        Exit {
+            code: 2,
+            stdout: String::new(),
+            stderr: hide_in(&lines("error", errors)),
+        }
+    }
+}
+
+/// Refuses arguments that have a link with a secret (D2.4). Errors would repeat it, and `mles invite` would store it.
+pub(super) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
+    let mut texts = args.iter().map(|it| it.to_string_lossy());
+    texts.find(|it| mentions_secret(it)).map_or(Ok(()), |text| {
+        let fault = Link::parse(&text).secret.and_then(Result::err);
+        Err(Exit::mistakes(&[fault.unwrap_or(IN_ARGUMENTS).to_owned()]))
+    })
+}
+
+/// An error with `…` in place of each word that could be a secret (D2.4).
+pub(super) fn hide_in(error: &str) -> String {
+    let words = error.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
+    let secrets = words.filter(|word| Secret::parse(word).is_some());
+    secrets.fold(error.to_owned(), |text, secret| text.replace(secret, "…"))
+}
+
+pub(super) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
+    the file of --secret-file, and give only the server's address here";
+
+/// Lines of this kind, each once: certificates can share a file.
+pub(super) fn lines(kind: &str, lines: &[String]) -> String {
+    let mut known = HashSet::new();
+    let lines = lines.iter().filter(|line| known.insert(*line));
+    lines
+        .map(|line| format!("{kind}: {}\n", one_line(line)))
+        .collect()
+}
+
+/// The text with control characters escaped: it can be what a user wrote, and goes to a terminal.
+pub(super) fn one_line(text: &str) -> String {
+    let mut line = String::new();
+    for c in text.chars() {
+        match c.is_control() {
+            true => line.extend(c.escape_default()),
+            false => line.push(c),
+        }
+    }
+    line
+}

@@ -1,0 +1,72 @@
+//! The options of `mles invite`.
+
+use std::ffi::OsString;
+
+use clap::Parser;
+
+use crate::config::arguments;
+
+/// Invite a person or a device. This command adds a personal key to the server's key file, and
+/// prints an invitation link that contains the key.
+///
+/// The link opens the chat page, and also works with mles talk, pub and sub. To show a QR code for
+/// a phone, run: mles invite guest --channel garden | qrencode -t ansiutf8
+///
+/// To revoke a key, delete its line from the key file. The server applies new and revoked keys
+/// without a restart.
+#[derive(Parser)]
+#[command(name = "mles invite", verbatim_doc_comment)]
+pub(super) struct Invite {
+    /// One-word label for the key, such as guest. The server's log shows this label.
+    #[arg(value_name = "WHO")]
+    pub(super) who: String,
+
+    /// Channel that the key gives access to. For several channels, repeat the option or use
+    /// commas. The link opens the first channel. 'house.*' matches every channel that starts with
+    /// "house.", and '*' matches all channels. In a name, write a comma as %2C and % as %25.
+    #[arg(
+        short,
+        long,
+        value_name = "NAME",
+        required = true,
+        verbatim_doc_comment
+    )]
+    pub(super) channel: Vec<String>,
+
+    /// Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key
+    /// works until the end of that day in UTC.
+    #[arg(long, value_name = "DAY", verbatim_doc_comment)]
+    pub(super) until: Option<String>,
+
+    /// Create a read-only key, for example for a display.
+    #[arg(long)]
+    pub(super) read: bool,
+
+    /// Create a write-only key, for example for a sensor. Its bound name is WHO, or --name.
+    #[arg(long)]
+    pub(super) write: bool,
+
+    /// Bind the key to this name, so that no other key can use the name.
+    #[arg(short = 'u', long, value_name = "NAME")]
+    pub(super) name: Option<String>,
+
+    /// The server's configuration file, which provides the key file and the address. You can also
+    /// set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    pub(super) config: Option<OsString>,
+
+    /// Key file, if the configuration does not name one. You can also set MLES_KEYS.
+    #[arg(long, value_name = "FILE")]
+    pub(super) keys: Option<OsString>,
+
+    /// Address of the chat page, if the configuration does not show it, as behind a proxy.
+    #[arg(long, value_name = "URL")]
+    pub(super) url: Option<String>,
+}
+
+pub(super) const NAME: &str = "invite";
+
+/// Its command line, as a subcommand.
+pub(crate) fn command() -> clap::Command {
+    arguments::of::<Invite>().name(NAME)
+}

@@ -1,0 +1,42 @@
+//! The keys that are given in a variable or in a file of their own, and never as an option.
+
+/// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
+pub(crate) struct Secret {
+    /// What `--check-config` calls it.
+    pub(crate) key: &'static str,
+    pub(crate) variable: &'static str,
+    /// The setting that names its file.
+    pub(crate) file: &'static str,
+    pub(crate) what: &'static str,
+}
+
+/// The key of the clients (A1.1).
+pub(crate) const SHARED_KEY: Secret = Secret {
+    key: "key",
+    variable: "MLES_KEY",
+    file: "key-file",
+    what: "shared key",
+};
+
+/// The key of the servers (O1.4).
+pub(crate) const PEER_KEY: Secret = Secret {
+    key: "peer-key",
+    variable: "MLES_PEER_KEY",
+    file: "peer-key-file",
+    what: "key of the servers",
+};
+
+pub(crate) const SECRETS: [Secret; 2] = [SHARED_KEY, PEER_KEY];
+
+/// Whether this variable holds a key.
+pub(crate) fn is_variable(name: &str) -> bool {
+    SECRETS.iter().any(|secret| secret.variable == name)
+}
+
+/// Why the configuration file has no setting of this name, if it is that of a secret.
+pub(crate) fn refusal(key: &str) -> Option<String> {
+    let Secret { variable, file, .. } = SECRETS.iter().find(|it| it.key == key)?;
+    Some(format!(
+        "{key}: the secret does not belong here: put it on the first line of a file of its own and name that with {file}, or set {variable}"
+    ))
+}

@@ -1,0 +1,109 @@
+//! Reads each setting into a [`Config`].
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::num::NonZeroU32;
+use std::time::SystemTime;
+
+use super::check::Check;
+use super::exit::Exit;
+use super::key_variables::SHARED_KEY;
+use super::layer::Env;
+use super::server::{Config, LogFormat, Obstacle};
+use super::{cli, listen, report};
+
+impl Config {
+    /// The configuration of these arguments (the first is the program's name) and this environment, which is best
+    /// given as `&|name| std::env::var_os(name)`: text that is not UTF-8 must not look like "not set".
+    ///
+    /// For `--check-config`, `look` tries to listen on the addresses.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, `--check-config`, a usage error, or one line for each mistake.
+    pub fn load(
+        args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+        look: &dyn Fn(&Config) -> Vec<Obstacle>,
+    ) -> Result<Config, Exit> {
+        let (config, check, only_checks) = Config::read(args, env)?;
+        if only_checks {
+            let (variables, now) = (std::env::vars_os(), SystemTime::now());
+            Err(report::check(&config, check, variables, now, look))
+        } else if check.mistakes.is_empty() {
+            Ok(config)
+        } else {
+            Err(Exit::mistakes(&check.mistakes))
+        }
+    }
+
+    /// The settings with the defaults in place of mistakes, what was found, and whether that is all that is wanted.
+    pub(super) fn read(
+        args: impl Iterator<Item = OsString>,
+        env: Env<'_>,
+    ) -> Result<(Config, Check, bool), Exit> {
+        let options = cli::read(args)?;
+        let mut check = Check::of_server(&options, env);
+        let certificates = check.certificates();
+        let self_signed = check.self_signed();
+        let acme = check.acme();
+        let web = check.web();
+        let behind_proxy = check.behind_proxy();
+        let mut of_others = ["tls-cert", "tls-key", "domains"].into_iter();
+        let local = of_others.all(|key| check.given(key).is_none());
+        if !local {
+            check.set_default("port", TLS_PORT.to_string());
+        }
+        let listen = check.listen(local && self_signed.is_empty());
+        let key = check.secret(&SHARED_KEY, env);
+        let limit = check.number("limit");
+        let history_bytes = check.number("history-bytes");
+        let config = Config {
+            listen,
+            certificates,
+            self_signed,
+            acme,
+            web,
+            behind_proxy,
+            key,
+            keys: check.file("keys"),
+            limit,
+            history_channel_bytes: check.history_channel_bytes(history_bytes),
+            history_bytes,
+            history_file: check.path("history-file"),
+            max_message: check.number("max-message"),
+            outbox: check.number("outbox"),
+            replay_timeout: check.duration("replay-timeout"),
+            handshake_timeout: check.duration("handshake-timeout"),
+            header_timeout: check.duration("header-timeout"),
+            ping_interval: check.duration("ping-interval"),
+            probe_timeout: check.duration("probe-timeout"),
+            max_sessions: check.optional_number("max-sessions"),
+            filelimit: check.number("filelimit"),
+            rate_limit: NonZeroU32::new(check.number("rate-limit")),
+            per_ip_limit: NonZeroU32::new(check.number("per-ip-limit")),
+            threads: check.optional_number("threads"),
+            peering: check.peering(env),
+            push_services: check.list("push-service", crate::push::config::service, String::clone),
+            log_format: check.log_format(),
+            metrics: check.text("metrics", listen::metrics, SocketAddr::to_string),
+        };
+        check.ports(&config);
+        Ok((config, check, options.get_flag("check-config")))
+    }
+}
+
+impl Check {
+    fn log_format(&mut self) -> LogFormat {
+        let parse = |text: &str| match &*text.to_ascii_lowercase() {
+            "text" => Ok(LogFormat::Text),
+            "json" => Ok(LogFormat::Json),
+            _ => Err(format!("'{text}' is not a log format: give text or json")),
+        };
+        let show = |format: &LogFormat| format!("{format:?}").to_lowercase();
+        self.text("log-format", parse, show)
+            .unwrap_or(LogFormat::Text)
+    }
+}
+
+/// The port with a certificate for others: that of HTTPS.
+const TLS_PORT: u16 = 443;

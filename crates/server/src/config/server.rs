@@ -1,0 +1,185 @@
+//! The settings of the server, and what follows from them.
+
+use std::net::SocketAddr;
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use mles_common::io::file::NamedFile;
+use mles_sansio::Key;
+use rustls::pki_types::ServerName;
+
+use super::behind_proxy::BehindProxy;
+use super::listen::Listen;
+use super::settings::THREADS_MAX;
+use super::variables::variable_warnings;
+use crate::acme::config::AcmeConfig;
+use crate::keys::config::KeySource;
+use crate::peers::config::Peering;
+use crate::tls::reload::CertificateFiles;
+use crate::web::config::WebConfig;
+
+/// The settings of the server. Their ranges and defaults are in `docs/configuration.md`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Config {
+    /// Addresses to accept connections on.
+    pub listen: Listen,
+    /// The operator's own certificates, the default first. Without one the server is in local mode.
+    pub certificates: Vec<CertificateFiles>,
+    /// Names and addresses in the certificate of local mode, besides those of this machine.
+    pub self_signed: Vec<ServerName<'static>>,
+    /// Certificates that the server gets by itself.
+    pub acme: Option<AcmeConfig>,
+    /// The web server beside the channels.
+    pub web: WebConfig,
+    /// The proxy in front of this server.
+    pub behind_proxy: BehindProxy,
+    /// The shared key of the clients (A1.1, A2.1).
+    pub key: KeySource,
+    /// The file with a key for each person (A4.2).
+    pub keys: Option<NamedFile>,
+    /// Messages kept per channel (M3.3).
+    pub limit: u32,
+    /// Bytes kept per channel (M3.6), at most [`Config::history_bytes`].
+    pub history_channel_bytes: u64,
+    /// Bytes kept in all channels together (M3.7).
+    pub history_bytes: u64,
+    /// The database that keeps the history when the server restarts.
+    pub history_file: Option<PathBuf>,
+    /// Largest message in bytes (M4.1).
+    pub max_message: usize,
+    /// Bytes that may wait for one session (L3.1).
+    pub outbox: usize,
+    /// Time to read a replay (L3.7).
+    pub replay_timeout: Duration,
+    /// Time for the TLS handshake.
+    pub handshake_timeout: Duration,
+    /// Time for the Mles header (H3.1).
+    pub header_timeout: Duration,
+    /// Silence after which a session is pinged (K1.1).
+    pub ping_interval: Duration,
+    /// Time in which a session has to answer when another one wants its name (J1.3).
+    pub probe_timeout: Duration,
+    /// Sessions at once; `None` leaves it to [`mles_connection::admission::limits::descriptors`].
+    pub max_sessions: Option<u32>,
+    /// Connections at once that are not sessions (yet).
+    pub filelimit: u32,
+    /// New connections per minute and source, before TLS; `None` is no limit.
+    pub rate_limit: Option<NonZeroU32>,
+    /// Connections at once per source; `None` is no limit.
+    pub per_ip_limit: Option<NonZeroU32>,
+    /// Threads that serve connections; `None` is one per core.
+    pub threads: Option<u8>,
+    /// The network of servers.
+    pub peering: Peering,
+    /// Push services besides the known ones, each `HOST` or `HOST:PORT` (N1.3).
+    pub push_services: Vec<String>,
+    /// Format of log lines.
+    pub log_format: LogFormat,
+    /// Address to serve metrics on, if any.
+    pub metrics: Option<SocketAddr>,
+}
+
+/// Format of log lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogFormat {
+    /// For people.
+    Text,
+    /// One JSON object per line.
+    Json,
+}
+
+/// An address of the configuration on which the server can't listen now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Obstacle {
+    /// The key of the setting that it comes from.
+    pub key: &'static str,
+    /// The reason, and what to do.
+    pub what: String,
+    /// Whether this is normal: the port is in use, perhaps by the server itself.
+    pub expected: bool,
+}
+
+impl Config {
+    /// The settings of the node. Reads the keys, and logs a warning for each that looks mistyped.
+    ///
+    /// # Errors
+    /// A key can't be read; one line that says what to do. So is [`keys`](Self::keys), which takes a
+    /// [`Startup`](crate::program::startup::Startup): the node would be open to everybody.
+    pub fn node(&self) -> Result<mles_sansio::Config, String> {
+        match &self.keys {
+            Some(NamedFile { name, .. }) => {
+                Err(format!("{name}: this program can't use a key file"))
+            }
+            None => self.node_without_rules(),
+        }
+    }
+
+    pub(crate) fn node_without_rules(&self) -> Result<mles_sansio::Config, String> {
+        let ([key, peer_key], warnings) = self.secrets();
+        let (key, peer_key) = (key?, peer_key?);
+        let of_variables = variable_warnings(std::env::vars_os());
+        for warning in of_variables.iter().chain(&warnings) {
+            tracing::warn!("{warning}");
+        }
+        Ok(mles_sansio::Config {
+            key,
+            history_limit: self.limit as usize,
+            history_channel_bytes: self.history_channel_bytes,
+            history_bytes: self.history_bytes,
+            header_timeout: self.header_timeout,
+            ping_interval: self.ping_interval,
+            probe_timeout: self.probe_timeout,
+            replay_timeout: self.replay_timeout,
+            store_history: self.history_file.is_some(),
+            peering: mles_sansio::peering::Config {
+                key: peer_key,
+                open: self.peering.open,
+                max_payload: self.max_message as u64,
+                ..mles_sansio::peering::Config::default()
+            },
+            bridges: self.peering.bridge_names(),
+            ..mles_sansio::Config::default()
+        })
+    }
+
+    /// The keys of the clients and of the peers, and a warning for each sign that one is mistyped.
+    pub(crate) fn secrets(&self) -> ([Result<Option<Key>, String>; 2], Vec<String>) {
+        let mut warnings = Vec::new();
+        let keys = [&self.key, &self.peering.key].map(|source| {
+            let (key, more) = source.read_with_warnings()?;
+            warnings.extend(more);
+            Ok(key)
+        });
+        if matches!(&keys, [Ok(Some(key)), Ok(Some(peer_key))] if key == peer_key) {
+            let line = "clients and peers have the same key: every client can be a peer, and read and write every channel; \
+                        choose another key for peers";
+            warnings.push(line.to_owned());
+        }
+        (keys, warnings)
+    }
+
+    /// The largest size of [`Config::history_file`], in bytes. It may have as much that is not needed any more as the
+    /// history itself, in pages that are half full.
+    pub(crate) fn history_file_max(&self) -> u64 {
+        4 * self.history_bytes + (64 << 20)
+    }
+
+    /// Threads that serve connections.
+    pub fn io_threads(&self) -> u8 {
+        self.threads.unwrap_or_else(|| {
+            let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
+            cores.min(THREADS_MAX.into()) as u8
+        })
+    }
+
+    /// Whether clients need a key, at least on some channels.
+    pub(crate) fn has_keys(&self) -> bool {
+        self.key != KeySource::None || self.keys.is_some()
+    }
+
+    /// Whether the server makes its own certificate, for this machine.
+    pub fn local_mode(&self) -> bool {
+        self.certificates.is_empty() && self.acme.is_none()
+    }
+}

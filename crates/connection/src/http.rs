@@ -2,7 +2,7 @@
 //! section 4.2; spec: T1, T2, X1).
 //!
 //! A connection becomes a WebSocket, or gets one file or one sentence and is closed. Request bodies and further requests
-//! are for `mles-web`. Ambiguous requests are rejected.
+//! are for the web server in `mles-server`. Ambiguous requests are rejected.
 
 use httparse::{Error, Header, Status};
 use mles_common::http::{elements, parse_nonce, single};

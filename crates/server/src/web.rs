@@ -9,6 +9,7 @@
 //! | [`hosting`] | starts what the settings ask for |
 //! | [`connection`] | a blocking connection, with or without TLS |
 //! | `requests` | the loop of requests and responses |
+//! | `routes` | the routing table, which decides who answers a request |
 //! | [`message`] | a request, its body, and a response |
 //! | [`channels`] | publishing and reading with plain HTTP |
 //! | [`proxy`] | paths that another server answers |
@@ -45,6 +46,7 @@ mod page;
 pub mod proxy;
 pub mod redirect;
 mod requests;
+mod routes;
 pub mod site;
 #[cfg(test)]
 mod testing;
@@ -55,10 +57,10 @@ pub use deprecated::*;
 
 use channels::Channels;
 use connection::Connection;
-use message::{Request, from_bytes, is_read, redirect_to_folder};
+use message::Request;
 use page::PackedPage;
 use proxy::Proxies;
-use requests::{Activity, End, Reply, Service, Timeouts};
+use requests::{Activity, End, Service, Timeouts};
 use site::Sites;
 
 /// The web server. All connections share it.
@@ -180,7 +182,7 @@ impl Web {
             if client.from_proxy {
                 believe(request, &admission.proxies);
             }
-            self.respond(request, accepted, admission)
+            routes::respond(self, request, accepted, admission)
         };
         let (idle, transfer) = (Cell::new(false), Cell::new(None));
         let report = |activity| {
@@ -216,53 +218,6 @@ impl Web {
         }
         Ok(end)
     }
-
-    /// Answers a request: the first of proxy, site, built-in page and channels that has something for it (Q1.2).
-    fn respond(
-        &self,
-        request: &mut Request<'_, '_>,
-        accepted: Option<&Accepted>,
-        admission: &Admission,
-    ) -> Reply {
-        if request.head.is_changed_link() {
-            return Reply::Last(from_bytes(http::Refusal::ChangedLink.into()));
-        }
-        if let Some(response) = self.proxies.respond(request) {
-            return Reply::Response(response);
-        }
-        let head = request.head;
-        if let Some(response) = changed_link::redirect(head, self.sites.is_some()) {
-            return Reply::Response(response);
-        }
-        let below = http::below_page(head);
-        let channels = self.channels.get().zip(accepted).zip(below);
-        if let Some(sites) = self
-            .sites
-            .as_ref()
-            .filter(|_| is_read(head) || channels.is_none())
-            && let Some(response) = sites.respond(request)
-        {
-            return Reply::Response(response);
-        }
-        if head.path() == PAGE && (is_read(head) || self.sites.is_some()) {
-            return Reply::Response(redirect_to_folder(head)); // Q1.5
-        }
-        // Upgrades to Mles are not among these requests.
-        let path = below.unwrap_or(head.path());
-        let built_in = http::built_in(head, path, admission.availability(), &self.health);
-        match (built_in.status, channels, &self.sites) {
-            (200, ..) if http::is_page_file(path) => {
-                Reply::Response(self.page.respond(head, path, built_in))
-            }
-            // N1.5: on a server without push, this path must not lead to a channel.
-            (404, Some((_, "/push-key")), _) => Reply::Response(from_bytes(built_in)),
-            (404 | 405, Some(((channels, accepted), path)), _) => {
-                channels.respond(request, path, accepted)
-            }
-            (404, None, Some(sites)) => Reply::Response(sites.not_found(request)),
-            _ => Reply::Response(from_bytes(built_in)),
-        }
-    }
 }
 
 /// Takes from a request what a trusted proxy says about the client.
@@ -272,9 +227,6 @@ fn believe(request: &mut Request<'_, '_>, trusted: &TrustedProxies) {
     let protocol = request.head.elements("x-forwarded-proto").last();
     request.encrypted |= protocol == Some(b"https");
 }
-
-/// The page of channels beside a site, which may have an own one at `/`.
-const PAGE: &str = "/mles";
 
 /// How long the rest of a refused message is discarded.
 const UPLOAD_LINGER: Duration = Duration::from_secs(10);

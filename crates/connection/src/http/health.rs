@@ -67,6 +67,12 @@ impl Health {
         self.push_services.get_or_init(|| patterns.join(", "));
     }
 
+    /// Whether the server sends push notifications.
+    #[must_use]
+    pub fn has_push_key(&self) -> bool {
+        self.push_key.get().is_some()
+    }
+
     pub(super) fn push_key(&self) -> Option<Response> {
         let key = self.push_key.get()?.clone();
         let mut response = Response::new(200)

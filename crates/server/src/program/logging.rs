@@ -93,10 +93,26 @@ fn of_all(part: &str) -> String {
         Some(("runtime_common", level)) => {
             format!("mles_common={level},mles_connection={level},mles_server={level}")
         }
+        Some((target, level)) => match FORMER_CRATES
+            .iter()
+            .find_map(|(name, module)| Some((module, target.strip_prefix(name)?)))
+        {
+            Some((module, rest)) => format!("mles_server::{module}{rest}={level}"),
+            None => part.to_owned(),
+        },
         None if part == "mles" => all("trace"),
-        Some(_) | None => part.to_owned(),
+        None => part.to_owned(),
     }
 }
+
+/// Crates of version 0.1, with the modules of this crate that contain their code.
+const FORMER_CRATES: [(&str, &str); 5] = [
+    ("mles_acme", "acme"),
+    ("mles_engine", "backbone"),
+    ("mles_history", "history"),
+    ("mles_push", "push"),
+    ("mles_web", "web"),
+];
 
 /// Target names of our packages, or their beginnings.
 const OWN: [&str; 3] = ["mles", "runtime_smol", "runtime_std"];
@@ -120,6 +136,7 @@ mod tests {
             ("INFO", "info"),
             ("\"warn,mles=debug\"", "warn,mles=debug"),
             ("warn;mles=debug", "warn,mles=debug"),
+            ("mles_web::proxy=debug", "mles_server::web::proxy=debug"),
             ("mles", "mles=trace"),
             ("warn,mles", "warn,mles=trace"),
         ];

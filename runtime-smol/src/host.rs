@@ -1,4 +1,12 @@
-//! The connection handling of the server, for use on any executor.
+//! Run a Mles server inside your own program.
+//!
+//! [`Server`] is the whole server, with history file, HTTP publishing and push notifications. Most programs need
+//! nothing else from this module.
+//!
+//! # Serve your own streams
+//!
+//! The other items serve WebSocket sessions on streams that your program has accepted, on any executor. They offer no
+//! history file, HTTP API or notifications.
 //!
 //! The host owns the sockets, the threads and the executor, and handles signals. `examples/async-std-host` is a small one:
 //!
@@ -10,12 +18,12 @@
 //! - To shut down, set `stopping` of the admission and [report](IoThread::report) [`Event::Shutdown`]. [`turn::run`]
 //!   returns after the last connection.
 //!
-//! # What it asks of a stream
+//! ## What it asks of a stream
 //!
 //! A stream implements [`AsyncRead`], [`AsyncWrite`] and [`Unpin`]. It may be written from outside its task, and must
 //! then wake the task with the latest waker. `poll_close` shuts down the writing side of the socket.
 //!
-//! # What is bound to smol
+//! ## What is bound to smol
 //!
 //! [`smol::Timer`] has its own thread and works with any executor. The traits are those of futures-io. smol's executors
 //! are not needed.
@@ -41,9 +49,11 @@ pub use crate::handover::Handover;
 use crate::tasks::{Tasks, handshake};
 use crate::timers::sleep;
 pub use mles_connection::pending::AcceptConfig;
+pub use server::Server;
 pub use stream::Sniff;
 use stream::Woken;
 
+mod server;
 mod stream;
 mod transport_io;
 pub mod turn;

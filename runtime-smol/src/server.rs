@@ -1,5 +1,6 @@
 //! Runs the server.
 
+use std::rc::Rc;
 use std::sync::Arc;
 
 use mles_common::io::clock::Clock;
@@ -7,7 +8,8 @@ use mles_connection::admission::Accepted;
 use mles_server::config::Config;
 use mles_server::program::logging;
 use mles_server::web::SENDING_INTERVAL;
-use mles_server::{Inbox, Server};
+use mles_server::{Inbox, Running, Server, Stop};
+use smol::Task;
 
 use crate::handover::Handover;
 use crate::host::OnDrop;
@@ -21,36 +23,61 @@ use crate::worker::{Handovers, Worker};
 ///
 /// One line that says what to do. Nothing is served then.
 pub(crate) fn run(config: Config) -> Result<(), String> {
-    let server = Server::new(config)?;
-    let (context, incoming) = (server.context.clone(), server.incoming_budget());
-    let own = Worker::new(0, server.config(), context, incoming)?;
-    let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
-    let others: Handovers = others.collect::<Result<_, _>>()?;
-    let admission = server.context.admission.clone();
-    let inbox = Inbox::default();
-    let (mut running, acceptors) = server.start(&inbox)?;
-    let (worker, handovers) = (own.clone(), others.clone());
-    // A task, so that it is scheduled fairly with the connections.
-    let node_loop = own.executor.spawn(async move {
-        let (clock, stopping) = (Clock::new(), &admission.stopping);
-        let (driver, open) = (&mut running.driver(), |arrival| worker.open(arrival));
-        run_node(
-            &worker.io, &handovers, driver, &inbox, open, &clock, stopping,
-        )
-        .await;
-        running
-    });
-    for acceptor in acceptors {
-        let task = own.clone().listen(acceptor, others.clone());
-        own.executor.spawn(task).detach();
-    }
-    own.reactor.block_on(own.executor.run(async {
-        let is_sending = node_loop.await.finish();
-        while is_sending() {
-            sleep(SENDING_INTERVAL).await;
-        }
-    }));
+    Started::new(Server::new(config)?)?.run();
     Ok(())
+}
+
+/// A server whose tasks wait for [`run`](Self::run).
+pub(crate) struct Started {
+    own: Rc<Worker>,
+    node_loop: Task<Running>,
+    pub(crate) stop: Arc<Stop>,
+}
+
+impl Started {
+    /// The calling thread becomes the node's thread.
+    pub(crate) fn new(server: Server) -> Result<Self, String> {
+        let (context, incoming) = (server.context.clone(), server.incoming_budget());
+        let own = Worker::new(0, server.config(), context, incoming)?;
+        let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
+        let others: Handovers = others.collect::<Result<_, _>>()?;
+        let admission = server.context.admission.clone();
+        let inbox = Inbox::default();
+        let (mut running, acceptors) = server.start(&inbox)?;
+        let stop = running.stop();
+        let (worker, handovers) = (own.clone(), others.clone());
+        // A task, so that it is scheduled fairly with the connections.
+        let node_loop = own.executor.spawn(async move {
+            let (clock, stopping) = (Clock::new(), &admission.stopping);
+            let (driver, open) = (&mut running.driver(), |arrival| worker.open(arrival));
+            run_node(
+                &worker.io, &handovers, driver, &inbox, open, &clock, stopping,
+            )
+            .await;
+            running
+        });
+        for acceptor in acceptors {
+            let task = own.clone().listen(acceptor, others.clone());
+            own.executor.spawn(task).detach();
+        }
+        Ok(Self {
+            own,
+            node_loop,
+            stop,
+        })
+    }
+
+    /// Serves until the shutdown is complete. Returns the worker, which may still have connections without a session.
+    pub(crate) fn run(self) -> Rc<Worker> {
+        let Self { own, node_loop, .. } = self;
+        own.reactor.block_on(own.executor.run(async {
+            let is_sending = node_loop.await.finish();
+            while is_sending() {
+                sleep(SENDING_INTERVAL).await;
+            }
+        }));
+        own
+    }
 }
 
 /// Starts another I/O thread.

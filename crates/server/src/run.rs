@@ -108,6 +108,11 @@ impl Server {
         &self.ready.bound.addresses
     }
 
+    /// The SHA-256 fingerprint of the default certificate, if that is self-signed.
+    pub fn fingerprint(&self) -> Option<String> {
+        self.ready.certificates.self_signed_fingerprint()
+    }
+
     /// The lines that tell people how to connect.
     pub fn banner(&self) -> String {
         self.ready.banner()

@@ -34,6 +34,12 @@ pub const ASYNC_STD: Binary = Binary {
     workspace: Some("examples/async-std-host"),
 };
 
+/// A program that contains the server, through `runtime_smol::host::Server`: an example, which is not shipped.
+pub const EMBEDDED: Binary = Binary {
+    name: "embedded",
+    workspace: None,
+};
+
 /// The programs of a network: its nodes are of the first and the second by turns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Pair(pub Binary, pub Binary);
@@ -75,7 +81,13 @@ impl Binary {
         command
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             // These options select the features of `cargo test --workspace`, so that nothing is compiled again.
-            .args(["build", "--workspace", "--examples", "--bin", self.name])
+            .args(["build", "--workspace", "--examples"])
+            .args(
+                (*self != EMBEDDED)
+                    .then_some(["--bin", self.name])
+                    .into_iter()
+                    .flatten(),
+            )
             .args(["--message-format", "json-render-diagnostics"])
             .args(place());
         if let Some(folder) = self.workspace {
@@ -103,7 +115,8 @@ impl Binary {
     fn executable(&self, message: &str) -> Option<PathBuf> {
         let message: serde_json::Value = serde_json::from_str(message).ok()?;
         let target = message.get("target")?;
-        let is_it = target.get("name")? == self.name && target.get("kind")?.get(0)? == "bin";
+        let kind = target.get("kind")?.get(0)?;
+        let is_it = target.get("name")? == self.name && (kind == "bin" || kind == "example");
         let path = message.get("executable")?.as_str()?;
         is_it.then(|| PathBuf::from(path))
     }

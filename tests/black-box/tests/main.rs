@@ -14,6 +14,7 @@ mod browser;
 mod certificate;
 mod client;
 mod configuration;
+mod embedded;
 mod entries;
 mod examples;
 mod fail2ban;

@@ -36,7 +36,12 @@ pairs! {
 }
 
 /// The key is empty for none.
-fn join(server: &Server, (uid, key): (&str, &str), channel: &str, push: Value) -> Client {
+pub(crate) fn join(
+    server: &Server,
+    (uid, key): (&str, &str),
+    channel: &str,
+    push: Value,
+) -> Client {
     let mut hasher = SipHasher24::new();
     hasher.write([uid, channel, key].concat().as_bytes());
     let auth = format!("{:x}", hasher.finish());
@@ -123,7 +128,7 @@ fn a_phone_is_notified_and_an_open_laptop_is_not(binary: &Binary) {
     server.log().wait_for(ended);
 }
 
-fn a_post_notifies(binary: &Binary) {
+pub(crate) fn a_post_notifies(binary: &Binary) {
     let service = Service::new();
     let server = service.launch(binary).start();
     subscribe(&server, "alarms", service.member("phone"));
@@ -139,7 +144,7 @@ fn a_post_notifies(binary: &Binary) {
     );
 }
 
-fn subscriptions_survive_a_restart(binary: &Binary) {
+pub(crate) fn subscriptions_survive_a_restart(binary: &Binary) {
     let service = Service::new();
     let killed = service.launch(binary).start();
     let (home, key) = (killed.home().clone(), killed.get("/mles/push-key").body);

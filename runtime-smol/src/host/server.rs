@@ -1,0 +1,134 @@
+//! The whole server as a part of another program.
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
+
+use mles_common::io::thread::lock;
+use mles_server::Stop;
+use mles_server::config::Config;
+use mles_server::web::SENDING_INTERVAL;
+
+use crate::server::Started;
+use crate::timers::sleep;
+
+/// A server with all features of `mles`: history file, HTTP API, chat page, push notifications, key file and peers.
+///
+/// The server runs on its own threads, so it works beside any executor, or without one. It handles no signals, prints
+/// nothing, and never ends the process. It logs with the crate `tracing`.
+///
+/// ```no_run
+/// use runtime_smol::host::Server;
+///
+/// let server = Server::start(["--port", "8077", "--history-file", "history.db"])?;
+/// println!("listening on {:?}", server.addresses());
+/// // Your program does its own work here.
+/// server.stop();
+/// # Ok::<(), String>(())
+/// ```
+///
+/// # Limits
+///
+/// - One thread serves all connections.
+/// - The server raises the process's limit on open files if `--max-sessions` needs that.
+/// - The idle threads of push notifications, and the ports of `--metrics` and `--redirect`, stay until the process
+///   ends, even after [`stop`](Self::stop).
+#[must_use = "dropping the server stops it"]
+#[non_exhaustive]
+pub struct Server {
+    addresses: Vec<SocketAddr>,
+    fingerprint: Option<String>,
+    banner: String,
+    stop: Arc<Stop>,
+    /// Disconnects when the shutdown is complete.
+    ended: Mutex<Receiver<()>>,
+}
+
+impl Server {
+    /// Starts a server with the command-line options of `mles`, which can include `--config`. Variables that begin with
+    /// `MLES_` are ignored. The call blocks until the server has read its history file and accepts connections.
+    ///
+    /// # Errors
+    /// An option is invalid, or the server can't start. The text has one line for each error.
+    pub fn start(options: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, String> {
+        let server = mles_server::Server::embedded(load(options.into_iter().map(Into::into))?)?;
+        let (addresses, fingerprint, banner) = (
+            server.addresses().to_vec(),
+            server.fingerprint(),
+            server.banner(),
+        );
+        let ((report_start, started), (report_end, ended)) = (channel(), channel());
+        let run = move || {
+            let started = match Started::new(server) {
+                Ok(started) => started,
+                Err(error) => return drop(report_start.send(Err(error))),
+            };
+            let _ = report_start.send(Ok(started.stop.clone()));
+            let worker = started.run();
+            drop(report_end);
+            // The process goes on, so unfinished handshakes must reach their timeout and close their sockets.
+            worker.reactor.block_on(worker.executor.run(async {
+                while !worker.executor.is_empty() {
+                    sleep(SENDING_INTERVAL).await;
+                }
+            }));
+        };
+        let thread = std::thread::Builder::new()
+            .name("mles".to_owned())
+            .spawn(run);
+        thread.map_err(|error| format!("cannot start a thread: {error}"))?;
+        let stop = started
+            .recv()
+            .map_err(|_| "the server's thread has panicked")??;
+        Ok(Self {
+            addresses,
+            fingerprint,
+            banner,
+            stop,
+            ended: ended.into(),
+        })
+    }
+
+    /// The addresses on which the server accepts TLS connections. With `--port 0`, they show the chosen port.
+    #[must_use]
+    pub fn addresses(&self) -> &[SocketAddr] {
+        &self.addresses
+    }
+
+    /// The fingerprint with which clients can trust the server, if its certificate is self-signed.
+    #[must_use]
+    pub fn fingerprint(&self) -> Option<&str> {
+        self.fingerprint.as_deref()
+    }
+
+    /// The lines that `mles` prints when it is ready, which tell people how to connect.
+    #[must_use]
+    pub fn banner(&self) -> &str {
+        &self.banner
+    }
+
+    /// Closes all sessions, completes the history file, and sends the notifications that wait. The call blocks until
+    /// that is done, and until running downloads have ended. Dropping the server does the same.
+    pub fn stop(self) {}
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.stop.begin();
+        let _ = lock(&self.ended).recv();
+    }
+}
+
+fn load(options: impl Iterator<Item = OsString>) -> Result<Config, String> {
+    let arguments = std::iter::once("mles".into()).chain(options);
+    let config = Config::load(arguments, &|_| None, &|_| Vec::new());
+    let mut config = config.map_err(|exit| (exit.stderr + &exit.stdout).trim_end().to_owned())?;
+    if config.threads.is_some_and(|threads| threads > 1) {
+        return Err(
+            "an embedded server has one thread for connections: leave out --threads".to_owned(),
+        );
+    }
+    config.threads = Some(1);
+    Ok(config)
+}

@@ -21,7 +21,6 @@ pub(super) struct SortedOutputs {
     decisions: Vec<Decision>,
     date_corrections: Vec<DateCorrection>,
     push_effects: Vec<Effect>,
-    push_outputs: Vec<push::Output>,
     published: Option<Result<Published, Rejection>>,
 }
 
@@ -51,7 +50,6 @@ impl SortedOutputs {
             self.date_corrections.push(correction);
         } else if let Output::Push(output) = other {
             self.push_effects.extend(output.effect());
-            self.push_outputs.push(output);
         } else if let Output::Published(result) = other {
             self.published = Some(result);
         }
@@ -77,7 +75,6 @@ impl Node {
         sorted.decisions.clear();
         sorted.date_corrections.clear();
         sorted.push_effects.clear();
-        sorted.push_outputs.clear();
         while let Some(output) = self.cx.out.queue.pop_front() {
             sorted.add(output);
         }
@@ -133,16 +130,6 @@ impl Node {
     pub fn forget_device(&mut self, now: Now, endpoint: &Name) -> Actions<'_> {
         let input = push::Input::Gone(endpoint.clone());
         self.step_and_sort(now, input.into()).actions()
-    }
-
-    #[doc(hidden)]
-    pub fn handle_push(&mut self, now: Now, input: push::Input) -> Actions<'_> {
-        self.step_and_sort(now, input.into()).actions()
-    }
-
-    #[doc(hidden)]
-    pub fn push_outputs(&self) -> &[push::Output] {
-        &self.sorted.push_outputs
     }
 
     /// Each [`Output::CorrectDates`] of the last call of these methods.

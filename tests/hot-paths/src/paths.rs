@@ -179,7 +179,9 @@ fn message(conn: ConnId) -> Event {
 }
 
 fn handle(node: &mut Node, event: Event, each: impl FnMut(Action)) {
-    node.handle(NOW, event).for_each(each);
+    // The servers convert outputs in the same way, for their sessions.
+    let actions = node.step(NOW, event).flat_map(Action::try_from);
+    actions.for_each(each);
 }
 
 /// Sockets that accept everything, and count the bytes.

@@ -2,7 +2,7 @@
 
 use mles_connection::connections::Command;
 use mles_sansio::publish::{Identity, Rejection};
-use mles_sansio::{Action, Event, Input, Instant, Notice, Now, Output};
+use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
 
 use crate::Node;
 use crate::accept::Arrival;
@@ -131,6 +131,12 @@ impl<'a> Driver<'a> {
                     execute(Command::Decision(decision));
                 }
                 Output::Close { conn, why } => {
+                    if let (CloseReason::Denied(_), Closing::Violation(violation)) =
+                        (why, why.closing())
+                    {
+                        // Programs that embed version 0.1 log refusals from this notice.
+                        run_side_effect(SideEffect::Notice(Notice::Violated { conn, violation }));
+                    }
                     let why = why.closing();
                     meter.count_close(why);
                     execute(Action::Close { conn, why }.into());

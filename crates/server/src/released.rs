@@ -153,14 +153,7 @@ pub trait Host: Send + Sync {
 impl Web {
     /// Answers requests for channels from now on.
     pub fn serve_channels(&self, config: &Config, host: Box<dyn Host>) {
-        let host: Arc<dyn Host> = host.into();
-        let callee = host.clone();
-        let inbox = forwarding(move |message| {
-            if let Message::Call(call) = message {
-                callee.call(call);
-            }
-        });
-        let mut channels = Channels::new(config, inbox, None);
+        let mut channels = Channels::new(config, Inbox::default(), None);
         channels.released_host = Some(host);
         self.channels.get_or_init(|| channels);
     }

@@ -263,6 +263,7 @@ impl Stop {
         listeners.iter().for_each(|close| close());
         startup::begin_shutdown(&self.admission, &self.meter);
         self.incoming.refuse_uploads();
+        drop(listeners); // Sending can block in a program that uses `released`.
         self.inbox.send(Event::Shutdown);
     }
 }

@@ -106,10 +106,11 @@ fn of_all(part: &str) -> String {
 }
 
 /// Crates of version 0.1, with the modules of this crate that contain their code.
-const FORMER_CRATES: [(&str, &str); 5] = [
+const FORMER_CRATES: [(&str, &str); 6] = [
     ("mles_acme", "acme"),
     ("mles_engine", "backbone"),
     ("mles_history", "history"),
+    ("mles_host", "run"),
     ("mles_push", "push"),
     ("mles_web", "web"),
 ];

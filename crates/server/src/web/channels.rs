@@ -4,7 +4,6 @@
 //! messages then becomes a session, and its thread ends.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, SystemTime};
 
@@ -59,8 +58,8 @@ pub type Receipt = (Published, Option<Receiver<()>>);
 /// Answers requests for channels.
 pub(crate) struct Channels {
     inbox: Inbox,
-    /// Opens the sessions in a program that uses the [interface of version 0.1](crate::released).
-    pub(crate) released_host: Option<Arc<dyn Host>>,
+    /// Replaces the inbox in a program that uses the [interface of version 0.1](crate::released).
+    pub(crate) released_host: Option<Box<dyn Host>>,
     uploads: Uploads,
     /// In bytes.
     max_message: usize,
@@ -242,7 +241,10 @@ impl Channels {
         call: impl FnOnce(SyncSender<Result<T, Rejection>>) -> Call,
     ) -> Result<T, Response> {
         let (reply, answer) = sync_channel(1);
-        self.inbox.send(Message::Call(call(reply)));
+        match &self.released_host {
+            None => _ = self.inbox.send(Message::Call(call(reply))),
+            Some(host) => host.call(call(reply)),
+        }
         match answer.recv() {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(Rejection::Denied(refusal))) => {

@@ -21,6 +21,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Your program does its own work here.
     signals.forever().next();
 
-    server.stop();
+    server.stop()?;
     Ok(())
 }

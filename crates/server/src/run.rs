@@ -133,6 +133,7 @@ impl Server {
             context,
         } = self;
         let AcceptContext { admission, web, .. } = context;
+        let closing = CloseOnDrop(inbox.clone());
         let history = Recorder::start(&mut ready, inbox)?;
         if let Some(web) = &web {
             web.start_channels(&ready.config, inbox, incoming.clone());
@@ -158,6 +159,7 @@ impl Server {
         let closers = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
         let stop = Arc::new(Stop {
             listeners: Mutex::new(closers.collect()),
+            is_embedded: signals.is_none(),
             admission: admission.clone(),
             meter: meter.clone(),
             incoming,
@@ -186,6 +188,7 @@ impl Server {
             web,
             stop,
             _watchers: watchers,
+            _closing: closing,
         };
         Ok((running, acceptors))
     }
@@ -202,6 +205,16 @@ pub struct Running {
     stop: Arc<Stop>,
     /// The threads that watch files end when this is dropped.
     _watchers: Watchers,
+    _closing: CloseOnDrop,
+}
+
+/// Releases the threads that wait for the node, even if the start fails or the main loop panics.
+struct CloseOnDrop(Inbox);
+
+impl Drop for CloseOnDrop {
+    fn drop(&mut self) {
+        self.0.close();
+    }
 }
 
 impl Running {
@@ -243,6 +256,7 @@ impl Running {
 pub struct Stop {
     /// Locked while the shutdown is announced.
     listeners: Mutex<Vec<Closer>>,
+    is_embedded: bool,
     admission: Arc<Admission>,
     meter: Arc<Meter>,
     incoming: IncomingBudget,
@@ -261,7 +275,10 @@ impl Stop {
         }
         // No socket is listening when the shutdown is logged.
         listeners.iter().for_each(|close| close());
-        startup::begin_shutdown(&self.admission, &self.meter);
+        match self.is_embedded {
+            true => startup::stop_admission(&self.admission, &self.meter),
+            false => startup::begin_shutdown(&self.admission, &self.meter),
+        }
         self.incoming.refuse_uploads();
         drop(listeners); // Sending can block in a program that uses `released`.
         self.inbox.send(Event::Shutdown);

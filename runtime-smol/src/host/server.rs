@@ -2,8 +2,9 @@
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use mles_server::Stop;
@@ -24,7 +25,7 @@ use crate::timers::sleep;
 /// let server = Server::start(["--port", "8077", "--history-file", "history.db"])?;
 /// println!("listening on {:?}", server.addresses());
 /// // Your program does its own work here.
-/// server.stop();
+/// server.stop()?;
 /// # Ok::<(), String>(())
 /// ```
 ///
@@ -32,8 +33,7 @@ use crate::timers::sleep;
 ///
 /// - One thread serves all connections.
 /// - The server raises the process's limit on open files if `--max-sessions` needs that.
-/// - The idle threads of push notifications, and the ports of `--metrics` and `--redirect`, stay until the process
-///   ends, even after [`stop`](Self::stop).
+/// - The ports of `--metrics` and `--redirect` stay open until the process ends, even after [`stop`](Self::stop).
 #[must_use = "dropping the server stops it"]
 #[non_exhaustive]
 pub struct Server {
@@ -41,8 +41,8 @@ pub struct Server {
     fingerprint: Option<String>,
     banner: String,
     stop: Arc<Stop>,
-    /// Disconnects when the shutdown is complete.
-    ended: Mutex<Receiver<()>>,
+    /// Gets a message when the shutdown is complete.
+    ended: Mutex<Option<Receiver<()>>>,
 }
 
 impl Server {
@@ -66,7 +66,7 @@ impl Server {
             };
             let _ = report_start.send(Ok(started.stop.clone()));
             let worker = started.run();
-            drop(report_end);
+            let _ = report_end.send(());
             // The process goes on, so unfinished handshakes must reach their timeout and close their sockets.
             worker.reactor.block_on(worker.executor.run(async {
                 while !worker.executor.is_empty() {
@@ -78,15 +78,13 @@ impl Server {
             .name("mles".to_owned())
             .spawn(run);
         thread.map_err(|error| format!("cannot start a thread: {error}"))?;
-        let stop = started
-            .recv()
-            .map_err(|_| "the server's thread has panicked")??;
+        let stop = started.recv().map_err(|_| PANICKED)??;
         Ok(Self {
             addresses,
             fingerprint,
             banner,
             stop,
-            ended: ended.into(),
+            ended: Mutex::new(Some(ended)),
         })
     }
 
@@ -109,16 +107,37 @@ impl Server {
     }
 
     /// Closes all sessions, completes the history file, and sends the notifications that wait. The call blocks until
-    /// that is done, and until running downloads have ended. Dropping the server does the same.
-    pub fn stop(self) {}
+    /// that is done and running downloads have ended, for at most 10 seconds. Dropping the server does the same.
+    ///
+    /// # Errors
+    /// The shutdown did not complete in time, or the server's thread has panicked. If the process exits now, the history
+    /// file may lack the latest messages.
+    pub fn stop(self) -> Result<(), String> {
+        self.stop_and_wait()
+    }
+
+    fn stop_and_wait(&self) -> Result<(), String> {
+        self.stop.begin();
+        let ended = lock(&self.ended).take();
+        let waited = ended.map_or(Ok(()), |ended| ended.recv_timeout(STOP_TIMEOUT));
+        waited.map_err(|error| match error {
+            RecvTimeoutError::Timeout => "the server did not stop within 10 seconds".to_owned(),
+            RecvTimeoutError::Disconnected => PANICKED.to_owned(),
+        })
+    }
 }
 
 impl Drop for Server {
     fn drop(&mut self) {
-        self.stop.begin();
-        let _ = lock(&self.ended).recv();
+        if let Err(error) = self.stop_and_wait() {
+            tracing::warn!("{error}");
+        }
     }
 }
+
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+const PANICKED: &str = "the server's thread has panicked";
 
 fn load(options: impl Iterator<Item = OsString>) -> Result<Config, String> {
     let arguments = std::iter::once("mles".into()).chain(options);

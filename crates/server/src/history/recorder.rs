@@ -30,6 +30,13 @@ pub(crate) struct WriterHandle {
     pub(crate) config: Config,
 }
 
+impl Drop for WriterHandle {
+    /// Ends the writer, which unlocks the file, even if the server fails to start.
+    fn drop(&mut self) {
+        self.queue.close();
+    }
+}
+
 impl Recorder {
     /// Restores the history from `--history-file`, and starts the thread that writes it. Call it before anybody can
     /// connect. The thread sends its messages to `inbox`.

@@ -254,8 +254,13 @@ pub fn announce_ready(announcement: &str) -> Result<(), String> {
 /// Stops the admission of sessions. Call it after the listeners are closed, before the node gets
 /// [`Event::Shutdown`](mles_sansio::Event::Shutdown).
 pub fn begin_shutdown(admission: &Admission, meter: &Meter) {
-    admission.stopping.store(true, Ordering::Relaxed);
     service_manager::stopping();
+    stop_admission(admission, meter);
+}
+
+/// The same without telling the service manager, which would end the whole process.
+pub(crate) fn stop_admission(admission: &Admission, meter: &Meter) {
+    admission.stopping.store(true, Ordering::Relaxed);
     refusals::log_remaining();
     let sessions = admission.sessions();
     let plural = if sessions == 1 { "" } else { "s" };

@@ -99,6 +99,7 @@ struct State {
     current: Option<Slot>,
     /// Whether the sender has taken a job and has not asked for the next one.
     is_sending: bool,
+    is_closed: bool,
 }
 
 impl Queue {
@@ -152,23 +153,30 @@ impl Queue {
         state.jobs.len() + usize::from(state.current.is_some())
     }
 
-    /// Waits until a job is due.
-    pub(crate) fn take(&self) -> Job {
+    /// Ends the sender.
+    pub(crate) fn close(&self) {
+        lock(&self.state).is_closed = true;
+        self.changed.notify_all();
+    }
+
+    /// Waits until a job is due. Returns `None` once the queue is closed.
+    pub(crate) fn take(&self) -> Option<Job> {
         let mut state = lock(&self.state);
         (state.current, state.is_sending) = (None, false);
         self.changed.notify_all();
-        loop {
+        while !state.is_closed {
             let next = state.jobs.keys().next();
             let wait = next.map_or(Duration::MAX, |(at, _)| *at - Instant::now());
             if wait.is_zero()
                 && let Some(job) = state.pop()
             {
                 (state.current, state.is_sending) = (Some(job.slot()), true);
-                return job;
+                return Some(job);
             }
             let woken = self.changed.wait_timeout(state, wait);
             state = woken.unwrap_or_else(PoisonError::into_inner).0;
         }
+        None
     }
 
     fn insert(&self, state: &mut State, job: Job, at: Instant) {

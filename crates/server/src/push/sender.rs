@@ -55,11 +55,10 @@ impl Sender {
         }
     }
 
-    /// Sends until the process ends. The node learns through `inbox` what the push services answer.
+    /// Sends until the queue is closed. The node learns through `inbox` what the push services answer.
     pub(crate) fn run(mut self, inbox: &Inbox, store: &Store) {
         let mut log = LogLimit::default();
-        loop {
-            let job = self.queue.take();
+        while let Some(job) = self.queue.take() {
             let origin = origin(&job.subscription.endpoint).to_owned();
             if self.services.len() >= SERVICES_MAX {
                 self.services.clear();

@@ -178,6 +178,14 @@ impl Push {
     }
 }
 
+impl Drop for Push {
+    /// The process may go on, and start another server that uses the same files.
+    fn drop(&mut self) {
+        self.queue.close();
+        self.store.close();
+    }
+}
+
 /// Locks the directory for this process.
 fn lock_directory(path: &Path) -> Result<File, String> {
     let shown = path.display();

@@ -38,6 +38,8 @@ struct State {
     is_urgent: bool,
     /// The number of subscriptions that are not dormant.
     active: u64,
+    /// Whether the file may now belong to another server.
+    is_closed: bool,
 }
 
 impl Store {
@@ -64,6 +66,7 @@ impl Store {
             subscriptions,
             is_dirty: false,
             is_urgent: false,
+            is_closed: false,
             active,
         };
         Ok(Self {
@@ -133,12 +136,15 @@ impl Store {
         self.changed.notify_one();
     }
 
-    /// Saves changes until the process ends, and calls `before_write` before each write.
+    /// Saves changes until the store is closed, and calls `before_write` before each write.
     pub(crate) fn run(&self, before_write: impl Fn()) {
         let mut rate = WriteRate(Instant::now());
         loop {
             let mut state = lock(&self.state);
             loop {
+                if state.is_closed {
+                    return;
+                }
                 let wait = match state.is_dirty {
                     true => rate.wait(state.is_urgent, Instant::now()),
                     false => Duration::MAX,
@@ -156,12 +162,19 @@ impl Store {
         }
     }
 
+    /// Ends the thread. Nothing is written afterwards.
+    pub(crate) fn close(&self) {
+        let _writing = lock(&self.writing);
+        lock(&self.state).is_closed = true;
+        self.changed.notify_one();
+    }
+
     /// Replaces the file if it is outdated, and returns the bytes that this took. After a failure it stays outdated.
     pub(crate) fn save(&self) -> usize {
         let _writing = lock(&self.writing);
         let mut state = lock(&self.state);
         state.is_urgent = false;
-        if !std::mem::take(&mut state.is_dirty) {
+        if state.is_closed || !std::mem::take(&mut state.is_dirty) {
             return 0;
         }
         drop(state);

@@ -116,7 +116,7 @@ fn the_queue_has_the_latest_job_of_each_subscription() {
         queue.add(job(device, count), now);
     }
     queue.cancel(&subscription("c", "garden"));
-    assert_eq!([(); 3].map(|()| count(&queue.take())), [2, 3, 5]);
+    assert_eq!([(); 3].map(|()| count(&queue.take().unwrap())), [2, 3, 5]);
 }
 
 #[test]
@@ -125,17 +125,17 @@ fn a_retry_is_neither_overtaken_nor_revived() {
     let later = now + 3600 * SECOND;
     // A newer job waits for the time of the retry, whether it comes during the attempt or after it.
     queue.add(job("a", 1), now);
-    let failed = queue.take();
+    let failed = queue.take().unwrap();
     queue.add(job("a", 2), now);
     queue.retry(failed, later);
     queue.add(job("a", 3), now);
     queue.add(job("b", 4), now);
-    let failed = queue.take();
+    let failed = queue.take().unwrap();
     assert_eq!(count(&failed), 4);
     queue.cancel(&failed.subscription);
     queue.retry(failed, now);
     queue.add(job("c", 5), now);
-    assert_eq!(count(&queue.take()), 5);
+    assert_eq!(count(&queue.take().unwrap()), 5);
 }
 
 /// N3.5
@@ -150,7 +150,7 @@ fn a_warning_does_not_replace_a_message() {
     queue.add(Job::new(&device, Content::Expiring), now);
     assert_eq!(queue.drain(now), 2);
     queue.cancel_warning(&device);
-    assert_eq!((queue.drain(now), count(&queue.take())), (1, 1));
+    assert_eq!((queue.drain(now), count(&queue.take().unwrap())), (1, 1));
 }
 
 #[test]

@@ -193,3 +193,15 @@ fn renewals_are_written_once_a_day() {
         assert_eq!(store.save() > 0, is_written, "{hour}");
     }
 }
+
+#[test]
+fn a_closed_store_ends_its_thread_and_writes_nothing() {
+    let dir = TestDir::new();
+    let path = dir.file("push.json", SAMPLE);
+    let store = Store::open(path.clone(), false, Arc::default()).unwrap();
+    store.remove(&store.subscriptions()[0].subscription);
+    store.close();
+    store.run(|| panic!("a write after the end"));
+    store.save();
+    assert_eq!(std::fs::read_to_string(path).unwrap(), SAMPLE);
+}

@@ -4,7 +4,7 @@
 //! configuration file, and reports all errors at once. It neither prints nor exits: an [`Exit`] contains what to print.
 //! Files that settings name are read later, and for `--check-config`.
 //!
-//! Each feature parses its own settings, in the `config.rs` of its folder. A layer imports only from the layers to its
+//! A feature with settings of its own parses them in the `config.rs` of its folder. A layer imports only from the layers to its
 //! right:
 //!
 //! ```text

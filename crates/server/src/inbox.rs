@@ -1,4 +1,4 @@
-//! The one queue from all other threads to the node's thread.
+//! The one queue from the threads of all features to the node's thread.
 
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};

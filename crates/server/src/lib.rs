@@ -11,7 +11,7 @@
 //! threads of the features ─► Inbox ─► Driver ─► Node::step ─► Driver ─► sessions, history, push, dialing
 //! ```
 //!
-//! Each feature has a folder with its settings, counters, threads and routes:
+//! Each feature has a folder with its own settings, counters and threads. `web/routes.rs` has the routing table.
 //!
 //! | folder | feature |
 //! |---|---|

@@ -20,7 +20,8 @@ use crate::tls;
 pub struct Peering {
     /// The database that servers share their channels through (G2).
     pub backbone: Option<EngineAddress>,
-    /// Servers to connect to, in order of preference, without repeats: at most [`PEERS_MAX`].
+    /// Servers to connect to, in order of preference, without repeats: at most
+    /// [`PEERS_MAX`](crate::config::PEERS_MAX).
     pub peers: Vec<Address>,
     /// A file with more of them, see [`crate::peers::list`].
     pub file: Option<NamedFile>,
@@ -37,7 +38,8 @@ pub struct Peering {
     pub ca: Option<NamedFile>,
     /// SHA-256 fingerprints of certificates of peers, which are valid for any name.
     pub fingerprints: Vec<[u8; 32]>,
-    /// Servers without peering that this one is bridged to (B1.1), without repeats: at most [`BRIDGES_MAX`].
+    /// Servers without peering that this one is bridged to (B1.1), without repeats: at most
+    /// [`BRIDGES_MAX`](crate::config::BRIDGES_MAX).
     pub bridges: Vec<Address>,
 }
 

@@ -4,7 +4,7 @@
 //! node, its actions back, and delivers:
 //!
 //! ```text
-//! run … ─► take ─► Node::handle ─► execute … ─► finish_batch ─► deliver
+//! run … ─► take ─► Node::step ─► execute … ─► finish_batch ─► deliver
 //! ```
 //!
 //! [`deliver`](Connections::deliver) asks `Outbound` which sessions have something to send. `Session::write` moves it from

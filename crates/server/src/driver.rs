@@ -104,7 +104,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one.
+    /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one. `execute` leads to
+    /// [`Connections::execute`](mles_connection::connections::Connections::execute) on the thread of each session.
     fn step(
         &mut self,
         now: Now,

@@ -13,6 +13,7 @@ pub(crate) struct Sink {
 }
 
 impl Sink {
+    /// Queues an output, which [`Node::step`](crate::Node::step) returns to the runtime.
     pub(crate) fn emit(&mut self, output: Output) {
         self.queue.push_back(output);
     }

@@ -177,7 +177,8 @@ impl Subscribers {
         }
     }
 
-    /// The node has accepted an entry. `is_remote`: it came over a link.
+    /// The node has accepted an entry. `is_remote`: it came over a link. The devices become due, and
+    /// [`run`](Self::run) notifies them at the end of a step.
     pub(crate) fn accept(
         &mut self,
         cx: &mut Context,

@@ -49,7 +49,8 @@ pub(crate) struct Waiting {
 }
 
 impl Queue {
-    /// Queues new entries if there is room for all of them. Returns since when the oldest waits.
+    /// Queues new entries for [`Writer::run`](super::writer::Writer::run), if there is room for all of them. Returns since
+    /// when the oldest waits.
     pub(crate) fn put(&self, entries: &mut Vec<Stored>) -> Option<Instant> {
         let cost: u64 = entries.iter().map(|(_, entry)| entry.cost()).sum();
         let mut waiting = lock(&self.waiting);
@@ -68,7 +69,7 @@ impl Queue {
         waiting.oldest
     }
 
-    /// Makes the writer commit at once, and signal that.
+    /// Makes [`Writer::run`](super::writer::Writer::run) commit at once, and signal that.
     pub(crate) fn commit(&self, waiter: SyncSender<()>) {
         let mut waiting = lock(&self.waiting);
         // A writer that hangs takes none. Those that are dropped learn it at once.

@@ -103,7 +103,8 @@ struct State {
 }
 
 impl Queue {
-    /// Adds a job. It takes the turn of one that waits for the same subscription, which may be a retry.
+    /// Adds a job for [`Sender::run`](super::sender::Sender::run). It takes the turn of one that waits for the same
+    /// subscription, which may be a retry.
     pub(crate) fn add(&self, job: Job, now: Instant) {
         let mut state = lock(&self.state);
         // Subscriptions that have ended do not bound the number of their jobs.

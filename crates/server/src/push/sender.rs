@@ -55,7 +55,8 @@ impl Sender {
         }
     }
 
-    /// Sends until the queue is closed. The node learns through `inbox` what the push services answer.
+    /// Sends until the queue is closed. The answers of push services reach the node through `inbox`, as
+    /// [`Input::Push`](mles_sansio::Input::Push).
     pub(crate) fn run(mut self, inbox: &Inbox, store: &Store) {
         let mut log = LogLimit::default();
         while let Some(job) = self.queue.take() {

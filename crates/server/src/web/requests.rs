@@ -23,6 +23,7 @@ pub(crate) struct Service<'a> {
     pub(crate) admission: &'a Admission,
     /// The address of the client.
     pub(crate) client: IpAddr,
+    /// Calls [`routes::respond`](super::routes::respond), except on port 80.
     pub(crate) respond: &'a dyn Fn(&mut Request<'_, '_>) -> Reply,
     /// Called when the activity may have changed.
     pub(crate) report: &'a dyn Fn(Activity),

@@ -9,6 +9,7 @@ import { parts, t } from './strings.js';
 import { dayOf, isProgram } from './text.js';
 
 const ENTRIES_MAX = 2000;
+const ENTRIES_SLACK = 100; // entries above the limit that are removed together, where each removal forces a layout
 const BYTES_MAX = 64 * 1024 * 1024; // of messages shown
 const READ_MAX = 500; // messages remembered as read
 const NAMES_MAX = 20; // in one line about who joined
@@ -374,9 +375,9 @@ export class Log {
 
   /** Removes the oldest entries beyond what is kept. */
   #trim() {
-    const isFull = () => this.root.childElementCount > ENTRIES_MAX || this.#bytes > BYTES_MAX;
-    if (!isFull()) return;
+    const isFull = (slack = 0) => this.root.childElementCount > ENTRIES_MAX + slack || this.#bytes > BYTES_MAX;
     const keepsPlace = this.following || ANCHORS;
+    if (!isFull(keepsPlace ? 0 : ENTRIES_SLACK)) return;
     const height = keepsPlace ? 0 : this.root.scrollHeight;
     while (isFull()) {
       const { firstElementChild: first } = this.root;

@@ -213,8 +213,13 @@ pub(super) fn reading_in_the_middle(binary: &Binary) {
         return [first.querySelector('.text').textContent, Math.round(first.getBoundingClientRect().top - top)];
       })()";
     let seen = tab.value(top);
-    bob.send_all((0..50).map(|number| format!("bob: new {number}")));
-    tab.wait_for(&last("new 49"));
+    // Without scroll anchoring, the page removes old messages a hundred at a time.
+    bob.send_all((0..110).map(|number| format!("bob: new {number}")));
+    tab.wait_for(&last("new 109"));
+    tab.expect(
+        "document.querySelector('.message .text').textContent >= 'old 200'",
+        true,
+    );
     tab.expect(top, seen);
     assert_clean(&tab, &[]);
 }

@@ -49,7 +49,7 @@ pub(crate) struct Waiting {
 }
 
 impl Queue {
-    /// Queues new entries for [`Writer::run`](super::writer::Writer::run), if there is room for all of them. Returns since
+    /// Queues new entries for `run` in [`writer`](super::writer), if there is room for all of them. Returns since
     /// when the oldest waits.
     pub(crate) fn put(&self, entries: &mut Vec<Stored>) -> Option<Instant> {
         let cost: u64 = entries.iter().map(|(_, entry)| entry.cost()).sum();
@@ -69,7 +69,7 @@ impl Queue {
         waiting.oldest
     }
 
-    /// Makes [`Writer::run`](super::writer::Writer::run) commit at once, and signal that.
+    /// Makes `run` in [`writer`](super::writer) commit at once, and signal that.
     pub(crate) fn commit(&self, waiter: SyncSender<()>) {
         let mut waiting = lock(&self.waiting);
         // A writer that hangs takes none. Those that are dropped learn it at once.

@@ -167,6 +167,11 @@ impl<'a> Life<'a> {
         ConnId(self.opened)
     }
 
+    fn forget(&mut self, conn: ConnId) {
+        self.open.remove(&conn.0);
+        self.groups.remove(&conn.0);
+    }
+
     fn restart(&mut self) {
         let has_push = self.byte() % 8 < 7;
         self.open.clear();
@@ -220,11 +225,15 @@ impl<'a> Life<'a> {
             16 => {
                 let conn = self.conn();
                 let how = [Ending::CloseFrame(1000), Ending::Lost][usize::from(self.byte() % 2)];
-                if how == Ending::Lost {
-                    self.open.remove(&conn.0);
-                    self.groups.remove(&conn.0);
+                // A step first closes the sessions whose keys have expired (A6.1). Until then, the
+                // node does not know about the loss.
+                if how == Ending::Lost && !self.node.has_rules() {
+                    self.forget(conn);
                 }
                 self.handle(Event::Closed { conn, how });
+                if how == Ending::Lost {
+                    self.forget(conn);
+                }
             }
             17 => {
                 let conn = self.conn();

@@ -152,6 +152,10 @@ pub(crate) fn a_replay_that_nobody_takes(binary: &Binary) {
     let mut stalled = Client::open(server.narrow_tls());
     stalled.send(header("stalled", "replay"));
     server.log().wait_for(" lags: ");
+    // A slow machine may still be filling the socket, and would write the whole replay if the client began to read now.
+    // The server reads this message only after the socket is full.
+    stalled.send("still here");
+    alice.expect([header("stalled", "replay"), "still here".into()]);
     stalled.expect([header("alice", "replay")]);
     assert!(read(&mut stalled, 1, COUNT).1, "4008");
 }

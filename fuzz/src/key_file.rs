@@ -1,6 +1,6 @@
 //! The key file of `--keys`.
 
-use mles_common::io::text::decode;
+use mles_common::io::text::{decode, lossy};
 use mles_server::keys::{KeyList, Line};
 
 /// A file is rejected with printable errors that reveal no key, or each of its rules survives being written and read again.
@@ -23,7 +23,9 @@ fn check_rules(text: &[u8], list: &KeyList) {
         assert!(!written.contains('\n'), "a rule is one line: {written:?}");
         assert_eq!(Line::parse(&written), Ok(Some(line.clone())), "{written:?}");
     }
-    let commented = KeyList::parse(&[b"# A comment\n", text].concat(), None);
+    // A carriage return ends a line only in a file without line feeds, so convert the line ends first.
+    let commented = format!("# A comment\n{}", lossy(text));
+    let commented = KeyList::parse(commented.as_bytes(), None);
     let moved = list
         .lines
         .iter()

@@ -44,6 +44,10 @@ pub struct Rule {
     pub name: Option<Name>,
     /// Whether many people share the key, so that `who` is not the name of a sender (Q2.3).
     pub is_shared: bool,
+    /// Whether it may delete the messages of others. It is ignored without a key (V3.2).
+    pub may_moderate: bool,
+    /// Older messages are hidden from it, in microseconds since 1970 (V4.5).
+    pub from: Option<u64>,
 }
 
 impl Rule {
@@ -58,6 +62,8 @@ impl Rule {
             end: None,
             name: None,
             is_shared: false,
+            may_moderate: false,
+            from: None,
         }
     }
 
@@ -136,6 +142,10 @@ pub struct Grant {
     pub rights: Rights,
     /// The earliest end among them.
     pub end: Option<u64>,
+    /// Whether one of them may delete the messages of others.
+    pub may_moderate: bool,
+    /// The earliest [`from`](Rule::from) among those that may read; 0 if nothing is hidden (V4.5).
+    pub from: u64,
 }
 
 /// Why no rule applies (A4.4).

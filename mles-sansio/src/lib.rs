@@ -247,6 +247,7 @@ mod channel;
 pub mod clauses {}
 pub mod client;
 mod context;
+pub mod history;
 mod node;
 pub mod peering;
 pub mod publish;

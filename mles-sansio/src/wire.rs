@@ -3,6 +3,7 @@
 pub mod auth;
 pub mod envelope;
 pub mod header;
+pub mod history_frame;
 pub(crate) mod json;
 pub mod link_frame;
 pub(crate) mod push;

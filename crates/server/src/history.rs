@@ -17,6 +17,7 @@
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
 
 pub(crate) mod counters;
+pub(crate) mod erase;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")

@@ -113,13 +113,21 @@ impl Rules {
 
         let mut applying = current.clone().filter(|rule| allows_uid(rule));
         if let Some(first) = applying.next() {
-            let (who, rights, end) = (first.who.clone(), first.rights, first.end);
+            let all = || [first].into_iter().chain(applying.clone());
+            let reading = || all().filter(|rule| rule.rights.may_read());
+            let grant = Grant {
+                who: first.who.clone(),
+                rights: first.rights,
+                end: first.end,
+                may_moderate: reading().any(|rule| rule.may_moderate && rule.key.is_some()),
+                from: reading().map(|rule| rule.from).min().flatten().unwrap_or(0),
+            };
             let add = |grant: Grant, rule: &Rule| Grant {
                 rights: grant.rights.plus(rule.rights), // A4.2
                 end: grant.end.into_iter().chain(rule.end).min(),
                 ..grant
             };
-            return Ok(applying.fold(Grant { who, rights, end }, add));
+            return Ok(applying.fold(grant, add));
         }
 
         // A4.4

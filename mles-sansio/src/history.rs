@@ -1,0 +1,164 @@
+//! Deletion, reports of lost messages, and the archive (`spec/history.md`).
+//!
+//! The *window* is the history in a node's memory. The *archive* belongs to the runtime, and contains
+//! the older messages of *kept* channels. A runtime turns all of this on with [`Input::Enable`], even
+//! if it has no archive. Until then, the node emits no [`Output`] of this module, and exchanges no
+//! deletions with its peers.
+//!
+//! ```
+//! use std::sync::Arc;
+//!
+//! use mles_sansio::history::{self, Deletion};
+//! use mles_sansio::publish::Caller;
+//! use mles_sansio::{Config, Frame, Input, Instant, Node, Now, Output, Seed};
+//!
+//! let mut node = Node::new(Config::default(), &Seed([7; 32]));
+//! let now = Now { mono: Instant::default(), unix: 1_766_556_000_000_000 };
+//! node.step(now, history::Input::Enable(Arc::default())).for_each(drop);
+//! let (caller, frame) = (Caller::new("family".into()), Frame::text("my PIN is 1234"));
+//! node.step(now, Input::Publish { caller, frame }).for_each(drop);
+//!
+//! let entry = node.history("family").next().unwrap();
+//! let deletion = Deletion::new("family".into(), entry.id().into(), entry.ts);
+//! let mut outputs = node.step(now, history::Input::Erase(deletion));
+//! assert!(matches!(outputs.next(), Some(Output::History(history::Output::Deleted(_)))));
+//! assert_eq!(node.history("family").count(), 0);
+//! ```
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use crate::api::{ConnId, Name, NodeId, Record};
+use crate::publish::{Caller, Rejection};
+
+mod deletion;
+mod fetch;
+pub(crate) mod log;
+mod retention;
+
+pub use crate::wire::history_frame as wire;
+pub use deletion::{Deletion, IdRange};
+pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub};
+pub use retention::{Retention, Retentions};
+
+/// What the runtime tells the node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Input {
+    /// Turns the features of this module on. Pass it before any other input. The runtime has to
+    /// archive the messages of the channels that these rules keep.
+    Enable(Arc<Retentions>),
+    /// A deletion that an earlier run has emitted. Restore deletions before messages.
+    RestoreDeletion(Deletion),
+    /// A loss that an earlier run has reported with [`Node::losses`](crate::Node::losses), or a
+    /// message that the runtime did not store. Restore losses after messages.
+    RestoreLoss(Loss),
+    /// Deletes a message if the caller may do so (V3.2). The answer is [`Output::Answer`].
+    Delete {
+        /// The client.
+        caller: Caller,
+        /// The message, from the window or the archive. The node ignores its payload.
+        message: Box<Record>,
+        /// The token of the session that has sent the message.
+        token: Option<String>,
+    },
+    /// Deletes messages for the operator. The range must contain only numbers that this server has
+    /// seen.
+    Erase(Deletion),
+    /// The answer to [`Output::Fetch`].
+    Fetched(Box<Fetched>),
+    /// The amount of data that waits for the archive has changed.
+    Backlog(Backlog),
+}
+
+/// What the node asks of the runtime.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Output {
+    /// Remove these messages from the store and the archive, and store the deletion itself.
+    Deleted(Box<Deletion>),
+    /// Messages of another server will never arrive. Store that, and log it (V5.3).
+    Hole(Box<Loss>),
+    /// Read from the archive, and answer once with [`Input::Fetched`].
+    Fetch(Box<Fetch>),
+    /// The answer to [`Input::Delete`]. It comes in the same step, after [`Deleted`](Self::Deleted).
+    Answer(Result<(), DeleteRefusal>),
+    /// The limit on all histories has evicted a message of this channel (M3.7). The node reports
+    /// this at most once an hour.
+    Evicted(Name),
+    /// Stop reading from a session, because the archive is too slow (V4.7). Messages that were read
+    /// already are still accepted.
+    Pause(ConnId),
+    /// Continue to read from a paused session.
+    Unpause(ConnId),
+}
+
+/// Why a caller may not delete a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum DeleteRefusal {
+    /// The caller may not read the channel.
+    Rejected(Rejection),
+    /// The message is older than the caller may read.
+    Hidden,
+    /// The caller is neither a moderator, nor the author with permission to write.
+    NotAuthor,
+    /// The caller has deleted too many messages in the last minute.
+    TooMany,
+}
+
+/// The newest message of one origin that a channel has lost. Earlier ones may be missing too (V2.1).
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Loss {
+    /// The message's channel.
+    pub channel: Name,
+    /// The node that accepted the message.
+    pub origin: NodeId,
+    /// The message's sequence number.
+    pub seq: u64,
+    /// The message's time, in microseconds since 1970.
+    pub ts: u64,
+}
+
+impl Loss {
+    /// The loss of the message with this number and time.
+    #[must_use]
+    pub fn new(channel: Name, origin: NodeId, seq: u64, ts: u64) -> Self {
+        Self {
+            channel,
+            origin,
+            seq,
+            ts,
+        }
+    }
+}
+
+/// How much waits for the archive (V4.7).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Backlog {
+    /// Nobody is paused.
+    #[default]
+    Low,
+    /// A session is paused when it has sent another 64 KiB to a kept channel.
+    High,
+    /// A session is paused when it sends anything to a kept channel.
+    Full,
+}
+
+/// What a caller may see of a channel's window. See [`Node::window`](crate::Node::window).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Window {
+    /// The messages, oldest first, without announcements and without hidden or expired messages.
+    pub messages: Vec<Record>,
+    /// What the window has lost, without hidden messages.
+    pub losses: Vec<Loss>,
+    /// Messages before this time are hidden from the caller (V4.5).
+    pub from: u64,
+    /// Messages before this time have expired (V4.2).
+    pub expired_before: u64,
+}

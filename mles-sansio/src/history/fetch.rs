@@ -1,0 +1,134 @@
+//! Reading from the runtime's archive (spec: V4.3, V4.4).
+
+use alloc::vec::Vec;
+
+use crate::api::{ConnId, EntryId, GroupId, Name, Record};
+
+/// Limit on the cost of the messages in one answer, in bytes. A single message may exceed it.
+pub const FETCH_BYTES: u64 = 256 << 10;
+
+/// Identifies a [`Fetch`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct FetchId(pub(crate) Purpose);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Purpose {
+    CatchUp(ConnId),
+    Refill(GroupId),
+}
+
+/// A request for the next messages that a client lacks, or for the messages of an evicted window.
+///
+/// The answer has the oldest messages that are not older than `start` and that `since` does not
+/// cover. They are in history order, except that the numbers of each server must rise.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fetch {
+    /// For the answer.
+    pub id: FetchId,
+    /// The channel to read.
+    pub channel: Name,
+    /// The time of the oldest message to return, in microseconds since 1970.
+    pub start: u64,
+    /// Messages before this time have expired. They count as missing, even if the archive has them.
+    pub expired_before: u64,
+    /// The highest id that the client has of each server.
+    pub since: Vec<EntryId>,
+    /// Raises `start` to the time of this newest message. It is at least 1.
+    pub last: Option<u64>,
+    /// Larger payloads are replaced by a [`Stub`].
+    pub stubs: Option<u64>,
+}
+
+impl Fetch {
+    /// Whether the request is for an evicted window. The answer must then contain the *newest*
+    /// messages that fit, at most `last`, oldest first. The newest one is never replaced by a stub.
+    #[must_use]
+    pub fn is_refill(&self) -> bool {
+        matches!(self.id.0, Purpose::Refill(_))
+    }
+}
+
+/// The answer to a [`Fetch`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fetched {
+    /// That of the request.
+    pub id: FetchId,
+    /// The request's `start`, after `last` has raised it.
+    pub start: u64,
+    /// Up to [`FETCH_BYTES`], or one message.
+    pub messages: Vec<Archived>,
+    /// Whether the archive lacks messages that the request asks for, in this answer or a later one.
+    pub has_hole: bool,
+    /// Whether more messages follow.
+    pub progress: Progress,
+}
+
+impl Fetched {
+    /// An answer without messages.
+    #[must_use]
+    pub fn new(fetch: &Fetch, progress: Progress) -> Self {
+        Self {
+            id: fetch.id,
+            start: fetch.start,
+            messages: Vec::new(),
+            has_hole: false,
+            progress,
+        }
+    }
+}
+
+/// What follows the messages of an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Progress {
+    /// More archived messages.
+    More,
+    /// Nothing. The archive had stored all that the node emitted before the request.
+    End,
+    /// Nothing yet, but messages are still waiting for the archive.
+    Behind,
+    /// Nothing that the archive can read or store now.
+    Failed,
+}
+
+/// A message from the archive.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Archived {
+    /// The message. With a stub, its payload is empty.
+    pub record: Record,
+    /// Present if the payload is left out.
+    pub stub: Option<Stub>,
+    /// Whether messages may be missing before this one.
+    pub follows_hole: bool,
+}
+
+impl From<Record> for Archived {
+    fn from(record: Record) -> Self {
+        Self {
+            record,
+            stub: None,
+            follows_hole: false,
+        }
+    }
+}
+
+/// Describes a payload that is left out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Stub {
+    /// The payload's length in bytes.
+    pub size: u64,
+    /// Whether the archive no longer has the payload.
+    pub is_expired: bool,
+}
+
+impl Stub {
+    /// The stub for a payload of this length.
+    #[must_use]
+    pub fn new(size: u64, is_expired: bool) -> Self {
+        Self { size, is_expired }
+    }
+}

@@ -11,6 +11,7 @@ use std::task::Waker;
 use mles_common::io::thread::lock;
 use mles_connection::batch::{EVENT_COST, READ_BUDGET};
 use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
 use mles_sansio::{Action, Event};
 
 /// The queues between two threads. `A` is a new connection.
@@ -30,7 +31,7 @@ struct Shared<A> {
 
 /// Input of the thread.
 pub(crate) struct ThreadInput<A> {
-    pub(crate) actions: Vec<Command>,
+    pub(crate) actions: Vec<Instruction>,
     /// The last batch of events is handled, and all its actions are queued.
     pub(crate) batch_handled: bool,
     /// New connections.
@@ -108,7 +109,7 @@ impl<A> Handover<A> {
     }
 
     /// Queues actions. `batch_handled` completes the thread's batch of events.
-    pub(crate) fn put_actions(&self, actions: &mut Vec<Command>, batch_handled: bool) {
+    pub(crate) fn put_actions(&self, actions: &mut Vec<Instruction>, batch_handled: bool) {
         if actions.is_empty() && !batch_handled {
             return;
         }
@@ -146,8 +147,10 @@ impl<A> Handover<A> {
 }
 
 /// The cost of an action in bytes. Replays are references to the history.
-fn cost(command: &Command) -> usize {
-    let Command::Action(Action::Send { frames, .. } | Action::Broadcast { frames, .. }) = command
+fn cost(instruction: &Instruction) -> usize {
+    let Instruction::Command(Command::Action(
+        Action::Send { frames, .. } | Action::Broadcast { frames, .. },
+    )) = instruction
     else {
         return EVENT_COST;
     };
@@ -184,7 +187,7 @@ mod tests {
         }
     }
 
-    fn broadcast(length: usize) -> Vec<Command> {
+    fn broadcast(length: usize) -> Vec<Instruction> {
         vec![
             Action::Broadcast {
                 group: GroupId(1),

@@ -11,6 +11,7 @@ use mles_common::io::clock::Clock;
 use mles_connection::batch::Batch;
 use mles_connection::connections::Command;
 use mles_connection::groups::thread;
+use mles_connection::instruction::Instruction;
 use mles_sansio::Event;
 use mles_server::{Arrival, Driver, Inbox};
 
@@ -105,7 +106,7 @@ struct Threads<'a, S, A> {
     handovers: &'a [Arc<Handover<A>>],
     routes: Routes,
     /// For each other thread: its actions of this iteration, and whether a batch of its events was handled.
-    out: Vec<(Vec<Command>, bool)>,
+    out: Vec<(Vec<Instruction>, bool)>,
 }
 
 impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
@@ -133,20 +134,22 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
         true
     }
 
-    /// Executes a command, or queues it for the thread that has its sessions.
-    fn execute(&mut self, command: Command) {
-        // Borrowed for each command: a side effect may report an event.
-        let own = |command| self.io.connections().execute(command);
+    /// Executes an instruction, or queues it for the thread that has its sessions.
+    fn execute(&mut self, instruction: impl Into<Instruction>) {
+        let instruction = instruction.into();
+        // Borrowed for each instruction: a side effect may report an event.
+        let own = |instruction: Instruction| self.io.connections().apply(instruction);
         if self.handovers.is_empty() {
-            return own(command);
+            return own(instruction);
         }
-        let mut to = |thread, command| match thread {
-            0 => own(command),
-            _ => self.out[thread - 1].0.push(command),
+        let mut to = |thread, instruction| match thread {
+            0 => own(instruction),
+            _ => self.out[thread - 1].0.push(instruction),
         };
-        match command {
-            Command::Action(action) => self.routes.send(action, |thread, it| to(thread, it.into())),
-            Command::Decision(ref decision) => to(thread(decision.conn), command),
+        if let Some(conn) = instruction.session() {
+            to(thread(conn), instruction);
+        } else if let Instruction::Command(Command::Action(action)) = instruction {
+            self.routes.send(action, |thread, it| to(thread, it.into()));
         }
     }
 
@@ -179,7 +182,7 @@ pub(crate) async fn run_io_thread<S: TaskSocket, A>(
             let mut any = !input.actions.is_empty() || batch_handled;
             let mut own = io.connections();
             for action in input.actions.drain(..) {
-                own.execute(action);
+                own.apply(action);
             }
             if batch_handled {
                 own.finish_batch(&mut batch);

@@ -63,7 +63,7 @@ impl MainLoop {
             let begin = clock.now();
             self.inbox.take(&mut messages);
             for message in messages.drain(..) {
-                let execute = |command| self.connections.execute(command);
+                let execute = |instruction| self.connections.apply(instruction);
                 if let Some(arrival) = driver.receive(begin, message, execute) {
                     self.open(*arrival);
                 }
@@ -75,7 +75,7 @@ impl MainLoop {
 
             self.connections.take(&mut batch);
             let now = clock.now();
-            let mut execute = |action| self.connections.execute(action);
+            let mut execute = |instruction| self.connections.apply(instruction);
             for event in batch.events.drain(..) {
                 driver.handle(now, event, &mut execute);
             }

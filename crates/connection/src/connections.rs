@@ -4,7 +4,7 @@
 //! node, its actions back, and delivers:
 //!
 //! ```text
-//! run … ─► take ─► Node::step ─► execute … ─► finish_batch ─► deliver
+//! run … ─► take ─► Node::step ─► apply … ─► finish_batch ─► deliver
 //! ```
 //!
 //! [`deliver`](Connections::deliver) asks `Outbound` which sessions have something to send. `Session::write` moves it from
@@ -23,6 +23,7 @@ use crate::batch::{Batch, EVENT_COST, READ_BUDGET};
 use crate::groups::{conn_id, slot};
 use crate::inbound::{Inbound, Phase};
 use crate::incoming::{IncomingBudget, Reservation};
+use crate::instruction::Instruction;
 use crate::outbound::{FollowUp, Outbound, SessionLimits, Step};
 use crate::reader::Reader;
 use crate::session::Session;
@@ -231,6 +232,15 @@ impl<S: Socket> Connections<S> {
         }
         for (conn, payload) in batch.pings.drain(..) {
             self.outbound.pong(conn, payload);
+        }
+    }
+
+    /// Executes an instruction. It has no effect on a session that no longer exists.
+    pub fn apply(&mut self, instruction: impl Into<Instruction>) {
+        match instruction.into() {
+            Instruction::Command(command) => self.execute(command),
+            Instruction::Pause(conn) => self.change(conn, |inbound| inbound.set_throttled(true)),
+            Instruction::Unpause(conn) => self.change(conn, |inbound| inbound.set_throttled(false)),
         }
     }
 

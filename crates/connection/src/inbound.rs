@@ -23,6 +23,8 @@ pub struct Inbound {
     discard_budget: usize,
     /// The client sends no frames. Reading only notices the end of the connection.
     pub(crate) is_ignored: bool,
+    /// The node has paused the session to slow its client down (V4.7). This is independent of the phase.
+    is_throttled: bool,
 }
 
 /// What a session reads.
@@ -72,6 +74,7 @@ impl Inbound {
             has_trailing_bytes: false,
             discard_budget: DISCARD_MAX,
             is_ignored: false,
+            is_throttled: false,
         }
     }
 
@@ -83,6 +86,7 @@ impl Inbound {
     /// Bytes of plaintext to read now, at most `most`.
     pub fn room(&self, most: usize) -> usize {
         let room = match self.phase {
+            _ if self.is_throttled() => 0,
             Phase::First | Phase::Open if self.finished => 0, // The node will close the session.
             Phase::First => HEADER_BUFFER_MAX.saturating_sub(self.reader.buffered()),
             Phase::Waiting => HEADER_BUFFER_MAX.saturating_sub(self.rest.len()),
@@ -98,7 +102,7 @@ impl Inbound {
     /// Continues with bytes received before a pause. Returns whether there were any.
     pub fn read_rest(&mut self, seen: &mut ReadSummary, report: impl FnMut(Event)) -> bool {
         let reads = matches!(self.phase, Phase::First | Phase::Open | Phase::Closing);
-        if !reads || self.rest.is_empty() {
+        if !reads || self.rest.is_empty() || self.is_throttled() {
             return false;
         }
         let mut rest = std::mem::take(&mut self.rest);
@@ -201,6 +205,16 @@ impl Inbound {
             self.phase = Phase::Waiting;
         }
         was_paused
+    }
+
+    /// Stops or continues reading (V4.7). Returns whether this is a change.
+    pub(crate) fn set_throttled(&mut self, is_throttled: bool) -> bool {
+        std::mem::replace(&mut self.is_throttled, is_throttled) != is_throttled
+    }
+
+    /// Whether input has to stay in the socket. A closing session always reads, to find the close frame.
+    pub(crate) fn is_throttled(&self) -> bool {
+        self.is_throttled && self.phase != Phase::Closing
     }
 
     /// The node closes the session. Its incomplete message is freed. Returns whether this is new.

@@ -7,7 +7,7 @@
 //! | [`tls`] | TLS over any socket |
 //! | [`http`] | requests and responses before the WebSocket |
 //! | [`pending`], [`upgrade`] | a connection before its session: TLS and HTTP |
-//! | [`connections`] | the sessions of a thread |
+//! | [`connections`], [`instruction`] | the sessions of a thread, and what the node tells them |
 //! | [`transport`] | TLS and masking over a socket that does not block |
 //! | [`socket`] | such a socket, on mio |
 //! | [`inbound`] | turns received bytes into events for the node |
@@ -25,6 +25,7 @@ pub mod groups;
 pub mod http;
 pub mod inbound;
 pub mod incoming;
+pub mod instruction;
 pub mod json;
 pub mod outbound;
 pub mod pending;

@@ -89,6 +89,9 @@ impl<S: Socket> Session<S> {
                 continue;
             }
             if room == 0 {
+                // No read will report the error of a throttled session.
+                outcome.is_lost =
+                    self.inbound.is_throttled() && self.transport.socket().has_failed();
                 break;
             }
             let count = events.len() - before;

@@ -33,6 +33,8 @@ pub struct Readiness {
     is_writable: Cell<bool>,
     /// The other end has closed its side, or the connection is broken: a read never blocks again.
     has_ended: Cell<bool>,
+    /// The connection is broken.
+    has_failed: Cell<bool>,
     /// Wakes the task of the connection, if it has one.
     waker: RefCell<Waker>,
 }
@@ -50,6 +52,7 @@ impl Readiness {
             is_readable: Cell::new(true),
             is_writable: Cell::new(true),
             has_ended: Cell::new(false),
+            has_failed: Cell::new(false),
             waker: RefCell::new(Waker::noop().clone()),
         }))
     }
@@ -77,6 +80,8 @@ impl Readiness {
     pub fn notify(&self, event: &Event) {
         let has_ended = event.is_read_closed() || event.is_error();
         self.has_ended.set(self.has_ended.get() || has_ended);
+        self.has_failed
+            .set(self.has_failed.get() || event.is_error());
         if event.is_readable() || has_ended {
             self.is_readable.set(true);
         }
@@ -138,6 +143,10 @@ impl<G> Socket for TcpSocket<G> {
 
     fn acknowledge(&self) {
         accept::acknowledge(SockRef::from(&*self.stream));
+    }
+
+    fn has_failed(&self) -> bool {
+        self.readiness.has_failed.get()
     }
 }
 

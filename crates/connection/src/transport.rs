@@ -21,6 +21,12 @@ pub trait Socket: Read + Write {
 
     /// Acknowledges at once what was received, because the other end waits for it before it sends more.
     fn acknowledge(&self) {}
+
+    /// Whether the system has reported an error, such as a reset. The end of the input is no error. If a socket cannot
+    /// tell, a paused session notices the error at its next write.
+    fn has_failed(&self) -> bool {
+        false
+    }
 }
 
 /// A connection to the other end.

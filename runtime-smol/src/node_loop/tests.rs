@@ -33,7 +33,12 @@ fn constant_events_do_not_stop_the_clock() {
     let (role, source) = (Role::Accepted, Source::default());
     let mut events = vec![Event::Opened { conn, role, source }];
     let mut input = ThreadInput::default();
-    let is_closed = |it: &Command| matches!(it, Command::Action(Action::Close { .. }));
+    let is_closed = |it: &Instruction| {
+        matches!(
+            it,
+            Instruction::Command(Command::Action(Action::Close { .. }))
+        )
+    };
     let other = poll_fn(|cx| {
         handovers[0].put_events(&mut events);
         events.clear();
@@ -58,4 +63,20 @@ fn constant_events_do_not_stop_the_clock() {
         &stopping,
     );
     smol::block_on(smol::future::or(run, other));
+}
+
+/// V4.7
+#[test]
+fn a_pause_goes_to_the_thread_of_its_session() {
+    let args = ["mles", "--port", "0"].map(Into::into).into_iter();
+    let config = Config::load(args, &|_| None, &|_| Vec::new()).unwrap();
+    let io = Tasks::<TcpSocket<()>>::new(0, &config);
+    let handovers = [(); 2].map(|()| Arc::new(Handover::<()>::default()));
+    let mut threads = Threads::new(&io, &handovers);
+    let [own, first, second] = [0, 1, 2].map(|thread| conn_id(1, thread, 0));
+    threads.execute(Instruction::Pause(own));
+    threads.execute(Instruction::Pause(second));
+    threads.execute(Instruction::Unpause(first));
+    assert!(matches!(threads.out[0].0[..], [Instruction::Unpause(conn)] if conn == first));
+    assert!(matches!(threads.out[1].0[..], [Instruction::Pause(conn)] if conn == second));
 }

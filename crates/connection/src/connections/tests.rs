@@ -8,6 +8,8 @@ use crate::testing::{BINARY, CLOSE, Client, HEADER, TEXT, Wire, frame, server_tl
 use crate::tls::ServerTls;
 use crate::transport::Tls;
 
+mod pause;
+
 /// The sessions of a thread. All their sockets are always ready.
 struct Thread {
     connections: Connections<Wire>,

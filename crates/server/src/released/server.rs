@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, channel};
 
 use mles_connection::admission::Acceptor;
 use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
 use mles_sansio::{Event, Input as NodeInput, Now};
 
 use super::{Push, Recorder, WatchedKeys, forwarding};
@@ -174,7 +175,9 @@ impl NodeHost<'_> {
         };
         for message in waiting.into_iter().chain([own]) {
             // None of these messages is a session.
-            let _ = driver.receive(now, message, &mut execute);
+            let _ = driver.receive(now, message, |it| {
+                as_command(it).into_iter().for_each(&mut execute)
+            });
         }
     }
 
@@ -182,5 +185,13 @@ impl NodeHost<'_> {
     pub fn finish_iteration(&mut self) {
         self.meter.update(self.node);
         self.history.iterate(self.node);
+    }
+}
+
+/// A program that uses [`NodeHost`] knows only commands, so it never pauses a session. V4.7 allows that.
+fn as_command(instruction: impl Into<Instruction>) -> Option<Command> {
+    match instruction.into() {
+        Instruction::Command(command) => Some(command),
+        Instruction::Pause(_) | Instruction::Unpause(_) | _ => None,
     }
 }

@@ -14,6 +14,7 @@ mod counters;
 mod dates;
 mod diagnosis;
 mod line;
+pub(crate) mod patterns;
 mod reload;
 mod resemblance;
 

@@ -12,14 +12,14 @@ use percent_encoding::percent_decode_str;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-use super::{dates, diagnosis};
+use super::{dates, diagnosis, patterns};
 
 /// A rule as the file has it. `Display` writes the line, with its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line(pub Rule);
 
 /// Says what to do. It shows nothing of the line.
-type Mistake = &'static str;
+pub(super) type Mistake = &'static str;
 
 /// A line with a rule, and what is doubtful about the line.
 pub(super) struct Parsed {
@@ -143,11 +143,7 @@ impl Line {
             Rights::Write => "only write",
             Rights::ReadWrite => "read and write",
         };
-        let channels = rule.channels.iter().map(|channels| match channels {
-            Channels::One(name) => format!("'{name}'"),
-            Channels::Prefix(prefix) if prefix.is_empty() => "all channels".to_owned(),
-            Channels::Prefix(prefix) => format!("channels that begin with '{prefix}'"),
-        });
+        let channels = rule.channels.iter().map(patterns::describe);
         let channels = channels.collect::<Vec<_>>().join(", ");
         let mut text = format!("{}: {holder}may {rights} on {channels}", rule.who);
         if let Some(name) = &rule.name {
@@ -169,10 +165,7 @@ impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rule = &self.0;
         let key = String::from_utf8_lossy(rule.key.as_ref().map_or(b"-", Key::as_bytes));
-        let channels = rule.channels.iter().map(|channels| match channels {
-            Channels::One(name) => encode(name, false),
-            Channels::Prefix(prefix) => encode(prefix, false) + "*",
-        });
+        let channels = rule.channels.iter().map(patterns::write);
         let channels = channels.collect::<Vec<_>>().join(",");
         let rights = rule.rights.to_string();
         write!(f, "{:14} {key}  {rights:10}  {channels}", rule.who)?;
@@ -247,20 +240,12 @@ pub(super) fn parse_rights(rights: &str) -> Result<Rights, Mistake> {
 fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
     let items = list.split(',').filter(|item| !item.is_empty());
     let channels = items.map(|item| {
-        let (name, is_prefix) = item
-            .strip_suffix('*')
-            .map_or((item, false), |it| (it, true));
-        if name.contains('*') {
-            return Err("* may only end a channel's name: write a star in a name as %2A");
-        }
+        let pattern = patterns::parse(item)?;
         let is_member = ["name=", "until="].map(|start| split_at_word(item, start).1.is_some());
         if has_date(item) || is_member.contains(&true) {
             return Err("a date or name= is among the channels: they follow them, without a comma");
         }
-        Ok(match is_prefix {
-            true => Channels::Prefix(decode(name)?),
-            false => Channels::One(decode(name)?),
-        })
+        Ok(pattern)
     });
     let channels: Vec<_> = channels.collect::<Result<_, _>>()?;
     (!channels.is_empty()).then_some(channels).ok_or(COLUMNS)
@@ -341,7 +326,7 @@ pub(super) fn is_generated_key(word: &str) -> bool {
 }
 
 /// Clients send names in the composed form (`spec/chat.md`). Percent-encoded bytes stay as they are.
-fn decode(text: &str) -> Result<Name, Mistake> {
+pub(super) fn decode(text: &str) -> Result<Name, Mistake> {
     let text: String = text.nfc().collect();
     let name = percent_decode_str(&text).decode_utf8();
     Ok(name
@@ -359,7 +344,7 @@ fn write_name(name: &str) -> String {
 }
 
 /// Percent-encodes what would have a meaning in a line.
-fn encode(name: &str, keeps_spaces: bool) -> String {
+pub(super) fn encode(name: &str, keeps_spaces: bool) -> String {
     let has_date = has_date(name);
     let is_composed = unicode_normalization::is_nfc(name);
     let (mut text, mut is_special) = (String::new(), false);

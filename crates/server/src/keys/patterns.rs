@@ -1,0 +1,39 @@
+//! Channel patterns: a channel's name, or the start of a name followed by `*`.
+
+use mles_sansio::access::Channels;
+
+use super::line::{Mistake, decode, encode};
+
+/// Parses one pattern, which may contain percent-encoding.
+pub(crate) fn parse(text: &str) -> Result<Channels, Mistake> {
+    let prefix = text.strip_suffix('*');
+    if prefix.unwrap_or(text).contains('*') {
+        return Err("* may only end a channel's name: write a star in a name as %2A");
+    }
+    Ok(match prefix {
+        Some(prefix) => Channels::Prefix(decode(prefix)?),
+        None => Channels::One(decode(text)?),
+    })
+}
+
+/// The form that [`parse`] accepts.
+pub(crate) fn write(pattern: &Channels) -> String {
+    match pattern {
+        Channels::One(name) => encode(name, false),
+        Channels::Prefix(prefix) => encode(prefix, false) + "*",
+    }
+}
+
+/// The matching channels, in words.
+pub(crate) fn describe(pattern: &Channels) -> String {
+    match pattern {
+        _ if is_all(pattern) => "all channels".to_owned(),
+        Channels::One(name) => format!("'{name}'"),
+        Channels::Prefix(prefix) => format!("channels that begin with '{prefix}'"),
+    }
+}
+
+/// Whether the pattern is `*`.
+pub(crate) fn is_all(pattern: &Channels) -> bool {
+    matches!(pattern, Channels::Prefix(prefix) if prefix.is_empty())
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
-use mles_server::config::Config;
+use mles_server::config::Settings;
 use mles_server::program::logging;
 use mles_server::web::SENDING_INTERVAL;
 use mles_server::{Inbox, Running, Server, Stop};
@@ -22,8 +22,8 @@ use crate::worker::{Handovers, Worker};
 /// # Errors
 ///
 /// One line that says what to do. Nothing is served then.
-pub(crate) fn run(config: Config) -> Result<(), String> {
-    Started::new(Server::new(config)?)?.run();
+pub(crate) fn run(settings: Settings) -> Result<(), String> {
+    Started::new(Server::new(settings)?)?.run();
     Ok(())
 }
 

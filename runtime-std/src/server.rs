@@ -2,7 +2,7 @@
 
 use mles_connection::connections::Connections;
 use mles_server::Server;
-use mles_server::config::Config;
+use mles_server::config::Settings;
 use mles_server::web::SENDING_INTERVAL;
 
 use crate::handshakes::Handshakes;
@@ -13,10 +13,10 @@ use crate::main_loop::MainLoop;
 /// # Errors
 ///
 /// One line that says what to do. Nothing is served then.
-pub(crate) fn run(mut config: Config) -> Result<(), String> {
+pub(crate) fn run(mut settings: Settings) -> Result<(), String> {
     // One thread has all sessions, whatever those for handshakes are.
-    config.threads = Some(1);
-    let server = Server::new(config)?;
+    settings.config.threads = Some(1);
+    let server = Server::new(settings)?;
     let mut connections = Connections::new(0, &**server.config());
     connections.share_budget(server.incoming_budget());
     let main_loop = MainLoop::new(connections, server.context.admission.clone());

@@ -13,7 +13,8 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, Invitation, SecretCommand, Task, variable_warnings,
+    CommandConfig, Config, HistoryCommand, Invitation, SecretCommand, Settings, Task,
+    variable_warnings,
 };
 use mles_server::program::startup;
 use mles_server::tls;
@@ -35,8 +36,18 @@ mod show;
 mod subscribe;
 mod talk;
 
-/// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
+/// Like [`main_with_settings`], for a server that supports only the settings of [`Config`].
 pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
+    run_command_or(|| startup::run(run, server))
+}
+
+/// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
+pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -> ExitCode {
+    run_command_or(|| startup::run_with_settings(run, server))
+}
+
+/// Runs an operator's command if the command line names one.
+fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
     match Invitation::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
@@ -49,7 +60,7 @@ pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
         Err(exit) => return startup::quit(&exit),
     }
     match HistoryCommand::load(std::env::args_os()) {
-        Ok(None) => startup::run(run, server),
+        Ok(None) => client_or_server(),
         Ok(Some(command)) => exit_code(history(&command)),
         Err(exit) => startup::quit(&exit),
     }

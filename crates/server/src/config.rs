@@ -1,6 +1,6 @@
 //! The settings of the server and of the commands.
 //!
-//! `settings` has the table of all settings. [`Config::load`] takes each from the command line, the environment or the
+//! `settings` has the table of all settings. [`Settings::load`] takes each from the command line, the environment or the
 //! configuration file, and reports all errors at once. It neither prints nor exits: an [`Exit`] contains what to print.
 //! Files that settings name are read later, and for `--check-config`.
 //!
@@ -53,7 +53,7 @@ pub use listen::Listen;
 pub use mles_common::io::file::NamedFile;
 pub use mles_common::io::network::Network;
 pub use secret::SecretCommand;
-pub use server::{Config, LogFormat, Obstacle};
+pub use server::{Config, LogFormat, Obstacle, Settings};
 pub use session_limits::budget as session_budget;
 pub use settings::{BRIDGES_MAX, PEERS_MAX, THREADS_MAX};
 pub use variables::{unknown_variables, variable_warnings};

@@ -1,6 +1,7 @@
 //! Starts each feature of a server, and stops them in the right order.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex};
@@ -15,9 +16,10 @@ use mles_sansio::Event;
 use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
-use crate::config::{Config, session_budget};
+use crate::config::{Config, Settings, session_budget};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
+use crate::history::config::ArchiveSettings;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
@@ -37,6 +39,9 @@ pub struct Server {
     signals: Option<Signals>,
     pub(crate) ready: Startup,
     pub(crate) keys: Option<KeysWatch>,
+    archive: ArchiveSettings,
+    /// The path of the control socket, if the operator has given one.
+    control: Option<PathBuf>,
     /// Makes the thread that orders certificates try again.
     reload: Option<Sender<()>>,
     incoming: IncomingBudget,
@@ -50,12 +55,12 @@ impl Server {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn new(config: Config) -> Result<Self, String> {
+    pub fn new(settings: impl Into<Settings>) -> Result<Self, String> {
         mles_allocator::return_large_buffers();
         let signals = Some(receive_signals()?);
         Ok(Self {
             signals,
-            ..Self::embedded(config)?
+            ..Self::embedded(settings)?
         })
     }
 
@@ -64,7 +69,13 @@ impl Server {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn embedded(config: Config) -> Result<Self, String> {
+    pub fn embedded(settings: impl Into<Settings>) -> Result<Self, String> {
+        let Settings {
+            config,
+            archive,
+            control,
+        } = settings.into();
+        archive.create_directory()?;
         let (ready, keys) = Startup::prepare(config)?;
         let Hosting { tls, web, reload } = Hosting::start(&ready)?;
         let admission = ready.admission().clone();
@@ -81,6 +92,8 @@ impl Server {
         Ok(Self {
             signals: None,
             keys,
+            archive,
+            control,
             incoming,
             ready,
             reload,
@@ -115,7 +128,7 @@ impl Server {
 
     /// The lines that tell people how to connect.
     pub fn banner(&self) -> String {
-        self.ready.banner()
+        self.ready.banner_with(Some(&self.archive))
     }
 
     /// Starts the threads of all features, which send their messages to `inbox`. The runtime has to accept connections
@@ -128,6 +141,8 @@ impl Server {
             signals,
             mut ready,
             keys,
+            archive,
+            control: _control,
             reload,
             incoming,
             context,
@@ -138,7 +153,7 @@ impl Server {
         if let Some(web) = &web {
             web.start_channels(&ready.config, inbox, incoming.clone());
         }
-        let banner = ready.banner();
+        let banner = ready.banner_with(Some(&archive));
         let acceptor =
             |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use mles_server::Stop;
-use mles_server::config::Config;
+use mles_server::config::Settings;
 use mles_server::web::SENDING_INTERVAL;
 
 use crate::server::Started;
@@ -139,15 +139,19 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 const PANICKED: &str = "the server's thread has panicked";
 
-fn load(options: impl Iterator<Item = OsString>) -> Result<Config, String> {
+fn load(options: impl Iterator<Item = OsString>) -> Result<Settings, String> {
     let arguments = std::iter::once("mles".into()).chain(options);
-    let config = Config::load(arguments, &|_| None, &|_| Vec::new());
-    let mut config = config.map_err(|exit| (exit.stderr + &exit.stdout).trim_end().to_owned())?;
+    // `--keep` needs the variables that locate the data directory.
+    let env = |name: &str| std::env::var_os(name).filter(|_| !name.starts_with("MLES_"));
+    let settings = Settings::load(arguments, &env, &|_| Vec::new());
+    let mut settings =
+        settings.map_err(|exit| (exit.stderr + &exit.stdout).trim_end().to_owned())?;
+    let config = &mut settings.config;
     if config.threads.is_some_and(|threads| threads > 1) {
         return Err(
             "an embedded server has one thread for connections: leave out --threads".to_owned(),
         );
     }
     config.threads = Some(1);
-    Ok(config)
+    Ok(settings)
 }

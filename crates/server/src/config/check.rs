@@ -88,7 +88,14 @@ impl Check {
 
     /// Reports a setting that is given without `other`. `what` completes "… needs".
     pub(crate) fn needs(&mut self, key: &str, other: &str, what: &str) {
-        if self.given(key).is_some() && self.given(other).is_none() && !self.incomplete {
+        if self.given(other).is_none() && !self.incomplete {
+            self.lacks(key, what);
+        }
+    }
+
+    /// Reports a setting that cannot work, if it is given. `what` completes "… needs".
+    pub(crate) fn lacks(&mut self, key: &str, what: &str) {
+        if self.given(key).is_some() {
             let mistake = format!("{} needs {what}", self.name(key));
             self.mistakes.push(mistake);
         }

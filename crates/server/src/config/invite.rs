@@ -17,7 +17,7 @@ use mles_sansio::access::{Channels, Rights, Rule};
 use super::exit::Exit;
 use super::layer::Env;
 use super::page_address::{PAGE, page_at};
-use super::server::Config;
+use super::server::{Config, Settings};
 use super::{arguments, hyphens};
 use crate::keys::{self, Line};
 use crate::program::banner;
@@ -61,7 +61,7 @@ impl Invitation {
         let given: Invite = arguments::parse(args)?;
         let mistake = |line: String| Exit::mistakes(&[line]);
         let rule = given.rule(Timestamp::now()).map_err(mistake)?;
-        let (config, config_file) = given.server(env)?;
+        let (Settings { config, .. }, config_file) = given.server(env)?;
         let is_default_address = given.url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
@@ -127,7 +127,7 @@ impl Invite {
     }
 
     /// The settings as the server would load them, and their file.
-    fn server(&self, env: Env<'_>) -> Result<(Config, Option<OsString>), Exit> {
+    fn server(&self, env: Env<'_>) -> Result<(Settings, Option<OsString>), Exit> {
         let variable = |name| env(name).filter(|value| !value.is_empty());
         let names_keys = self.keys.is_some() || variable("MLES_KEYS").is_some();
         let of_service =
@@ -141,8 +141,10 @@ impl Invite {
         let options = options
             .into_iter()
             .filter_map(|(option, value)| Some([option.into(), value?]));
-        let args = ["mles".into()].into_iter().chain(options.flatten());
-        Ok((Config::load(args, env, &|_| Vec::new())?, file))
+        // `keep` needs a history file, which the service gets from its own environment. This command never opens it.
+        let start = ["mles", "--history-file", "history.db"].map(OsString::from);
+        let args = start.into_iter().chain(options.flatten());
+        Ok((Settings::load(args, env, &|_| Vec::new())?, file))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads each setting into a [`Config`].
+//! Reads each setting into [`Settings`].
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -9,7 +9,7 @@ use super::check::Check;
 use super::exit::Exit;
 use super::key_variables::SHARED_KEY;
 use super::layer::Env;
-use super::server::{Config, LogFormat, Obstacle};
+use super::server::{Config, LogFormat, Obstacle, Settings};
 use super::{cli, listen, report};
 
 impl Config {
@@ -19,18 +19,53 @@ impl Config {
     /// For `--check-config`, `look` tries to listen on the addresses.
     ///
     /// # Errors
-    /// `--help`, `--version`, `--check-config`, a usage error, or one line for each mistake.
+    /// `--help`, `--version`, `--check-config`, a usage error, or one line for each mistake. A setting that only
+    /// [`Settings`] can contain, such as `--keep`, is a mistake.
     pub fn load(
         args: impl Iterator<Item = OsString>,
         env: &dyn Fn(&str) -> Option<OsString>,
         look: &dyn Fn(&Config) -> Vec<Obstacle>,
     ) -> Result<Config, Exit> {
-        let (config, check, only_checks) = Config::read(args, env)?;
+        let (settings, mut check, only_checks) = Settings::read(args, env)?;
+        for key in ["keep", "keep-bytes", "control"] {
+            let what = "a server that supports it: remove the setting, or run mles or mles-std";
+            check.lacks(key, what);
+        }
+        Ok(settings.accept(check, only_checks, look)?.config)
+    }
+}
+
+impl Settings {
+    /// Like [`Config::load`], for a server that supports all settings.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, `--check-config`, a usage error, or one line for each mistake.
+    pub fn load(
+        args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+        look: &dyn Fn(&Config) -> Vec<Obstacle>,
+    ) -> Result<Settings, Exit> {
+        let (settings, mut check, only_checks) = Settings::read(args, env)?;
+        if cfg!(not(feature = "history")) {
+            let what = "SQLite, which this program was built without: remove the setting, or build the program with \
+                        the feature history";
+            check.lacks("keep", what);
+        }
+        settings.accept(check, only_checks, look)
+    }
+
+    /// Returns the settings if the server should start with them.
+    fn accept(
+        self,
+        check: Check,
+        only_checks: bool,
+        look: &dyn Fn(&Config) -> Vec<Obstacle>,
+    ) -> Result<Settings, Exit> {
         if only_checks {
             let (variables, now) = (std::env::vars_os(), SystemTime::now());
-            Err(report::check(&config, check, variables, now, look))
+            Err(report::check(&self, check, variables, now, look))
         } else if check.mistakes.is_empty() {
-            Ok(config)
+            Ok(self)
         } else {
             Err(Exit::mistakes(&check.mistakes))
         }
@@ -40,7 +75,7 @@ impl Config {
     pub(super) fn read(
         args: impl Iterator<Item = OsString>,
         env: Env<'_>,
-    ) -> Result<(Config, Check, bool), Exit> {
+    ) -> Result<(Settings, Check, bool), Exit> {
         let options = cli::read(args)?;
         let mut check = Check::of_server(&options, env);
         let certificates = check.certificates();
@@ -57,7 +92,7 @@ impl Config {
         let key = check.secret(&SHARED_KEY, env);
         let limit = check.number("limit");
         let history_bytes = check.number("history-bytes");
-        let config = Config {
+        let mut config = Config {
             listen,
             certificates,
             self_signed,
@@ -88,7 +123,12 @@ impl Config {
             metrics: check.text("metrics", listen::metrics, SocketAddr::to_string),
         };
         check.ports(&config);
-        Ok((config, check, options.get_flag("check-config")))
+        let settings = Settings {
+            archive: check.archive(&mut config, env),
+            control: check.path("control"),
+            config,
+        };
+        Ok((settings, check, options.get_flag("check-config")))
     }
 }
 

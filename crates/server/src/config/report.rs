@@ -12,7 +12,7 @@ use super::check::Check;
 use super::exit::Exit;
 use super::exit::{lines, one_line};
 use super::key_variables::SECRETS;
-use super::server::{Config, Obstacle};
+use super::server::{Config, Obstacle, Settings};
 use super::settings::CONFIG;
 use super::variables::{unknown_variables, variable_warnings};
 use super::{settings, units};
@@ -26,12 +26,15 @@ use crate::tls::reload::ending;
 
 /// Checks the settings, and what they name. Nobody notices it: no connection is accepted, and no file written.
 pub(super) fn check(
-    config: &Config,
+    settings: &Settings,
     mut check: Check,
     variables: impl Iterator<Item = (OsString, OsString)>,
     now: SystemTime,
     look: &dyn Fn(&Config) -> Vec<Obstacle>,
 ) -> Exit {
+    let Settings {
+        config, archive, ..
+    } = settings;
     let variables: Vec<_> = variables.collect();
     for name in unknown_variables(variables.iter().map(|(name, _)| name.clone())) {
         let line = format!("unknown environment variable {name}: see mles --help");
@@ -62,11 +65,18 @@ pub(super) fn check(
     for files in &config.certificates {
         check.read_certificate(files, now);
     }
-    let history = config.history_file.as_deref().map(|file| {
-        check.warnings.extend(no_directory(file));
+    let mut history = Vec::new();
+    if let Some(file) = &config.history_file {
+        // The server creates its own data directory.
+        if archive.data_directory.is_none() {
+            check.warnings.extend(no_directory(file));
+        }
         let (file, most) = (file.display(), units::show_size(config.history_file_max()));
-        format!("history: kept in '{file}', which can grow to {most}")
-    });
+        history.push(format!(
+            "history: kept in '{file}', which can grow to {most}"
+        ));
+    }
+    history.extend(archive.explain());
     check.warnings.extend(crate::push::check_files());
     let is_valid = check.mistakes.is_empty();
     let warnings = lines("warning", &check.warnings);
@@ -82,7 +92,7 @@ pub(super) fn check(
         stdout: table(&check)
             + &paragraph(&keys)
             + &paragraph(orders.as_slice())
-            + &paragraph(history.as_slice())
+            + &paragraph(&history)
             + &paragraph(&peers)
             + &paragraph(valid.as_slice()),
         stderr: lines("note", &notes) + &warnings + &lines("error", &check.mistakes),

@@ -14,12 +14,36 @@ use super::listen::Listen;
 use super::settings::THREADS_MAX;
 use super::variables::variable_warnings;
 use crate::acme::config::AcmeConfig;
+use crate::history::config::ArchiveSettings;
 use crate::keys::config::KeySource;
 use crate::peers::config::Peering;
 use crate::tls::reload::CertificateFiles;
 use crate::web::config::WebConfig;
 
-/// The settings of the server. Their ranges and defaults are in `docs/configuration.md`.
+/// All settings of the server. Their ranges and defaults are in `docs/configuration.md`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The settings that every host supports.
+    pub config: Config,
+    /// Which messages the archive keeps.
+    pub archive: ArchiveSettings,
+    /// The path of the control socket, if the operator has given one.
+    pub control: Option<PathBuf>,
+}
+
+impl From<Config> for Settings {
+    /// Gives the other settings their defaults.
+    fn from(config: Config) -> Self {
+        Self {
+            config,
+            archive: ArchiveSettings::default(),
+            control: None,
+        }
+    }
+}
+
+/// The settings that every host supports. This struct is released, so new settings go into [`Settings`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// Addresses to accept connections on.

@@ -6,7 +6,7 @@
 use super::kind::Kind::{self, Directory, File, Number, Switch, Text};
 use super::kind::Unit::{Bytes, Count, Time};
 use super::kind::{ANY, TIMEOUT};
-use super::units::{GIB, KIB};
+use super::units::{GIB, KIB, MIB};
 
 /// A setting that the option `--KEY`, the variable `MLES_KEY` and the key in the configuration file can give.
 pub(super) struct Setting {
@@ -189,6 +189,18 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// SQLite database that keeps the history across restarts. Without this file, a restart erases the history. The
         /// file can grow to four times `history-bytes` plus 64 MiB.
         "history-file": File(1), example: &["/var/lib/mles/history.db"];
+
+        /// Keep messages in an archive, so that clients can read further back than `limit`. RETENTION is a duration
+        /// such as 36h, 7d, 2w or 1y, or one of forever, latest (only the newest message) and off (delete the archived
+        /// messages). A rule without PATTERN applies to all channels. PATTERN is a channel's name, or the start of a
+        /// name followed by *. The longest matching pattern applies. The archive is stored in `history-file`, which
+        /// then defaults to ~/.local/share/mles/history.db. Every key that may read a channel can also read its
+        /// archive, unless the key's line has from=.
+        "keep": Text("[PATTERN=]RETENTION", 1000), example: &["1y", "cam.*=7d", "config.*=latest"];
+
+        /// Maximum size of the archive. Above this size, the server deletes the oldest data of the largest channels,
+        /// starting with large messages such as photos. Requires `keep`.
+        "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
     }
     "Sessions" {
         /// Maximum size of one message. If a client sends a larger message, the server closes its session.
@@ -305,6 +317,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// Address on which the server provides Prometheus metrics, over plain HTTP at /metrics. The IP address
         /// defaults to 127.0.0.1, and the port to 8078. Anyone who can connect to this address can read the metrics.
         "metrics": Text("ADDR[:PORT]", 1), example: &["127.0.0.1:8078"];
+
+        /// Unix socket through which commands such as mles status reach the running server. By default, the server
+        /// creates control-PORT.sock in its data directory, ~/.local/share/mles.
+        "control": File(1), default: "in the data directory", example: &["/run/mles/control.sock"];
     }
 };
 

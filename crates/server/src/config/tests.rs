@@ -13,6 +13,7 @@ use crate::backbone::address::EngineAddress;
 use crate::config::settings::Setting;
 use crate::test_dir::TestDir;
 
+mod archive;
 mod check_config;
 mod cli;
 mod manual;
@@ -43,7 +44,20 @@ fn load(args: &str, env: &[(&str, &str)]) -> Result<Config, Exit> {
 fn load_text(text: &str) -> Config {
     let dir = TestDir::new();
     let path = dir.file("mles.toml", text).display().to_string();
-    load(&format!("--config {path}"), &[]).unwrap_or_else(|exit| panic!("{}", exit.stderr))
+    let settings = read_settings(&format!("--config {path}"), &[]);
+    settings.unwrap().config
+}
+
+/// All settings, or the mistakes in them. This works even in a build without SQLite.
+fn read_settings(args: &str, env: &[(&str, &str)]) -> Result<Settings, Vec<String>> {
+    let args = ["mles"].into_iter().chain(args.split_whitespace());
+    let env = |name: &str| Some(env.iter().find(|(key, _)| *key == name)?.1.into());
+    let (settings, check, _) = Settings::read(args.map(Into::into), &env).unwrap();
+    check
+        .mistakes
+        .is_empty()
+        .then_some(settings)
+        .ok_or(check.mistakes)
 }
 
 /// The mistakes, without the prefix that each line must have.
@@ -259,7 +273,9 @@ fn every_setting_from_each_place() {
         "ab".repeat(32),
         "CD".repeat(32)
     );
-    let settings = settings::all().filter(|setting| setting.key != "tls-self-signed");
+    // `archive` tests the last three.
+    let others = ["tls-self-signed", "keep", "keep-bytes", "control"];
+    let settings = settings::all().filter(|setting| !others.contains(&setting.key));
     let settings: Vec<_> = settings.zip(values.split(' ')).collect();
     assert_eq!(settings.len(), values.split(' ').count());
 

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 
 use crate::config::Config;
+use crate::history::config::ArchiveSettings;
 
 /// The content of the banner.
 #[derive(Clone, Copy, Debug)]
@@ -26,11 +27,17 @@ impl Banner<'_> {
     /// The text. Its last line reports that the server accepts connections. `started_as` is the first argument of the
     /// program.
     pub fn text(&self, started_as: Option<OsString>) -> String {
-        self.text_for(started_as, false)
+        self.text_for(started_as, false, None)
     }
 
-    /// Like [`Self::text`]. `is_open` means that the server has neither a shared key nor a key file.
-    pub(crate) fn text_for(&self, started_as: Option<OsString>, is_open: bool) -> String {
+    /// Like [`Self::text`]. `is_open` means that the server has neither a shared key nor a key file. `history` says
+    /// which messages the server keeps.
+    pub(crate) fn text_for(
+        &self,
+        started_as: Option<OsString>,
+        is_open: bool,
+        history: Option<&str>,
+    ) -> String {
         let hosts = hosts(self.addresses, self.names);
         let host = &hosts[0];
         let page = self.page;
@@ -57,12 +64,28 @@ impl Banner<'_> {
         } else if is_open {
             text += "Access       No key is set, so anyone who can connect can read and publish. See --keys.\n";
         }
+        if let Some(history) = history {
+            text += &format!("History      {history}\n");
+        }
         let all: Vec<_> = self.addresses.iter().map(ToString::to_string).collect();
         text + &format!("mles listens on https://{host}/ ({})\n", all.join(", "))
     }
 
     fn is_for_this_machine(&self) -> bool {
         self.addresses.iter().all(is_here)
+    }
+}
+
+/// Says which messages the server keeps.
+pub(crate) fn history(config: &Config, archive: &ArchiveSettings) -> String {
+    let is_off = config.limit == 0 || config.history_channel_bytes == 0;
+    match (archive.summary(), config.limit) {
+        (Some(summary), _) => format!("The archive keeps {summary}."),
+        (None, _) if is_off => "No messages are kept.".to_owned(),
+        (None, 1) => "Only the last message of each channel is kept. See --keep.".to_owned(),
+        (None, limit) => {
+            format!("Only the last {limit} messages of each channel are kept. See --keep.")
+        }
     }
 }
 
@@ -173,7 +196,7 @@ mod tests {
             key: false,
         };
         for is_open in [true, false] {
-            let text = banner.text_for(None, is_open);
+            let text = banner.text_for(None, is_open, None);
             let warns = text.contains("anyone who can connect can read and publish");
             assert_eq!(warns, is_open, "{text}");
         }

@@ -46,8 +46,8 @@ impl Services {
         let mut reloads = peers::watch::start(&self.config.peering, &self.peers, inbox)?;
         reloads.extend(self.reload);
         reloads.push(watch_certificates(self.certificates)?);
-        if let Some(loaded) = startup::LOADED.get() {
-            reloads.push(changed_settings::watch(loaded)?);
+        if let Some((loaded, load)) = startup::LOADED.get() {
+            reloads.push(changed_settings::watch(loaded, *load)?);
         }
         if let Some(keys) = keys {
             reloads.extend(keys.start(inbox.clone())?);

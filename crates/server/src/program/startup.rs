@@ -18,7 +18,8 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
-use crate::config::{self, CommandConfig, Config, Exit, KeySource};
+use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
+use crate::history::config::ArchiveSettings;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
@@ -29,10 +30,37 @@ use crate::program::service_manager;
 use crate::tls::reload::{self, Certificates, LogLine};
 use crate::tls::self_signed::{data_directory, host_name};
 
-/// Runs `client` or `server`, depending on the command line. An error of `server` is one line that says what to do.
+/// Like [`run_with_settings`], for a server that supports only the settings of [`Config`].
 pub fn run(
     client: impl FnOnce(&CommandConfig) -> ExitCode,
     server: impl FnOnce(Config) -> Result<(), String>,
+) -> ExitCode {
+    let load = || {
+        let env = |name: &str| std::env::var_os(name);
+        Config::load(std::env::args_os(), &env, &listen::look).map(Settings::from)
+    };
+    run_with_loader(load, client, |settings| server(settings.config))
+}
+
+/// Runs `client` or `server`, depending on the command line. An error of `server` is one line that says what to do.
+pub fn run_with_settings(
+    client: impl FnOnce(&CommandConfig) -> ExitCode,
+    server: impl FnOnce(Settings) -> Result<(), String>,
+) -> ExitCode {
+    let load = || {
+        let env = |name: &str| std::env::var_os(name);
+        Settings::load(std::env::args_os(), &env, &listen::look)
+    };
+    run_with_loader(load, client, server)
+}
+
+/// Loads the settings with which this program would start now.
+pub(crate) type Loader = fn() -> Result<Settings, Exit>;
+
+fn run_with_loader(
+    load: Loader,
+    client: impl FnOnce(&CommandConfig) -> ExitCode,
+    server: impl FnOnce(Settings) -> Result<(), String>,
 ) -> ExitCode {
     let env = |name: &str| std::env::var_os(name);
     match CommandConfig::load(std::env::args_os(), &env) {
@@ -40,16 +68,16 @@ pub fn run(
         Ok(None) => {}
         Err(exit_now) => return quit(&exit_now),
     }
-    let config = match Config::load(std::env::args_os(), &env, &listen::look) {
-        Ok(config) => config,
+    let settings = match load() {
+        Ok(settings) => settings,
         Err(exit_now) => return quit(&exit_now),
     };
     // A process runs one server.
-    let _ = LOADED.set(config.clone());
+    let _ = LOADED.set((settings.clone(), load));
     let filter = std::env::var_os("RUST_LOG");
-    let logging = logging::start(config.log_format, filter.as_deref());
+    let logging = logging::start(settings.config.log_format, filter.as_deref());
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
-    let ended = logging.and_then(|()| server(config));
+    let ended = logging.and_then(|()| server(settings));
     logging::flush();
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -60,8 +88,8 @@ pub fn run(
     }
 }
 
-/// The settings that [`run`] has loaded. Empty in a host that makes its own.
-pub(crate) static LOADED: OnceLock<Config> = OnceLock::new();
+/// The settings that [`run`] has loaded, and how. Empty in a host that makes its own.
+pub(crate) static LOADED: OnceLock<(Settings, Loader)> = OnceLock::new();
 
 /// Prints what an end by the configuration says, and returns its code.
 pub fn quit(exit_now: &Exit) -> ExitCode {
@@ -191,6 +219,11 @@ impl Startup {
 
     /// The text for stdout.
     pub fn banner(&self) -> String {
+        self.banner_with(None)
+    }
+
+    /// The same with a line about the history, for a server that supports an archive.
+    pub(crate) fn banner_with(&self, archive: Option<&ArchiveSettings>) -> String {
         let fingerprint = self.certificates.self_signed_fingerprint();
         // The certificate that is shown until the first one comes is not for people to compare.
         let fingerprint = fingerprint.filter(|_| self.config.acme.is_none());
@@ -209,7 +242,8 @@ impl Startup {
                 None => "/",
             },
         };
-        let mut text = banner.text_for(started_as, !self.config.has_keys());
+        let history = archive.map(|archive| banner::history(&self.config, archive));
+        let mut text = banner.text_for(started_as, !self.config.has_keys(), history.as_deref());
         if self.config.keys.is_some() {
             text.insert_str(0, "Invitations  mles invite WHO --channel NAME, with --keys or --config as here, prints a link with a key.\n");
         }

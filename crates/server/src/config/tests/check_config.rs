@@ -15,14 +15,14 @@ fn check(args: &str, env: &[(&str, &str)]) -> Exit {
 
 fn check_with(args: &str, env: &[(&str, &str)], look: &dyn Fn(&Config) -> Vec<Obstacle>) -> Exit {
     let args = format!("mles --check-config {args}");
-    let read = Config::read(args.split_whitespace().map(OsString::from), &|name| {
+    let read = Settings::read(args.split_whitespace().map(OsString::from), &|name| {
         let value = env.iter().find(|(key, _)| *key == name);
         value.map(|(_, value)| value.into())
     });
-    let (config, found, _) = read.unwrap_or_else(|exit| panic!("{}", exit.stderr));
+    let (settings, found, _) = read.unwrap_or_else(|exit| panic!("{}", exit.stderr));
     let variables = env.iter().map(|(name, value)| (name.into(), value.into()));
     let now = SystemTime::UNIX_EPOCH + NOW;
-    let mut exit = report::check(&config, found, variables, now, look);
+    let mut exit = report::check(&settings, found, variables, now, look);
     // The last line says whether it is all right, and is not repeated in each test.
     if exit.code == 0 {
         let valid = match exit.stderr.matches("warning: ").count() {

@@ -1,0 +1,203 @@
+//! The settings of the archive: `--keep` and `--keep-bytes`.
+
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use mles_common::io::text::is_blank;
+use mles_sansio::access::Channels;
+use mles_sansio::history::{Retention, Retentions};
+
+use crate::config::Config;
+use crate::config::check::{Check, joined};
+use crate::config::layer::Env;
+use crate::config::units::{GIB, show_size};
+use crate::keys::patterns;
+use crate::tls::self_signed::data_directory;
+
+/// Which messages the archive keeps.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ArchiveSettings {
+    /// The rules of `--keep`. If there is a rule, [`Config::history_file`] is set.
+    pub retentions: Arc<Retentions>,
+    /// The maximum size of the archive.
+    pub bytes: u64,
+    /// The directory of the history file, if `--keep` has implied that file.
+    pub(crate) data_directory: Option<PathBuf>,
+}
+
+impl Default for ArchiveSettings {
+    /// No channel is kept.
+    fn default() -> Self {
+        Self {
+            retentions: Arc::default(),
+            bytes: 4 * GIB,
+            data_directory: None,
+        }
+    }
+}
+
+impl ArchiveSettings {
+    /// Creates the directory of an implied history file.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub(crate) fn create_directory(&self) -> Result<(), String> {
+        let Some(directory) = &self.data_directory else {
+            return Ok(());
+        };
+        let created = DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(directory);
+        created.map_err(|error| {
+            format!(
+                "--keep: can't create the data directory '{}': {error}; give --history-file with a path that the \
+                 server can write",
+                directory.display()
+            )
+        })
+    }
+
+    /// The rules and the size limit, such as `1y, cam.*=7d, up to 4GiB`. `None` if nothing is kept.
+    pub(crate) fn summary(&self) -> Option<String> {
+        let rules = Vec::from_iter(self.retentions.iter().cloned());
+        let (rules, bytes) = (joined(&rules, write_rule), show_size(self.bytes));
+        (!self.retentions.keeps_nothing()).then(|| format!("{rules}, up to {bytes}"))
+    }
+
+    /// The lines for `--check-config`.
+    pub(crate) fn explain(&self) -> Vec<String> {
+        let has_others = self.retentions.iter().len() > 1;
+        let lines = self.retentions.iter().map(|(pattern, retention)| {
+            let channels = match has_others && patterns::is_all(pattern) {
+                true => "all other channels".to_owned(),
+                false => patterns::describe(pattern),
+            };
+            let effect = if *retention == Retention::Off {
+                "keeps nothing, and deletes the archived messages".to_owned()
+            } else if *retention == Retention::Latest {
+                "keeps only the newest message".to_owned()
+            } else if *retention == Retention::Forever {
+                "keeps messages forever".to_owned()
+            } else {
+                format!("keeps messages for {retention}")
+            };
+            format!("archive: {channels}: {effect}")
+        });
+        let size = (!self.retentions.keeps_nothing()).then(|| {
+            let bytes = show_size(self.bytes);
+            format!("archive: needs up to {bytes} of disk space in addition to the history")
+        });
+        lines.chain(size).collect()
+    }
+}
+
+impl Check {
+    /// Reads the settings of the archive. If `config` has no history file, `--keep` gives it one.
+    pub(crate) fn archive(&mut self, config: &mut Config, env: Env<'_>) -> ArchiveSettings {
+        let rules = self.list("keep", parse_rule, write_rule);
+        self.refuse_conflict(&rules);
+        let retentions = Arc::new(Retentions::new(rules));
+        self.needs(
+            "keep-bytes",
+            "keep",
+            "an archive: add --keep 1y, for example",
+        );
+        if !retentions.keeps_nothing() {
+            self.require_history(config);
+        }
+        // Even `off` needs the file, to delete the messages in it.
+        let implies_file = self.given("keep").is_some() && self.given("history-file").is_none();
+        let data_directory = data_directory(env).filter(|_| implies_file);
+        if let Some(directory) = &data_directory {
+            let file = directory.join("history.db");
+            self.values
+                .insert("history-file", file.display().to_string());
+            config.history_file = Some(file);
+        } else {
+            let what = "a history file: add --history-file FILE, or set HOME or XDG_DATA_HOME to an absolute path";
+            self.needs("keep", "history-file", what);
+        }
+        ArchiveSettings {
+            retentions,
+            bytes: self.number("keep-bytes"),
+            data_directory,
+        }
+    }
+
+    /// Reports a pattern with two retentions. If the shorter one applied by accident, messages would be deleted.
+    fn refuse_conflict(&mut self, rules: &[Rule]) {
+        let conflict = rules.iter().enumerate().find_map(|(at, rule)| {
+            let differs = |other: &&Rule| other.0 == rule.0 && other.1 != rule.1;
+            Some([rules[..at].iter().find(differs)?, rule].map(write_rule))
+        });
+        if let Some([first, second]) = conflict {
+            let what =
+                format!("'{first}' and '{second}' apply to the same channels: remove one of them");
+            self.refuse("keep", what);
+        }
+    }
+
+    /// Reports a setting that turns the history off, because the archive gets its messages from the history.
+    fn require_history(&mut self, config: &Config) {
+        let limits = [
+            ("limit", config.limit.into()),
+            ("history-bytes", config.history_bytes),
+            ("history-channel-bytes", config.history_channel_bytes),
+        ];
+        let zero = limits.into_iter().find(|(_, limit)| *limit == 0);
+        if let Some((key, _)) = zero {
+            let keep = self.origin("keep");
+            let what = format!(
+                "0 turns the history off, but the setting keep ({keep}) needs a history: remove one of the two settings"
+            );
+            self.refuse(key, what);
+        }
+    }
+}
+
+type Rule = (Channels, Retention);
+
+/// Parses `RETENTION` or `PATTERN=RETENTION`.
+fn parse_rule(text: &str) -> Result<Rule, String> {
+    let (pattern, retention) = text.rsplit_once('=').unwrap_or(("*", text));
+    let pattern = pattern.trim_matches(is_blank);
+    let retention = parse_retention(retention.trim_matches(is_blank))?;
+    // Two rules without a comma between them must not become one rule for an odd name.
+    let pattern = if pattern.is_empty() {
+        Err("the pattern is empty: write a channel's name before =, or omit the =")
+    } else if pattern.contains(|c| is_blank(c) || matches!(c, '=' | ';' | '|' | '"' | '\'')) {
+        Err(
+            "the pattern contains a space, a quote or a separator: percent-encode it, as in book%20club",
+        )
+    } else {
+        patterns::parse(pattern)
+    };
+    Ok((
+        pattern.map_err(|why| format!("'{text}': {why}"))?,
+        retention,
+    ))
+}
+
+fn parse_retention(text: &str) -> Result<Retention, String> {
+    let lowercase = text.to_ascii_lowercase();
+    let count = lowercase.strip_suffix('m');
+    let is_ambiguous = count.is_some_and(|count| count.parse::<u32>().is_ok());
+    Retention::parse(&lowercase).ok_or_else(|| match is_ambiguous {
+        true => format!("'{text}' could mean minutes or months: use h, d, w or y, such as 1h or 30d"),
+        false => format!(
+            "'{text}' is not a retention: give a duration such as 36h, 7d, 2w or 1y, or forever, latest or off"
+        ),
+    })
+}
+
+/// The form that [`parse_rule`] accepts.
+fn write_rule((pattern, retention): &Rule) -> String {
+    match patterns::is_all(pattern) {
+        true => retention.to_string(),
+        false => format!("{}={retention}", patterns::write(pattern)),
+    }
+}

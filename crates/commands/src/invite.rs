@@ -10,13 +10,14 @@ use std::time::Duration;
 use mles_common::io::{random, text};
 use mles_sansio::Key;
 use mles_sansio::access::Rights;
-use mles_server::config::Invitation;
+use mles_server::config::{Invitation, InviteCommand};
 use mles_server::keys::{self, KeyList, KeysWatch};
 
 use crate::say;
 
 /// Only the link goes to stdout.
-pub(crate) fn run(mut invitation: Invitation) -> Result<ExitCode, String> {
+pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
+    let mut invitation = command.invitation;
     let key = new_key()?;
     (invitation.line.0.key, invitation.link.key) = (key.clone(), key);
     let Invitation {
@@ -48,7 +49,8 @@ pub(crate) fn run(mut invitation: Invitation) -> Result<ExitCode, String> {
     }
     say(&format!("Added to '{path}': {}", line.explain(0)));
     let is_private = !existed && give_to_service(&file.path).is_none();
-    for note in notes(&invitation, &list, before.is_empty(), is_private) {
+    let notes = notes(&invitation, &list, before.is_empty(), is_private);
+    for note in command.reach.into_iter().chain(notes) {
         say(&note);
     }
     let number = list.lines.last().map_or(0, |(number, _)| *number);
@@ -81,6 +83,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         }),
         (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
+        (rule.may_moderate || rule.from.is_some()).then(|| "Older servers reject moderate and from=. Upgrade every server that uses this key file.".to_owned()),
         (keys > 1).then(|| format!("{} has {keys} lines now; the earlier keys stay valid.", rule.who)),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),

@@ -13,7 +13,7 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, Invitation, SecretCommand, Settings, Task,
+    CommandConfig, Config, HistoryCommand, InviteCommand, SecretCommand, Settings, Task,
     variable_warnings,
 };
 use mles_server::program::startup;
@@ -49,9 +49,9 @@ pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -
 /// Runs an operator's command if the command line names one.
 fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
-    match Invitation::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+    match InviteCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
-        Ok(Some(invitation)) => return exit_code(invite::run(invitation)),
+        Ok(Some(command)) => return exit_code(invite::run(command)),
         Err(exit) => return startup::quit(&exit),
     }
     match SecretCommand::load(std::env::args_os()) {

@@ -48,7 +48,7 @@ pub use client::common::CommandConfig;
 pub use client::task::{Format, Publication, PublishInput, Subscription, Task};
 pub use exit::Exit;
 pub use history_file::{HistoryCommand, HistoryTask};
-pub use invite::Invitation;
+pub use invite::{Invitation, InviteCommand};
 pub use listen::Listen;
 pub use mles_common::io::file::NamedFile;
 pub use mles_common::io::network::Network;

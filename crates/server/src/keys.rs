@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 
+use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 use mles_sansio::Key;
@@ -13,20 +14,24 @@ pub(crate) mod config;
 mod counters;
 mod dates;
 mod diagnosis;
+mod fields;
+mod ineffective_from;
 mod line;
 pub(crate) mod patterns;
+mod permissions;
 mod reload;
 mod resemblance;
 
 pub use crate::released::WatchedKeys;
 pub(crate) use counters::{KeyCounters, Usage};
+pub(crate) use fields::{parse_from, write_from};
 pub use line::Line;
 #[cfg(test)]
 pub(crate) use line::{DAY_MICROS, last_day};
 pub(crate) use line::{end_of, parse_last_day, parse_who};
 pub use reload::KeysWatch;
 
-use line::{DATE_IN_NAME, Parsed};
+use line::Parsed;
 
 /// The lines of a file without mistakes.
 #[derive(Clone, Debug)]
@@ -37,8 +42,8 @@ pub struct KeyList {
     shared: Option<Rule>,
     /// Likely errors in the text, with their line numbers.
     doubts: Vec<(usize, &'static str)>,
-    /// The numbers of the lines whose name contains a date. Their rules are expired.
-    disabled: Vec<usize>,
+    /// The lines whose name contains a date or `from=`, with the error. Their rules are expired.
+    disabled: Vec<(usize, &'static str)>,
     /// The key of the peers, which no line should have.
     peer_key: Option<Key>,
 }
@@ -66,9 +71,9 @@ impl KeyList {
         }
     }
 
-    /// Like [`Self::parse`], but a date in a name only disables its line, with a warning.
+    /// Like [`Self::parse`], but a date or `from=` in a name only disables its line, with a warning.
     ///
-    /// The author of such a line wanted the key to expire. If a running server rejected the whole
+    /// The author of such a line wanted to limit the key. If a running server rejected the whole
     /// file, the key would stay valid. Earlier releases also loaded most such files, and an upgrade
     /// must not stop the server.
     fn parse_for_server(text: &[u8], shared: Option<&Key>) -> Result<Self, Vec<String>> {
@@ -88,7 +93,7 @@ impl KeyList {
                 Ok(Some(parsed)) => {
                     lines.push((number, parsed.line));
                     doubts.extend(parsed.warnings.into_iter().map(|it| (number, it)));
-                    disabled.extend(parsed.is_disabled.then_some(number));
+                    disabled.extend(parsed.disabled.map(|it| (number, it)));
                 }
                 Ok(None) => doubts.extend(diagnosis::of_comment(text).map(|it| (number, it))),
                 Err(error) => {
@@ -143,6 +148,8 @@ impl KeyList {
     pub fn warnings(&self, file: &NamedFile) -> Vec<String> {
         let shared_key = self.shared.as_ref().map(|rule| &rule.key);
         let mut warnings = Vec::from_iter(self.disabled_lines());
+        let unix = Clock::new().now().unix;
+        warnings.extend(ineffective_from::warnings(&self.lines, unix));
         for (number, Line(rule)) in &self.lines {
             let mut found = match &rule.key {
                 Some(key) => mles_common::io::key::warnings(key.as_bytes()),
@@ -194,8 +201,8 @@ impl KeyList {
 
     /// A message for each disabled line.
     fn disabled_lines(&self) -> impl Iterator<Item = String> {
-        let numbers = self.disabled.iter();
-        numbers.map(|number| format!("line {number}: {DATE_IN_NAME}"))
+        let lines = self.disabled.iter();
+        lines.map(|(number, mistake)| format!("line {number}: {mistake}"))
     }
 
     /// A warning for each bound name that looks like a different name in an earlier line.

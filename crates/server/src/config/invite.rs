@@ -24,6 +24,7 @@ use crate::program::banner;
 use crate::tls::reload::Certificates;
 
 pub(super) mod options;
+mod reach;
 
 use options::{Invite, NAME, command};
 
@@ -42,10 +43,33 @@ pub struct Invitation {
     pub is_default_address: bool,
 }
 
+/// What `mles invite` does.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct InviteCommand {
+    /// The line and the link.
+    pub invitation: Invitation,
+    /// Says how far back the key can read. `None` for a write-only key.
+    pub reach: Option<String>,
+}
+
 /// The settings of the packaged service.
 const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
 
 impl Invitation {
+    /// The invitation of [`InviteCommand::load`].
+    ///
+    /// # Errors
+    /// `--help`, `--version`, or what is wrong.
+    pub fn load(
+        args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        Ok(InviteCommand::load(args, env)?.map(|command| command.invitation))
+    }
+}
+
+impl InviteCommand {
     /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
     ///
     /// # Errors
@@ -60,8 +84,13 @@ impl Invitation {
         let args = hyphens::join_values(args, &["--channel", "-c"], command());
         let given: Invite = arguments::parse(args)?;
         let mistake = |line: String| Exit::mistakes(&[line]);
-        let rule = given.rule(Timestamp::now()).map_err(mistake)?;
-        let (Settings { config, .. }, config_file) = given.server(env)?;
+        let now = Timestamp::now();
+        let rule = given.rule(now).map_err(mistake)?;
+        let (settings, config_file) = given.server(env)?;
+        // Without either, the server probably has options that this command can't see.
+        let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
+        let reach = reach::describe(&rule, is_known.then_some(&settings), micros(now));
+        let config = settings.config;
         let is_default_address = given.url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
@@ -83,13 +112,14 @@ impl Invitation {
         });
         link.name = rule.name.as_deref().map(str::to_owned);
         link.is_read_only = rule.rights == Rights::Read;
-        Ok(Some(Self {
+        let invitation = Invitation {
             file,
             shared_key: config.key.read().unwrap_or_default(),
             line: Line(rule),
             link,
             is_default_address,
-        }))
+        };
+        Ok(Some(Self { invitation, reach }))
     }
 }
 
@@ -123,6 +153,23 @@ impl Invite {
         rule.name = name.map(Into::into);
         let end = self.until.as_deref().map(|text| end(unquoted(text), now));
         rule.end = end.transpose().map_err(|why| format!("--until: {why}"))?;
+        let from = self.from.as_deref().map(|text| from(unquoted(text), now));
+        (rule.from, rule.may_moderate) = (from.transpose()?, self.moderate);
+        if !rights.may_read() && (rule.may_moderate || rule.from.is_some()) {
+            let option = if rule.may_moderate {
+                "--moderate"
+            } else {
+                "--from"
+            };
+            return Err(format!(
+                "{option} needs a key that may read: remove --write"
+            ));
+        }
+        if rule.from.is_some_and(|from| rule.is_expired(from)) {
+            return Err(
+                "--from is after --until, so the key could never read a message".to_owned(),
+            );
+        }
         Ok(rule)
     }
 
@@ -146,6 +193,20 @@ impl Invite {
         let args = start.into_iter().chain(options.flatten());
         Ok((Settings::load(args, env, &|_| Vec::new())?, file))
     }
+}
+
+/// The time that `--from` names, in microseconds since 1970.
+fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
+    if text.eq_ignore_ascii_case("now") {
+        return Ok(micros(now));
+    }
+    keys::parse_from(text).map_err(|_| {
+        "--from: give now, a date such as 2026-12-26, or a time with its offset such as 2026-12-26T18:00:00Z, from 1970 on"
+    })
+}
+
+fn micros(time: Timestamp) -> u64 {
+    u64::try_from(time.as_microsecond()).unwrap_or(0)
 }
 
 /// The end of the day that `--until` names.
@@ -280,6 +341,36 @@ mod tests {
         assert_eq!(page_at("wss://h:1/chat/#x").unwrap(), "https://h:1/chat/");
         assert_eq!(page_at("https://h/mles").unwrap(), "https://h/mles/");
         assert_eq!(page_at("h/chat.html").unwrap(), "https://h/chat.html");
+    }
+
+    #[test]
+    fn moderate_and_from() {
+        // 2027-02-01T00:00:00Z, by `date -ud 2027-02-01 +%s`.
+        let february = 1_801_440_000_000_000_u64;
+        let now = "2027-02-01T00:00:00.5Z".parse().unwrap();
+        let rule = |options: &str| {
+            let line = format!("bob -c a {options}");
+            let given: Invite = arguments::parse(line.split(' ').map(Into::into)).unwrap();
+            given.rule(now).map(|rule| (rule.may_moderate, rule.from))
+        };
+        assert_eq!(rule("--read"), Ok((false, None)));
+        assert_eq!(rule("--moderate --read"), Ok((true, None)));
+        assert_eq!(rule("--from now"), Ok((false, Some(february + 500_000))));
+        assert_eq!(
+            rule("--from 2027-02-01 --until 2027-02-01"),
+            Ok((false, Some(february)))
+        );
+        for (options, expected) in [
+            ("--moderate --write", "--moderate needs a key that may read"),
+            ("--from now --write", "--from needs a key that may read"),
+            ("--from 7d", "--from: give now"),
+            ("--from 2027-02-02 --until 2027-02-01", "--from is after"),
+        ] {
+            assert!(
+                rule(options).unwrap_err().starts_with(expected),
+                "{options}"
+            );
+        }
     }
 
     #[test]

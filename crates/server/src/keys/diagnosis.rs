@@ -4,9 +4,11 @@
 //! a column as it is written, so quotes or percent-encoding mark an unusual name as intended.
 
 use mles_common::io::text::is_blank;
+use mles_sansio::access::Rule;
 
-use super::dates;
-use super::line::{Line, QUOTES, is_generated_key, parse_rights};
+use super::line::{Line, QUOTES, is_generated_key};
+use super::permissions::Permissions;
+use super::{dates, fields};
 
 /// An error for a file that an office program has saved in its own format.
 pub(super) fn of_format(bytes: &[u8]) -> Option<String> {
@@ -18,7 +20,7 @@ pub(super) fn of_format(bytes: &[u8]) -> Option<String> {
 
 /// Explains an invalid line. `error` is the parser's message, which assumes a line of columns.
 pub(super) fn of_invalid_line(line: &str, error: &str) -> String {
-    let is_permission = |word: &str| parse_rights(word).is_ok();
+    let is_permission = |word: &str| Permissions::parse(word).is_ok();
     let trim = |cell| str::trim_matches(cell, |c: char| c.is_whitespace() || QUOTES.contains(&c));
     for (separator, name) in [(';', "semicolons"), (',', "commas"), ('|', "| signs")] {
         let mut cells = line.trim_start_matches('|').split(separator).map(trim);
@@ -89,12 +91,30 @@ pub(super) fn of_channel(item: &str) -> Option<&'static str> {
         )
     } else if item.contains("://") {
         Some("a channel's name is a link: write only the name")
+    } else if fields::from_value(item).is_some() {
+        Some(
+            "a channel's name begins with from=, which hides no messages there: write from=2026-12-26 after a space and without a comma",
+        )
     } else if dates::begins_with_date(item) {
         Some(
             "a channel's name looks like a date, but the key does not expire then: write the expiry date as 2027-01-31, after a space and without a comma",
         )
     } else {
         None
+    }
+}
+
+/// A warning for a `from=` that has no effect on its line.
+pub(super) fn of_from(rule: &Rule, comment: Option<&str>) -> Option<&'static str> {
+    let mut comment = comment.unwrap_or_default().split_whitespace();
+    match (rule.from, rule.rights.may_read()) {
+        (Some(_), false) => {
+            Some("from= has no effect, because this line does not allow reading: remove it")
+        }
+        (None, true) if comment.any(|word| fields::valid_from(word).is_some()) => Some(
+            "from= is in the comment, so it hides no messages: move it before the #, or remove it",
+        ),
+        _ => None,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The syntax of one line: `who key rights channels [until] [name=NAME]`.
+//! The syntax of one line: `WHO KEY PERMISSIONS CHANNELS [EXPIRY] [from=TIME] [name=NAME]`.
 
 use std::fmt::{self, Write};
 
@@ -12,7 +12,8 @@ use percent_encoding::percent_decode_str;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-use super::{dates, diagnosis, patterns};
+use super::permissions::Permissions;
+use super::{dates, diagnosis, fields, patterns};
 
 /// A rule as the file has it. `Display` writes the line, with its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,8 +26,8 @@ pub(super) type Mistake = &'static str;
 pub(super) struct Parsed {
     pub(super) line: Line,
     pub(super) warnings: Vec<&'static str>,
-    /// The name contains a date. The author probably wanted the key to expire, so the rule is expired.
-    pub(super) is_disabled: bool,
+    /// Set if the name contains a date or `from=`. The author probably wanted to limit the key, so the rule is expired.
+    pub(super) disabled: Option<Mistake>,
 }
 
 impl Parsed {
@@ -66,43 +67,41 @@ impl Parsed {
         // A comma joins words: `garden, news`.
         let is_joined = |pair: &&[&str]| pair[0].ends_with(',') || pair[1].starts_with(',');
         let (channels, rest) = rest.split_at(1 + rest.windows(2).take_while(is_joined).count());
-        let rights = parse_rights(rights)?;
+        let permissions = Permissions::parse(rights)?;
         let list = channels.concat();
         let channels = parse_channels(&list)?;
-        let mut rule = Rule::new(parse_who(who)?, parse_key(key)?, rights, channels);
-        rule.end = match rest {
-            [] => None,
-            [day] if day.contains(|c: char| c.is_ascii_digit()) => Some(parse_last_day(day)?),
-            [day, ..] if parse_last_day(day).is_ok() => {
-                return Err("only name= may follow the date; a comment begins with #");
-            }
-            _ if dates::begins_with_date(&rest.join(" ")) => return Err(DATE_FORM),
-            _ => return Err(AFTER_CHANNELS),
-        };
-        // Whoever ends a key appends the day to its line.
-        let last_word =
-            name.and_then(|it| it.trim_matches(is_blank).rsplit_once(char::is_whitespace));
-        let name = match last_word.filter(|(_, day)| rule.end.is_none() && is_date(day)) {
-            Some((name, day)) => {
-                rule.end = Some(parse_last_day(day)?);
-                Some(name)
-            }
-            None => name,
-        };
+        let mut rule = Rule::new(
+            parse_who(who)?,
+            parse_key(key)?,
+            permissions.rights,
+            channels,
+        );
+        rule.may_moderate = permissions.may_moderate;
+        if rule.may_moderate && rule.key.is_none() {
+            return Err("a line that is open to anyone can't have moderate: give it a key");
+        }
+        fields::read(rest, &mut rule)?;
+        let name = name.map(|name| fields::read_after_name(name, &mut rule));
+        let name = name.transpose()?;
         if name.is_some() && rule.key.is_none() {
             return Err("a line that is open to anyone can't have name=: give it a key");
         }
         let mut warnings = Vec::from_iter(diagnosis::of_key(key));
         warnings.extend(list.split(',').find_map(diagnosis::of_channel));
-        let name = name.map(|name| name.trim_matches(is_blank));
+        warnings.extend(diagnosis::of_from(&rule, comment));
         rule.name = name.map(parse_name).transpose()?;
         let unquoted = name.filter(|name| !is_quoted(name));
         let date = unquoted.and_then(dates::find_after_first_word);
-        let is_disabled = date.is_some() || unquoted.is_some_and(has_date);
-        if is_disabled {
+        let from = unquoted.and_then(find_from);
+        let is_dated = date.is_some() || unquoted.is_some_and(has_date);
+        let disabled = from
+            .map(|_| FROM_IN_NAME)
+            .or(is_dated.then_some(DATE_IN_NAME));
+        if disabled.is_some() {
             rule.end = Some(0);
             // The intended name stays reserved, like the name of any expired key.
-            let intended = unquoted.zip(date).map(|(name, at)| &name[..at]);
+            let end = from.into_iter().chain(date).min();
+            let intended = unquoted.zip(end).map(|(name, at)| &name[..at]);
             let intended =
                 intended.map(|it| it.trim_end_matches(|c| is_blank(c) || ",;([".contains(c)));
             rule.name = intended.and_then(|it| parse_name(it).ok()).or(rule.name);
@@ -112,7 +111,7 @@ impl Parsed {
         Ok(Some(Self {
             line: Line(rule),
             warnings,
-            is_disabled,
+            disabled,
         }))
     }
 }
@@ -124,7 +123,10 @@ impl Line {
     /// What is wrong, and what to do.
     pub fn parse(line: &str) -> Result<Option<Self>, Mistake> {
         match Parsed::new(line)? {
-            Some(parsed) if parsed.is_disabled => Err(DATE_IN_NAME),
+            Some(Parsed {
+                disabled: Some(mistake),
+                ..
+            }) => Err(mistake),
             parsed => Ok(parsed.map(|parsed| parsed.line)),
         }
     }
@@ -139,6 +141,7 @@ impl Line {
             ""
         };
         let rights = match rule.rights {
+            Rights::Read if rule.may_moderate => "read",
             Rights::Read => "only read",
             Rights::Write => "only write",
             Rights::ReadWrite => "read and write",
@@ -157,6 +160,12 @@ impl Line {
             };
             _ = write!(text, ", until the end of {} (UTC){is_over}", last_day(end));
         }
+        if rule.may_moderate {
+            text += "; may delete the messages of others";
+        }
+        if let Some(from) = rule.from.map(fields::write_from) {
+            _ = write!(text, "; can't read messages from before {from} (UTC)");
+        }
         text
     }
 }
@@ -167,11 +176,16 @@ impl fmt::Display for Line {
         let key = String::from_utf8_lossy(rule.key.as_ref().map_or(b"-", Key::as_bytes));
         let channels = rule.channels.iter().map(patterns::write);
         let channels = channels.collect::<Vec<_>>().join(",");
-        let rights = rule.rights.to_string();
+        let moderate = if rule.may_moderate { "+moderate" } else { "" };
+        let rights = format!("{}{moderate}", rule.rights);
         write!(f, "{:14} {key}  {rights:10}  {channels}", rule.who)?;
         if let Some(end) = rule.end {
             write!(f, "  {}", last_day(end))?;
         }
+        if let Some(from) = rule.from {
+            write!(f, "  from={}", fields::write_from(from))?;
+        }
+        // The name comes last, because version 0.1.0 would read a later field as a part of it.
         match &rule.name {
             Some(name) => write!(f, "  name={}", write_name(name)),
             None => Ok(()),
@@ -194,6 +208,12 @@ fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<&'a str>) {
         is_word_start = c.is_whitespace() || is_word_start && is_blank(c) && c != '\0';
     }
     (text, None)
+}
+
+/// The position of `from=` in a name, unless the name begins with it.
+fn find_from(name: &str) -> Option<usize> {
+    let (before, value) = split_at_word(name, "from=");
+    value.map(|_| before.len()).filter(|at| *at > 0)
 }
 
 pub(crate) fn parse_who(who: &str) -> Result<Name, Mistake> {
@@ -226,17 +246,6 @@ fn parse_key(key: &str) -> Result<Option<Key>, Mistake> {
     }
 }
 
-pub(super) fn parse_rights(rights: &str) -> Result<Rights, Mistake> {
-    match &*rights.to_ascii_lowercase() {
-        "read" => Ok(Rights::Read),
-        "write" => Ok(Rights::Write),
-        "read+write" | "write+read" => Ok(Rights::ReadWrite),
-        _ => {
-            Err("the third column must be read, write or read+write; who and key are one word each")
-        }
-    }
-}
-
 fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
     let items = list.split(',').filter(|item| !item.is_empty());
     let channels = items.map(|item| {
@@ -244,6 +253,9 @@ fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
         let is_member = ["name=", "until="].map(|start| split_at_word(item, start).1.is_some());
         if has_date(item) || is_member.contains(&true) {
             return Err("a date or name= is among the channels: they follow them, without a comma");
+        }
+        if fields::valid_from(item).is_some() {
+            return Err("from= is among the channels: it follows them, without a comma");
         }
         Ok(pattern)
     });
@@ -298,7 +310,7 @@ pub(crate) fn last_day(end: u64) -> Date {
     last.map_or(Date::MAX, |last| Offset::UTC.to_datetime(last).date())
 }
 
-fn is_date(text: &str) -> bool {
+pub(super) fn is_date(text: &str) -> bool {
     let form = text
         .bytes()
         .map(|it| if it.is_ascii_digit() { b'0' } else { it });
@@ -371,13 +383,13 @@ pub(super) fn encode(name: &str, keeps_spaces: bool) -> String {
 
 const COLUMNS: Mistake = "a line needs four columns: who, key, permissions and channels, such as: guest KEY read+write garden";
 
-const AFTER_CHANNELS: Mistake = "only an expiry date and name= may follow the channels: separate channels with commas, \
-     and write a space in a channel's name as %20";
-
-const DATE_FORM: Mistake = "the expiry date must have the form 2027-01-31";
+pub(super) const DATE_FORM: Mistake = "the expiry date must have the form 2027-01-31";
 
 pub(super) const DATE_IN_NAME: Mistake = "the name contains a date, so this line is disabled: write one expiry date in \
      the form 2027-01-31, or put the name in quotes if it is correct";
+
+pub(super) const FROM_IN_NAME: Mistake = "the name contains from=, so this line is disabled: write from= once, in the \
+     form from=2026-12-26, or put the name in quotes if it is correct";
 
 const DATE_SEPARATORS: [char; 3] = ['-', '.', '/'];
 

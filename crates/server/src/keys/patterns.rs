@@ -37,3 +37,12 @@ pub(crate) fn describe(pattern: &Channels) -> String {
 pub(crate) fn is_all(pattern: &Channels) -> bool {
     matches!(pattern, Channels::Prefix(prefix) if prefix.is_empty())
 }
+
+/// Whether some channel matches both patterns.
+pub(crate) fn overlap(one: &Channels, other: &Channels) -> bool {
+    let includes = |outer: &Channels, inner: &Channels| {
+        let (Channels::One(text) | Channels::Prefix(text)) = inner;
+        matches!(outer, Channels::Prefix(prefix) if text.starts_with(&**prefix))
+    };
+    one == other || includes(one, other) || includes(other, one)
+}

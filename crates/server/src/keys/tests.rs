@@ -3,8 +3,11 @@ use std::fs;
 use mles_sansio::access::Denial;
 use proptest::prelude::*;
 
+use super::line::DATE_IN_NAME;
 use super::*;
 use crate::test_dir::TestDir;
+
+mod moderate_and_from;
 
 /// Every later version has to read this file, and give it the same meaning.
 const SAMPLE: &str = include_str!("sample.txt");
@@ -114,7 +117,7 @@ fn mistakes_name_the_line_and_the_remedy() {
         ("guest SECRET read garden 2027-02-29", "not in the calendar"),
         (
             "guest SECRET read garden 2027-01-31 18:00",
-            "only name= may follow the date",
+            "only from= and name= may follow the date",
         ),
         (
             "guest SECRET read garden name=Bob 2027-1-31",
@@ -327,7 +330,7 @@ fn reloading() {
 }
 
 fn names() -> impl Strategy<Value = String> {
-    let part = r#"[a*,%#=" \t\n\r'“é\u{301}\u{200b}\u{85}\u{feff}\u{fffd}]|name=|until=|2027-01-31|1\.2\.27|%41| 1 May 2020| 2020"#;
+    let part = r#"[a*,%#=" \t\n\r'“é\u{301}\u{200b}\u{85}\u{feff}\u{fffd}]|name=|until=| from=|2027-01-31|1\.2\.27|%41| 1 May 2020| 2020"#;
     proptest::collection::vec(part, 1..5).prop_map(|parts| parts.concat())
 }
 
@@ -340,9 +343,10 @@ proptest! {
 
     /// Whatever is given to `mles invite` stays the name that it is.
     #[test]
-    fn a_written_line_is_read_as_it_was(one in names(), prefix in names(), name in names(), day in 1..100_000_u64) {
+    fn a_written_line_is_read_as_it_was(one in names(), prefix in names(), name in names(), day in 1..100_000_u64, from in proptest::option::of(0..u64::pow(10, 16)), may_moderate in any::<bool>()) {
         let channels = vec![Channels::One(one.into()), Channels::Prefix(prefix.into())];
-        let mut rule = Rule::new("who".into(), Key::new(b"key"), Rights::Write, channels);
+        let mut rule = Rule::new("who".into(), Key::new(b"key"), Rights::ReadWrite, channels);
+        (rule.from, rule.may_moderate) = (from, may_moderate);
         (rule.name, rule.end) = (Some(name.into()), Some(day * DAY_MICROS));
         let line = Line(rule);
         let text = line.to_string();

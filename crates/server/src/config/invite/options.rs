@@ -38,6 +38,15 @@ pub(super) struct Invite {
     #[arg(long, value_name = "DAY", verbatim_doc_comment)]
     pub(super) until: Option<String>,
 
+    /// Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC),
+    /// or a time such as 2026-12-26T18:00:00Z.
+    #[arg(long, value_name = "now|DATE|TIME", verbatim_doc_comment)]
+    pub(super) from: Option<String>,
+
+    /// Allow the key to delete the messages of others.
+    #[arg(long)]
+    pub(super) moderate: bool,
+
     /// Create a read-only key, for example for a display.
     #[arg(long)]
     pub(super) read: bool,

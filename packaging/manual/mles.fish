@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= V/version config= check-config h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config h/help
 end
 
 function __fish_mles_needs_command
@@ -53,6 +53,8 @@ complete -c mles -n "__fish_mles_needs_command" -s l -l limit -d 'Maximum number
 complete -c mles -n "__fish_mles_needs_command" -l history-channel-bytes -d 'Maximum size of the history of one channel' -r
 complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum size of the history of all channels together' -r
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
+complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
+complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r
 complete -c mles -n "__fish_mles_needs_command" -l replay-timeout -d 'Time limit for a client to read the history after it joins' -r
@@ -78,6 +80,7 @@ complete -c mles -n "__fish_mles_needs_command" -l bridge -d 'Mles server withou
 complete -c mles -n "__fish_mles_needs_command" -l push-service -d 'Additional push service that devices may use for notifications' -r
 complete -c mles -n "__fish_mles_needs_command" -l log-format -d 'Format of the log' -r
 complete -c mles -n "__fish_mles_needs_command" -l metrics -d 'Address on which the server provides Prometheus metrics, over plain HTTP at /metrics' -r
+complete -c mles -n "__fish_mles_needs_command" -l control -d 'Unix socket through which commands such as mles status reach the running server' -r
 complete -c mles -n "__fish_mles_needs_command" -l config -d 'Read settings from a TOML file' -r
 complete -c mles -n "__fish_mles_needs_command" -s V -l version -d 'Print version'
 complete -c mles -n "__fish_mles_needs_command" -l check-config -d 'Check the configuration and exit'
@@ -133,10 +136,12 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the hist
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens the first channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page, if the configuration does not show it, as behind a proxy' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'

@@ -323,7 +323,7 @@ test('a K that is impossible or does not come is a malformed envelope', () => {
     w.get(receipt(`${A}.1`, 1));
     lose(w, 1012);
     w.get(w.header().entries);
-    if (frame === null) w.pass(60_000);
+    if (frame === null) w.pass(120_000);
     else w.get(frame);
     assert.match(w.detail.text, /malformed/, frame);
   }

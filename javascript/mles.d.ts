@@ -89,6 +89,41 @@ export interface SendingEvent extends Event {
   readonly moved: 'first' | 'last' | null;
 }
 
+/** The ids from `SERVER.low` to `SERVER.high`. */
+export interface Range {
+  readonly server: string;
+  readonly low: number;
+  readonly high: number;
+}
+
+export interface DeletedEvent extends Event {
+  /** At most 100 ranges. They may contain messages that this client has never received, or that an earlier event has reported. */
+  readonly ranges: readonly Range[];
+  /** Whether the ranges contain an id or an own message. */
+  includes(target: string | Message): boolean;
+}
+
+/**
+ * - `deleted`: the server has deleted the message, and has stored the deletion
+ * - `unstored`: the server has deleted the message, but could not store the deletion, so a restart may undo it
+ * - `expired`: the message was already older than the channel's retention
+ */
+export type Deletion = 'deleted' | 'unstored' | 'expired';
+
+/** The error of delete(). */
+export interface DeletionError extends Error {
+  /**
+   * - `forbidden`: this client may not delete the message (403, or 401 for a key that is no longer valid)
+   * - `limited`: this client has deleted too many messages in the last minute (429)
+   * - `unknown`: the server does not know the message, or hides it from this key (404)
+   * - `unsupported`: the server is too old, or no HTTP address can contain the channel's name
+   * - `failed`: the server has not confirmed the deletion, which may or may not have happened
+   */
+  readonly reason: 'forbidden' | 'limited' | 'unknown' | 'unsupported' | 'failed';
+  /** The HTTP status, if there was an answer. */
+  readonly status?: number;
+}
+
 export interface Events {
   /** Somebody else sent a message. */
   message: MessageEvent;
@@ -101,8 +136,10 @@ export interface Events {
   sending: SendingEvent;
   /** A server with entries has accepted an own message. */
   accepted: AcceptedEvent;
-  /** After a reconnect with entries, before the missed messages: the history may have evicted some of them. */
+  /** Messages may be missing. Fires before the replay that lacks them, or when the server learns of a loss. Requires entries. */
   gap: Event;
+  /** Messages were deleted on the server. */
+  deleted: DeletedEvent;
 }
 
 export interface Options {
@@ -110,7 +147,7 @@ export interface Options {
   name?: string;
   /** Default: that of the link. */
   channel?: string;
-  /** The key, if the server wants one. It never leaves this client. Default: that of the link. */
+  /** The key, if the server wants one. Only delete() sends the key itself; a join sends a hash. Default: that of the link. */
   key?: string;
   /**
    * Whether the server marks the end of the history (`Mles-Live: 1`). Without a mark, a short pause ends it. Default: the client
@@ -119,6 +156,20 @@ export interface Options {
   marked?: boolean;
   /** Whether to try again if the first connection fails. Default: true. */
   retryFirst?: boolean;
+  /** The first replay starts at this many messages before the end. Older servers ignore it. */
+  last?: number;
+  /** The first replay starts at this Unix time in ms. With `last`, the later start counts. */
+  start?: number;
+  /** The `position` of an earlier client. It overrides `last` and `start`. */
+  position?: string | null;
+  /** `false` for a client that only sends: it asks for no history, and fires no `message`, `join`, `gap` or `deleted`. Default: true. */
+  receive?: boolean;
+  /** `false` limits the replay after a reconnect to the server's window, with a `gap` if that is too short. Default: true. */
+  catchUp?: boolean;
+  /** Whether `deleted` also reports the deletions from before the first join. Default: false. */
+  allDeletions?: boolean;
+  /** The function with which delete() sends its request. Default: the global `fetch`. */
+  fetch?: (url: string, request: any) => Promise<{ status: number; text(): Promise<string> }>;
   /** The class to connect with, where there is no global one or it does not trust the server's certificate. */
   WebSocket?: new (url: string, protocol: string) => any;
   /** For tests. What is left out is real. */
@@ -136,6 +187,7 @@ export class Client extends EventTarget {
   /**
    * The URL may lack its scheme: `mles.example:8077`. It may be a link to a channel, or an invitation: `https://…/#channel=…&key=…`.
    * @throws TypeError if the name, the channel or the key cannot be used, the link has a secret, or there is no WebSocket.
+   * Also if `last`, `start` or `position` is invalid, or the position belongs to another channel.
    */
   constructor(url: string, options?: Options);
   /** Without the fragment of a link. */
@@ -156,6 +208,15 @@ export class Client extends EventTarget {
   readonly live: boolean;
   /** Whether the last server that has answered has entries: senders, times, ids and receipts. */
   readonly hasEntries: boolean;
+  /** The channel's retention: `off`, `latest`, `forever` or a duration such as `7d`. Undefined before the join, and on older servers. */
+  readonly keep: string | undefined;
+  /** Whether the key may delete the messages of others, as of the last join. */
+  readonly moderate: boolean;
+  /**
+   * A text for the option `position` of a later client, which then continues after the current event. Undefined before the first join,
+   * with `receive: false`, and while the client recognizes messages by their content, as on a server without entries.
+   */
+  readonly position: string | undefined;
   /** Who was announced on the channel or is the `uid` of a message, and this client. */
   readonly names: Set<string>;
   /** The largest message that the server is known to take. */
@@ -187,6 +248,8 @@ export class Client extends EventTarget {
   cancel(message: Message): boolean;
   /** Before connect(): a message of an earlier client that may not have arrived. It is sent again if the history lacks it; if that can't tell, its state becomes `doubt`. */
   recover(data: string | ArrayBuffer | ArrayBufferView): Message;
+  /** Deletes a message on the server, by its id or as send() has returned it. Requires an earlier join. Rejected with a DeletionError. */
+  delete(target: string | Message): Promise<Deletion>;
   addEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void, options?: ListenerOptions): void;
   addEventListener(type: string, listener: any, options?: any): void;
   removeEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void): void;
@@ -207,7 +270,10 @@ export function repairLink(text: string): string;
 /** The first frame of a session. `live` is the text that the server sends after the history. */
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
+  last?: number; start?: number; notices?: string;
 }): string;
+/** The content of a stored position. `start` is in microseconds. @throws TypeError if the text is no position. */
+export function parsePosition(text: string): { channel: string; ids: { server: string; number: number }[]; start?: number; notices: string };
 export function authOf(name: string, channel: string, key?: string): string;
 export function siphash24(bytes: Uint8Array): bigint;
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */

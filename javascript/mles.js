@@ -2,8 +2,9 @@
 //
 // A client for Mles servers, for browsers and Node.js. README.md beside this file has an example, mles.d.ts the types.
 // Ids such as J2.7 are clauses of spec/client.md, those with E of spec/entries.md, and A4 to A7 of spec/access.md.
+// Those with V are clauses of spec/history.md.
 //
-// The file has four parts: the protocol, entries, the client, and guessing. Only servers without entries need the last one.
+// The file has five parts: the protocol, entries, the history, the client, and guessing. Only servers without entries need the last one.
 
 const CONNECT_MS = 15_000; // from connect() to an open WebSocket
 const STABLE_MS = 10_000; // after so long a connection counts as a success, and the backoff starts again
@@ -29,6 +30,7 @@ const UNCONFIRMED = 'The server does not confirm the last messages.';
 
 /** When the history is taken to be over without a mark (J2.7): after a pause, at most so long after the opening. */
 const PAUSE = {
+  answer: { first: 120_000, pause: 120_000, most: 600_000 }, // from the token to K, which may wait 60 s for the archive (V4.3)
   proven: { first: 60_000, pause: 60_000, most: 600_000 }, // ms; the server certainly sends one
   marked: { first: 8_000, pause: 10_000, most: 60_000 }, // the server should have sent one; J1.2 and W1.1 can take 7 s
   unmarked: { first: 2_000, pause: 250, most: 2_000 }, // the server sends none
@@ -72,9 +74,9 @@ export function authOf(name, channel, key = '') {
 }
 
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
-export function headerOf({ name, channel, key = '', live, entries, since, sent, push }) {
+export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, notices, push }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, push });
+  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, last, start, notices, push });
 }
 
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
@@ -285,41 +287,70 @@ function splitFrame(frame) {
   }
 }
 
-/** The entry or the receipt in a frame, or null if its envelope is malformed (E1.4, E1.5). */
-function parseEntry(frame) {
-  const [{ uid, ts, at: id, sent, accepted }, data] = splitFrame(frame);
+/** The parts of an id, { server, number }, or null if the value is no id (E1.5). */
+function parseId(id) {
   const [, server, digits] = /^([0-9a-f]{12})\.(\d{1,16})$/.exec(typeof id === 'string' ? id : '') ?? [];
-  const number = Number(digits);
-  if (typeof uid !== 'string' || !isWhole(ts) || !isWhole(number) || !(accepted === undefined || isWhole(accepted))) return null;
-  return { data, uid, time: Math.floor(ts / 1000), id, server, number, sent, accepted };
+  return isWhole(Number(digits)) ? { server, number: Number(digits) } : null;
 }
 
-/** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. */
+/** The entry or the receipt in a split frame, or null if its envelope is malformed (E1.4). */
+function parseEntry({ uid, ts, at: id, sent, accepted }, data) {
+  const { server, number } = parseId(id) ?? {};
+  if (typeof uid !== 'string' || !isWhole(ts) || server === undefined || !(accepted === undefined || isWhole(accepted))) return null;
+  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted };
+}
+
+/** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. Returns the evicted value, if any. */
 function setNewest(map, key, value, most) {
   map.delete(key);
   map.set(key, value);
-  if (map.size > most) map.delete(map.keys().next().value);
+  if (map.size <= most) return undefined;
+  const [[oldest, evicted]] = map;
+  map.delete(oldest);
+  return evicted;
 }
 
 /** What a client has received: enough to drop duplicates and to resume. */
 class Received {
-  #highest = new Map(); // SERVER -> NUMBER; the server that was silent for the longest time is first
+  #highest = new Map(); // SERVER -> { number, ts } of its last entry; the server that was silent for the longest time is first
   #sent = new Map(); // its keys are the last values of `sent`
+  #undated; // the values of #highest that come from a stored position, which has no times
+  #forgotten = -1; // the latest `ts` of the servers that #highest has evicted
+
+  /** `ids`: those of a stored position, the latest first. */
+  constructor(ids = []) {
+    for (const { server, number } of ids.slice(0, SERVERS_MAX).reverse()) {
+      this.#highest.set(server, { number: Math.max(number, this.#highest.get(server)?.number ?? 0), ts: -1 });
+    }
+    this.#undated = [...this.#highest.values()];
+  }
 
   /** Notes an entry or a receipt. Returns false for a duplicate (E4.1). */
-  add({ server, number, sent }) {
-    if (number <= (this.#highest.get(server) ?? 0)) return false;
-    setNewest(this.#highest, server, number, SERVERS_MAX);
+  add({ server, number, ts, sent }) {
+    if (number <= (this.#highest.get(server)?.number ?? 0)) return false;
+    while (this.#undated.length > 0) this.#undated.pop().ts = ts - 1; // they precede the first entry that follows the position
+    const evicted = setNewest(this.#highest, server, { number, ts }, SERVERS_MAX);
+    if (evicted !== undefined) this.#forgotten = Math.max(this.#forgotten, evicted.ts);
     if (typeof sent !== 'string' || !/^[0-9a-f]{16}\.\d{1,16}$/.test(sent)) return true;
     const isNew = !this.#sent.has(sent);
     setNewest(this.#sent, sent, true, SENT_MAX);
     return isNew;
   }
 
-  /** The value of `since`, in at most `room` bytes (E4.5). */
-  since(room) {
-    const ids = [...this.#highest].map(([server, number]) => `${server}.${number}`).reverse().join(' ');
-    return ids.slice(0, Math.max(0, `${ids} `.lastIndexOf(' ', room)));
+  /**
+   * Returns `since`, with the latest id first and in at most `room` bytes (E4.5). Also returns `start`, if one is given, raised above
+   * the servers that `since` leaves out (V1.5).
+   */
+  resumption(room, start) {
+    const ids = [];
+    let [length, leftOut] = [-1, this.#forgotten];
+    for (const [server, { number, ts }] of [...this.#highest].reverse().sort(([, a], [, b]) => b.ts - a.ts)) {
+      const id = `${server}.${number}`;
+      length += id.length + 1;
+      if (length <= room) ids.push(id);
+      else leftOut = Math.max(leftOut, ts);
+    }
+    return { since: ids.join(' '), start: start === undefined ? undefined : Math.max(start, leftOut + 1) };
   }
 }
 
@@ -377,6 +408,67 @@ class Outgoing {
   }
 }
 
+// --- The history ---
+
+const POSITION_MAX = 64 * 1024; // characters of a position that the application passes
+const POSITION_IDS_MAX = 2048; // bytes of `since` in a position that this client writes, so that it fits into the next header
+const DELETE_MS = 30_000; // for the server to answer a request to delete
+
+const isState = (value) => typeof value === 'string' && /^[0-9a-f]{0,16}$/.test(value); // V3.6
+const isRange = (range) => typeof range?.server === 'string' && isWhole(range.low) && isWhole(range.high);
+
+/** The content of a stored position: { channel, ids, start, notices }. Throws a TypeError if the text is no position. */
+export function parsePosition(text) {
+  let fields = null;
+  try {
+    if (typeof text === 'string' && text.length <= POSITION_MAX) fields = JSON.parse(text);
+  } catch { /* reported below */ }
+  const { channel, since } = fields ?? {};
+  const [start, notices] = [fields?.start ?? undefined, fields?.notices ?? ''];
+  const ids = typeof since === 'string' ? since.split(' ').filter(Boolean).map(parseId) : [null];
+  if (typeof channel !== 'string' || ids.includes(null) || !(start === undefined || isWhole(start)) || !isState(notices)) {
+    throw new TypeError('The position is damaged: pass the unchanged text of `client.position`.');
+  }
+  return { channel, ids, start, notices };
+}
+
+/** The id of an own message, or the given id. */
+const idOf = (target) => (typeof target === 'string' ? target : target?.id);
+
+/** Whether one of the ranges of a deletion contains an id. */
+function isInRanges(ranges, id) {
+  const { server, number } = parseId(id) ?? {};
+  return ranges.some((range) => range.server === server && range.low <= number && number <= range.high);
+}
+
+const DELETED = { 204: 'deleted', 202: 'unstored', 410: 'expired' }; // by the HTTP status (V6.5)
+const NOT_DELETED = { 401: 'forbidden', 403: 'forbidden', 404: 'unknown', 405: 'unsupported', 429: 'limited' };
+const DELETION_ERRORS = {
+  forbidden: 'This client may not delete the message.',
+  unknown: 'The server does not know the message.',
+  unsupported: 'The server does not support deletion.',
+  limited: 'This client has deleted too many messages: try again in a minute.',
+  failed: 'The server has not confirmed the deletion.',
+};
+
+function deletionError(reason, { text = DELETION_ERRORS[reason], ...details } = {}) {
+  return Object.assign(new Error(text), { reason, ...details });
+}
+
+/** The HTTP address of a message, or null if no address can name the channel (Q1.1). `url` is that of the WebSocket. */
+function messageUrl(url, channel, id) {
+  const isChanged = channel !== trimBy(channel.normalize(), (letter) => BLANK.test(letter));
+  if (isChanged || channel === '.' || channel === '..') return null;
+  const { protocol, host, pathname } = new URL(url, globalThis.location?.href);
+  const root = `${protocol.replace(/^ws/, 'http')}//${host}${pathname.replace(/(\/mles)?\/?$/, '')}`;
+  return `${root}/mles/${encodeURIComponent(channel)}/messages/${id}`;
+}
+
+/** The value of the header `Authorization` (Q2.1). Only Basic can carry spaces and other characters than ASCII. */
+function authorizationOf(key) {
+  return /^[!-~]+$/.test(key) ? `Bearer ${key}` : `Basic ${btoa(String.fromCharCode(...utf8(`:${key}`)))}`;
+}
+
 // --- The client ---
 
 const CLOCK = {
@@ -418,6 +510,8 @@ export class Client extends EventTarget {
   names = new Set(); // announced on the channel or named by an envelope, and the own one
   maxBytes = MESSAGE_MAX; // of a message, as far as is known
   push; // the member `push` of the next header, if any
+  keep; // the channel's retention; undefined if the last server does not support spec/history.md (V1.4)
+  moderate = false; // the key may delete the messages of others
 
   #marked; // the server marks the end of the history (J2.8)
   #proven; // that is certain
@@ -430,6 +524,18 @@ export class Client extends EventTarget {
   #pending = []; // own messages that no connection has taken
   #outgoing = new Outgoing();
   #received = null; // a Received, from the first server with entries on
+  #receives;
+  #catchesUp;
+  #wantsAllDeletions;
+  #last; // the option, which only the first replay uses
+  #start; // the `ts` before which the application wants no replayed entry, or undefined
+  #needsStart = true; // the next answer that has a `start` sets #start (V1.5)
+  #isFirst = true; // no server has sent K or begun a replay
+  #isRestored = false; // the client continues at a stored position
+  #notices = ''; // the last STATE (V3.3)
+  #hadNotices = false; // a server has supported them
+  #tokens = new WeakMap(); // own message -> the token under which the server has accepted it (V3.2)
+  #fetch;
   #guesser = new Guesser();
   #tries = 0; // since a connection lasted
   #dials = 0;
@@ -469,7 +575,32 @@ export class Client extends EventTarget {
     this.#retryFirst = retryFirst;
     this.#WebSocket = WebSocket;
     this.#clock = { ...CLOCK, ...clock };
+    this.#fetch = given.fetch ?? ((...request) => fetch(...request));
     this.names.add(name);
+    this.#chooseHistory(given);
+  }
+
+  /** Takes the options that say which messages the application wants. */
+  #chooseHistory({ last, start, position, receive = true, catchUp = true, allDeletions = false }) {
+    if (last !== undefined && !isWhole(last)) throw new TypeError('The option `last` must be a whole number.');
+    if (start !== undefined && !(isWhole(start) && isWhole(start * 1000))) {
+      throw new TypeError('The option `start` must be a Unix time in whole milliseconds.');
+    }
+    [this.#receives, this.#catchesUp, this.#wantsAllDeletions] = [receive, catchUp, allDeletions];
+    if (position === undefined || position === null) {
+      [this.#last, this.#start] = [last, start === undefined ? undefined : start * 1000];
+      return;
+    }
+    const stored = parsePosition(position);
+    if (stored.channel !== this.channel) throw new TypeError('The position belongs to another channel.');
+    [this.#received, this.#start, this.#notices] = [new Received(stored.ids), stored.start, stored.notices];
+    [this.#isRestored, this.#needsStart] = [true, stored.start === undefined];
+  }
+
+  /** A text with which a later client continues after the last event. Undefined while ids do not describe what has been delivered. */
+  get position() {
+    if (this.#received === null || this.#guesser.isNeeded || !this.#receives || (this.#isFirst && !this.#isRestored)) return undefined;
+    return JSON.stringify({ channel: this.channel, ...this.#received.resumption(POSITION_IDS_MAX, this.#start), notices: this.#notices });
   }
 
   /** Messages that wait for a connection, oldest first. */
@@ -487,7 +618,8 @@ export class Client extends EventTarget {
   get fitsPush() {
     const { name, channel, key, push } = this;
     const [live, sent] = ['0'.repeat(32), Number.MAX_SAFE_INTEGER];
-    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '' })).length <= HEADER_MAX;
+    const history = { last: this.#receives ? this.#last : 0, start: sent, notices: '0'.repeat(16) };
+    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history })).length <= HEADER_MAX;
   }
 
   // Connecting
@@ -534,7 +666,10 @@ export class Client extends EventTarget {
     if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
       if (link === null && this.status !== 'waiting') this.connect();
     } else if (hasUnconfirmed && link.mode === 'entries' && awaitsReceipts) { // a close frame would drop them (X1.5)
-      link.timers.receipts ??= this.#clock.after(CLOSE_MS, () => this.#leave(false));
+      link.timers.receipts ??= this.#clock.after(CLOSE_MS, () => {
+        this.#confirm(link, this.#outgoing.accepted); // K is proof, and the receipts may be at the end of a long replay
+        this.#leave(false);
+      });
     } else if (link?.joined) {
       this.#endTest(link);
       link.closing = true;
@@ -603,6 +738,8 @@ export class Client extends EventTarget {
       mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
       mayHaveEntries: true,
       token: null, // of its header, until the first frame
+      hasStart: false, // its header has `last` or `start`, so the replay may come from the archive (V4.3)
+      floor: 0, // the `ts` before which its replay has nothing for the application
       awaitsCount: true, // sends nothing before K, unless the server has no entries (E4.2)
       sent: [], // { message, at } of what may not have arrived
     };
@@ -634,6 +771,8 @@ export class Client extends EventTarget {
     const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined };
     const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
     link.token = members.entries ?? null;
+    link.hasStart = members.last !== undefined || members.start !== undefined;
+    link.floor = this.#start ?? 0;
     link.socket.send(headerOf({ ...header, ...members }));
     if (link === this.#probe) link.timers.answer = this.#clock.after(ANSWER_MS, () => this.#replace());
     else this.#attend(link);
@@ -813,6 +952,7 @@ export class Client extends EventTarget {
       this.#flush();
     }
     this.#hasBegun = true;
+    this.#isFirst = false;
     if (frame === link.mark) {
       link.mark = null;
       this.#marked = this.#proven = true;
@@ -838,6 +978,7 @@ export class Client extends EventTarget {
   #give(entries) {
     const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
     for (const { data, uid, time, id, joiner } of entries) {
+      if (!this.#receives) continue; // the loop still drives the guesser
       if (joiner === null) {
         if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
         this.#emit('message', { data, when, uid, time, id });
@@ -859,9 +1000,11 @@ export class Client extends EventTarget {
   /** Without a mark, a pause ends the history. */
   #awaitLive(link) {
     link.timers.live?.();
-    const { first, pause, most } = PAUSE[this.#proven ? 'proven' : this.#marked ? 'marked' : 'unmarked'];
+    if (link.mode === 'entries' && link.hasStart) return; // the replay may take hours; #watch() notices a dead connection
+    const { first, pause, most } = PAUSE[link.mode === 'token' ? 'answer' : this.#proven ? 'proven' : this.#marked ? 'marked' : 'unmarked'];
     const end = Math.min(link.heard + (link.frames === 0 ? first : pause), link.opened + most);
     link.timers.live = this.#clock.after(Math.max(0, end - this.#clock.now()), () => {
+      if (link.mode === 'token' && link.hasStart) return this.#closed(link, 1006, '', false); // #distrust() would give up the position
       if (link.mode === 'token') return this.#distrust(link);
       if (link.mode === 'unknown') this.#withoutEntries(link);
       this.#marked = this.#proven = false; // until this server sends one
@@ -891,9 +1034,28 @@ export class Client extends EventTarget {
   /** What a header asks for (E1.1, E3.2, E4.5). Nothing if the names leave no room for it. */
   #entriesMembers(header) {
     const members = { entries: this.#outgoing.token, sent: this.#outgoing.accepted };
-    const room = HEADER_MAX - utf8(headerOf({ ...header, ...members, since: '' })).length;
-    if (members.entries === null || room < 0) return {};
-    return { ...members, since: this.#guesser.isNeeded ? undefined : this.#received?.since(room) };
+    const roomWith = (fields) => HEADER_MAX - utf8(headerOf({ ...header, ...members, ...fields, since: '' })).length;
+    if (members.entries === null || roomWith({}) < 0) return {};
+    const wanted = this.#historyFields();
+    const longest = wanted.start === undefined ? wanted : { ...wanted, start: Number.MAX_SAFE_INTEGER }; // `start` may be raised
+    const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
+    if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
+    const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
+    return { ...members, ...fields, since: wantsRanges ? '' : undefined };
+  }
+
+  /** Whether the next replay is compared by content with what has been delivered. It must then be the whole window. */
+  get #isComparing() {
+    return this.#guesser.isNeeded && !this.#isFirst;
+  }
+
+  /** The fields `last`, `start` and `notices` of the next header (V1.1, V1.2, V1.5, V3.3). */
+  #historyFields() {
+    // Only a whole replay tells about messages that were sent under another token.
+    if (!this.#receives) return { last: this.#guesser.doubtful.length === 0 ? 0 : undefined };
+    const notices = this.#notices;
+    if (this.#isFirst && !this.#isRestored) return { last: this.#last, start: this.#start, notices };
+    return { start: this.#catchesUp && !this.#isComparing ? this.#start : undefined, notices };
   }
 
   /** The first frame is the token (E1.1). */
@@ -902,32 +1064,58 @@ export class Client extends EventTarget {
     if (token !== this.#outgoing.token) return this.#closed(link, 1006, '', false, 'The server answered too late.');
     link.mode = 'token';
     this.hasEntries = true;
-    if (this.#received === null || this.#guesser.isNeeded) this.#received = new Received();
+    if (this.#received === null || this.#isComparing) [this.#received, this.#needsStart] = [new Received(), true];
     this.#awaitLive(link);
   }
 
   /** The second frame says how many messages the server has (E3.2), whether some may be missing (E2.2), and the rights (A5.3). */
   #resume(link, frame) {
-    const [{ accepted, at, gap, rights }] = splitFrame(frame);
+    const [{ accepted, at, gap, rights, ...history }] = splitFrame(frame);
     const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
     this.rights = rights === 'read' || rights === 'write' ? rights : 'read+write';
+    this.#noteHistory(history);
+    this.#awaitLive(link);
     this.#requeue(lost);
     link.awaitsCount = false;
     if (this.#link === link) this.#joined(link);
-    if (this.#link === link && this.#returning && gap === true) this.#emit('gap', {});
+    if (this.#link === link && this.#receives && (this.#returning || link.hasStart) && gap === true) this.#emit('gap', {});
     this.#flush();
   }
 
+  /** Takes what the answer says about the history (V1.4). Older servers say nothing. */
+  #noteHistory({ start, keep, moderate }) {
+    this.keep = typeof keep === 'string' ? keep : undefined;
+    this.moderate = moderate === true;
+    this.#hadNotices ||= this.keep !== undefined;
+    this.#returning ||= this.#isRestored;
+    this.#isFirst = false;
+    if (!this.#needsStart || !isWhole(start)) return;
+    this.#needsStart = false;
+    if (this.#catchesUp || this.#last !== undefined) this.#start = Math.max(start, this.#start ?? 0);
+  }
+
+  /** A notice reports a gap or deletions (V2.4, V3.3). Other notices are ignored. */
+  #receiveNotice(link, { gap, deleted = [], state = this.#notices }) {
+    link.frames -= 1; // the event `live` counts entries
+    if (!Array.isArray(deleted) || !deleted.every(isRange) || !isState(state)) return this.#distrust(link);
+    this.#notices = state;
+    if (deleted.length > 0) this.#emit('deleted', { ranges: deleted, includes: (target) => isInRanges(deleted, idOf(target)) });
+    if (this.#link === link && gap === true) this.#emit('gap', {});
+  }
+
   #receiveEntry(link, frame) {
-    const entry = parseEntry(frame);
+    const [envelope, data] = splitFrame(frame);
+    const isNotice = typeof data === 'string' && envelope.at === undefined && envelope.accepted === undefined;
+    if (isNotice && this.keep !== undefined) return this.#receiveNotice(link, envelope);
+    const entry = parseEntry(envelope, data);
     if (entry === null) return this.#distrust(link);
     const isNew = this.#received.add(entry);
     if (entry.accepted !== undefined) {
       this.#confirm(link, entry.accepted, entry);
       this.#leave();
-    } else if (isNew) {
+    } else if (isNew && (this.live || entry.ts >= link.floor)) { // an older server ignores `start`
       this.#take(entry);
     }
   }
@@ -937,6 +1125,7 @@ export class Client extends EventTarget {
     const confirmed = this.#outgoing.confirm(number, this.#clock.now(), receipt);
     const messages = confirmed.filter(isUnaccepted); // the others were sent again after a crash
     for (const message of messages) message.accepted = true;
+    for (const message of confirmed) this.#tokens.set(message, this.#outgoing.token);
     for (const message of confirmed) if (link.sent[0]?.message === message) link.sent.shift();
     for (const message of messages) {
       if (message.state !== 'sent') this.#setState(message, 'sent');
@@ -953,7 +1142,7 @@ export class Client extends EventTarget {
   /** The server has no entries, or was not asked for them (entries.md, section 8). */
   #withoutEntries(link) {
     Object.assign(link, { mode: 'plain', awaitsCount: false });
-    this.hasEntries = false;
+    Object.assign(this, { hasEntries: false, keep: undefined, moderate: false });
     this.#loseCount(link.sent);
   }
 
@@ -979,6 +1168,9 @@ export class Client extends EventTarget {
    * if that can't tell, its state becomes `doubt`.
    */
   recover(data) {
+    if (this.#receives && this.#isFirst && (this.#isRestored || this.#last !== undefined || this.#start !== undefined)) {
+      throw new TypeError('recover() needs the whole history: leave out the options `position`, `last` and `start`.');
+    }
     const message = this.#messageOf(data);
     message.state = 'checking';
     this.#guesser.recover(message);
@@ -1064,6 +1256,44 @@ export class Client extends EventTarget {
       this.#setState(message, 'pending', place);
     }
     this.#pending = place === 'first' ? [...messages, ...this.#pending] : [...this.#pending, ...messages];
+  }
+
+  // Deleting
+
+  /**
+   * Deletes a message on the server (V6.5). `target` is an id or an own message. Resolves to 'deleted', 'unstored' or 'expired'.
+   * Otherwise the promise is rejected with an Error whose `reason` is a key of DELETION_ERRORS.
+   */
+  async delete(target) {
+    const id = idOf(target);
+    if (typeof target === 'string' ? parseId(id) === null : typeof target?.state !== 'string') {
+      throw new TypeError('delete() takes the id of a message, or a message that send() has returned.');
+    }
+    // To an older server, the route is an unknown address. Only the answer to the header tells that apart from an unknown message.
+    if (this.#isFirst && !this.#hasBegun) throw deletionError('failed', { text: 'The client has not joined the channel yet.' });
+    if (this.keep === undefined) throw deletionError('unsupported');
+    if (id === undefined) throw deletionError('failed', { text: 'The server has not reported an id for the message.' });
+    const url = messageUrl(this.url, this.channel, id);
+    if (url === null) throw deletionError('unsupported', { text: 'The name of the channel cannot be part of an HTTP address.' });
+    const status = await this.#requestDeletion(url, this.#tokens.get(target) ?? this.#outgoing.token);
+    if (status in DELETED) return DELETED[status];
+    throw deletionError(NOT_DELETED[status] ?? 'failed', { status });
+  }
+
+  /** Returns the HTTP status. The request follows no redirect, because it contains the key and the token. */
+  async #requestDeletion(url, token) {
+    const headers = { ...(this.key !== '' && { Authorization: authorizationOf(this.key) }), ...(token !== null && { 'Mles-Token': token }) };
+    const control = new AbortController();
+    const cancelTimer = this.#clock.after(DELETE_MS, () => control.abort());
+    try {
+      const response = await this.#fetch(url, { method: 'DELETE', headers, redirect: 'error', signal: control.signal });
+      await response.text().catch(() => {}); // an unread body keeps its connection busy
+      return response.status;
+    } catch (cause) {
+      throw deletionError('failed', { cause });
+    } finally {
+      cancelTimer();
+    }
   }
 
   // Events

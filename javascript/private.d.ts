@@ -19,7 +19,7 @@ export interface PrivateMessageEvent extends MessageEvent {
 
 export interface PrivateEvents extends Omit<Events, 'message' | 'gap'> {
   message: PrivateMessageEvent;
-  /** With `missing`: so many messages of a sender have not come before the next one, whose `arrived` this is. */
+  /** With `missing`: so many messages of a sender are missing or were deleted before the next one, whose `arrived` this is. */
   gap: Event & { readonly missing?: number; readonly arrived?: When };
   /** A message did not open, and was dropped. `count` is their number so far. */
   unreadable: Event & { readonly count: number };

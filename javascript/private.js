@@ -2,7 +2,7 @@
 //
 // Private channels, which the server can't read. Ids such as D1.2 are clauses of spec/private.md. Needs mles.js and WebCrypto.
 
-import { Client, explainClose, isPrivateLink, parseLink, repairLink } from './mles.js';
+import { Client, explainClose, isPrivateLink, parseLink, parsePosition, repairLink } from './mles.js';
 
 const RECORD = Uint8Array.of(0x40, 0, 0, 0, 0); // bytes 16 to 20 of all that is sealed
 const OVERHEAD = 38; // bytes that sealing adds before the padding
@@ -15,6 +15,9 @@ const IDS_MAX = 10_000;
 const SESSIONS_MAX = 1000;
 const NAMES_MAX = 5000;
 const DEVICES_MAX = 9; // with one name
+const COPIES_MAX = 8; // entries that are remembered for one message
+const [BACKLOG_EVENTS, BACKLOG_BYTES] = [10_000, 32 * 1024 * 1024]; // that may wait for decryption during a replay
+const OTHER_CHANNEL = 'The position belongs to another channel.';
 
 // --- Bytes ---
 
@@ -244,6 +247,11 @@ export class PrivateClient extends EventTarget {
   #isOpen = false; // between connect() and close()
   #hasStarted = false; // the inner client has connected once
   #isLive = false;
+  #entries = new Map(); // id of a message -> the ids of its entries; there are several if it was sent again (D3.1)
+  #position; // of the inner client, at the last event that was passed on
+  #isMisplaced = false; // the option `position` belongs to another channel
+  #backlog = 0; // bytes of the messages in #events
+  #isPaused = false; // the inner client was interrupted until #events is empty
 
   constructor(link, { Client: Inner = Client, ...options } = {}) {
     super();
@@ -251,7 +259,9 @@ export class PrivateClient extends EventTarget {
     needCrypto();
     if (options.channel !== undefined) throw new TypeError('The secret names the channel: leave out the option `channel`.');
     const rest = `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}&${isReadOnly ? 'read' : ''}`; // the & protects a final dot
-    const inner = new Inner(address + rest, { ...options, channel: '-' }); // it gets channel and uid before it connects
+    this.#position = options.position ?? undefined;
+    const channel = this.#position === undefined ? '-' : parsePosition(this.#position).channel;
+    const inner = new Inner(address + rest, { ...options, channel }); // it gets channel and uid before it connects
     if (utf8(inner.name).length > NAME_MAX) throw new TypeError('The name or the channel is too long.');
     const isBound = key !== '' && name !== '' && inner.key === key; // D1.7
     [this.#inner, this.name, this.title] = [inner, inner.name, title];
@@ -259,14 +269,20 @@ export class PrivateClient extends EventTarget {
     this.#now = options.clock?.date ?? Date.now;
     this.#sealing = this.ready = Keys.of(secret).then(async (keys) => {
       if (!isBound) inner.name = this.#pseudonym = await keys.sealName(this.name);
+      this.#isMisplaced = this.#position !== undefined && channel !== keys.channel;
       inner.channel = keys.channel;
       this.#keys = keys;
     });
-    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'gap']) {
+    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'gap', 'deleted']) {
       inner.addEventListener(type, (event) => {
-        if (type === 'status' && this.#rename(event)) return;
-        const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved } = event;
-        this.#events.push({ type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved });
+        if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
+        const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
+        this.#events.push({
+          type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved,
+          id, ranges, includes, position: inner.position,
+        });
+        this.#backlog += data?.length ?? 0;
+        if (type === 'message' || type === 'join') this.#limitBacklog();
         this.#tell();
       });
     }
@@ -282,6 +298,9 @@ export class PrivateClient extends EventTarget {
   get fitsPush() { return this.#inner.fitsPush; }
   get rights() { return this.#inner.rights; }
   get hasEntries() { return this.#inner.hasEntries; }
+  get keep() { return this.#inner.keep; }
+  get moderate() { return this.#inner.moderate; }
+  get position() { return this.#position; }
   get live() { return this.#isLive && this.#inner.live; }
   get status() { return this.#isOpen && !this.#hasStarted ? 'connecting' : this.#inner.status; }
   get unsent() { return [...this.#inner.unsent.map((it) => this.#ownOf(it)), ...this.#unsealed]; }
@@ -299,6 +318,10 @@ export class PrivateClient extends EventTarget {
     if (this.#hasStarted) return this.#inner.connect();
     this.#sealing.then(() => { // with the ids of what an earlier client has sealed
       if (!this.#isOpen || this.#hasStarted) return;
+      if (this.#isMisplaced) {
+        this.#isOpen = false;
+        return this.#emit('status', { status: 'closed', text: OTHER_CHANNEL });
+      }
       this.#hasStarted = true;
       this.#inner.connect();
     });
@@ -315,6 +338,7 @@ export class PrivateClient extends EventTarget {
     this.#isOpen = true;
     do await this.#sealing; while (this.#unsealed.size > 0);
     if (!this.#isOpen) throw new Error('The client was closed before everything had arrived.');
+    if (this.#isMisplaced) throw new Error(OTHER_CHANNEL);
     this.#hasStarted = true;
     try {
       await this.#inner.finish();
@@ -398,7 +422,45 @@ export class PrivateClient extends EventTarget {
     return Object.assign(this.#plain.get(data.buffer), { state, accepted });
   }
 
+  // Deleting
+
+  /** As in Client. The server knows a message only by the ids of its entries, and each of them is deleted. */
+  async delete(target) {
+    const own = this.#sealed.get(target);
+    const ids = this.#entries.get(typeof target === 'string' ? target : target?.id) ?? [];
+    const entries = own?.state === undefined ? ids : [own, ...ids.filter((id) => id !== own.id)];
+    if (entries.length === 0) throw Object.assign(new Error('This client does not know the entry of the message.'), { reason: 'failed' });
+    const results = [];
+    for (const entry of entries) results.push(await this.#inner.delete(entry));
+    return results.includes('unstored') ? 'unstored' : results[0];
+  }
+
+  #noteEntry(id, entry) {
+    if (entry === undefined) return;
+    this.#entries.set(id, [...new Set([...this.#entries.get(id) ?? [], entry])].slice(0, COPIES_MAX));
+    if (this.#entries.size > IDS_MAX) this.#entries.delete(this.#entries.keys().next().value);
+  }
+
+  /** The id of a message's first entry. Any member can send a copy and delete it, so later entries do not count as the message. */
+  #entryOf(target) {
+    return this.#sealed.get(target)?.id ?? this.#entries.get(typeof target === 'string' ? target : target?.id)?.[0];
+  }
+
   // Receiving
+
+  /** A replay from the archive arrives faster than it is decrypted, and a WebSocket cannot pause. So the client reconnects later. */
+  #limitBacklog() {
+    const isFull = this.#events.length > BACKLOG_EVENTS || this.#backlog > BACKLOG_BYTES;
+    if (!isFull || this.#inner.live || (this.#inner.keep ?? 'off') === 'off' || this.#inner.position === undefined) return;
+    this.#isPaused = true;
+    this.#inner.interrupt();
+  }
+
+  /** Whether a status is the result of #limitBacklog(), and so no failure. */
+  #isPause({ status }) {
+    this.#isPaused &&= status === 'waiting';
+    return this.#isPaused;
+  }
 
   /** Passes on the events in their order. A small message would otherwise overtake a large one. */
   #tell() {
@@ -417,12 +479,18 @@ export class PrivateClient extends EventTarget {
       }
     }
     this.#isTelling = false;
+    if (this.#isPaused && this.#isOpen && this.#events.length === 0 && this.#inner.status === 'waiting') this.#inner.connect();
   }
 
   #pass(event) {
     const { type, opened, when, status, code, retryIn } = event;
+    this.#backlog -= event.data?.length ?? 0;
+    if (type !== 'message') this.#position = event.position;
+    if (type === 'accepted') this.#noteEntry(this.#ownOf(event.message).id, event.message.id);
     if (type === 'message') {
       this.#give(event);
+    } else if (type === 'deleted') {
+      this.#emit(type, { ranges: event.ranges, includes: (target) => event.includes(this.#entryOf(target)) });
     } else if (type === 'join') {
       if (opened !== null && (this.#addName(opened) || when !== 'missed')) this.#emit(type, { name: opened, when });
     } else if (type === 'status') {
@@ -437,15 +505,18 @@ export class PrivateClient extends EventTarget {
     }
   }
 
-  #give({ opened, when: arrived, now }) {
+  #give({ opened, when: arrived, now, id: entry, position }) {
     if (opened === null) return this.#emit('unreadable', { count: this.unreadable += 1 });
+    this.#noteEntry(opened.id, entry);
     if (opened.session === this.#session && opened.name === this.name && opened.number < this.#number) return; // its id may be forgotten
     const verdict = this.#order.take(opened, now);
     if (verdict === null) return;
     const { data, name: uid, clock: time, id } = opened;
     this.#addName(uid);
     if (verdict.missing > 0) this.#emit('gap', { missing: verdict.missing, arrived });
-    if (this.#isOpen) this.#emit('message', { data, when: verdict.isFresh ? arrived : 'history', arrived, isLate: verdict.isLate, uid, time, id });
+    if (!this.#isOpen) return;
+    this.#position = position;
+    this.#emit('message', { data, when: verdict.isFresh ? arrived : 'history', arrived, isLate: verdict.isLate, uid, time, id });
   }
 
   /** Returns whether the name is new. */

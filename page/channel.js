@@ -3,8 +3,9 @@
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
-import { readReference, readText } from './chat.js';
+import { readReference, readText, writeReference, writeText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
+import { belongsTo, deleteOnServer } from './deletion.js';
 import { emit } from './dom.js';
 import { Attachments } from './files.js';
 import { Log } from './log.js';
@@ -192,11 +193,44 @@ export class Channel {
     channels.delete(this.name);
   }
 
-  /** Sends a frame, and shows it in the conversation. */
+  /** Sends a frame, and shows it in the conversation. Returns the client's message. */
   send(frame) {
     this.people.note(this.client.name, 'wrote', Date.now());
-    this.log.sending(this.client.send(frame));
+    const outgoing = this.client.send(frame);
+    this.log.sending(outgoing);
     emit('sent', this);
+    return outgoing;
+  }
+
+  /** Whether the menu of a Message offers Delete. The server decides whether the user may do more than retract it. */
+  offersDelete(message) {
+    if (message.id === undefined || message.targets.length === 0) return false;
+    if (this.#canRetract(message)) return true;
+    const { keep, moderate, rights } = this.client;
+    const isOwn = message.isOwn || belongsTo(message.sender, this.invitation?.name ?? '');
+    return keep !== undefined && (moderate || (isOwn && rights === 'read+write'));
+  }
+
+  /** Retracts an own Message, and deletes the Message and its edits on the server. Returns sentences about the result. */
+  delete(message) {
+    const { client } = this;
+    const retraction = this.#canRetract(message) ? this.send(writeText(client.name, writeReference({ kind: 'takeBack', id: message.firstId }))) : null;
+    // An edit can name anybody's message as its original. The server checks the sender, except for a moderator.
+    const leavesOriginal = message.isAmendment && !message.isDeleted && (client.moderate || this.private !== null);
+    const original = message.isAmendment && !message.isDeleted && !leavesOriginal ? [message.firstId] : [];
+    const isEdit = ({ data }) => typeof data === 'string' && data.endsWith(writeReference({ kind: 'correction', id: message.firstId }));
+    const targets = () => [...original, ...message.targets, ...[...client.unsure, ...client.unsent].filter(isEdit)];
+    return deleteOnServer(client, { retraction, targets, leavesOriginal });
+  }
+
+  #canRetract(message) {
+    return message.isOwn && !message.isTakenBack && this.client.rights !== 'read';
+  }
+
+  /** Ends a reply or an edit. After an edit, the draft from before it is back. */
+  endContext() {
+    if (this.context?.kind === 'correction') this.draft = this.context.draft;
+    this.context = null;
   }
 
   // What a PrivateChannel does in another way
@@ -219,7 +253,7 @@ export class Channel {
 
   #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    const client = this.newClient(link, { name, key, marked: true, retryFirst });
+    const client = this.newClient(link, { name, key, marked: true, retryFirst, catchUp: false, allDeletions: true });
     this.disconnect();
     Object.assign(this, { client, invitation, people: new People(), hasHistory: false });
     this.#read = read;
@@ -251,7 +285,8 @@ export class Channel {
       this.log.joined(event.name, event.when, event.time);
       emit('change', this);
     });
-    on('gap', ({ arrived }) => this.log.gap(arrived === 'live'));
+    on('gap', ({ arrived, missing }) => this.log.gap(arrived === undefined ? client.live : arrived === 'live', missing > 0 && client.keep !== undefined));
+    on('deleted', ({ includes }) => this.#forgetDeleted(includes));
     on('live', () => {
       this.log.live(this.hasHistory);
       if (!this.hasHistory) server.asked.then(() => this.client === client && this.log.above(missingText(history, server)));
@@ -261,6 +296,18 @@ export class Channel {
     });
     on('sending', ({ message, moved }) => this.log.sent(message, moved));
     on('accepted', ({ message }) => this.log.accepted(message));
+  }
+
+  /** Removes deleted messages from the conversation, from the draft and from the browser's storage. */
+  #forgetDeleted(includes) {
+    const changed = this.log.deleted(includes);
+    const id = this.context?.id;
+    const endsContext = id !== undefined && (includes(id) || changed.some(({ firstId }) => firstId === id));
+    if (endsContext) this.endContext();
+    if (changed.length === 0 && !endsContext) return;
+    emit('deleted', this, changed);
+    emit('change', this);
+    save();
   }
 
   /** The server has let the client in. */

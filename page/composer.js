@@ -52,15 +52,9 @@ export function edit(shown) {
   showDraft();
 }
 
-/** Ends a reply or a correction. After a correction, the draft from before it is back. */
-function endContext(of) {
-  if (of.context?.kind === 'correction') of.draft = of.context.draft;
-  of.context = null;
-}
-
 /** Makes the draft a 'reply' to a Message, or its 'correction'. */
 export function referTo(kind, { id, firstId, author: name, summary }) {
-  endContext(channel);
+  channel.endContext();
   channel.context = { kind, id, name, summary: summary.slice(0, SUMMARY_MAX) };
   if (kind === 'correction') {
     Object.assign(channel.context, { id: firstId, draft: channel.draft });
@@ -71,7 +65,7 @@ export function referTo(kind, { id, firstId, author: name, summary }) {
 }
 
 function cancel() {
-  endContext(channel);
+  channel.endContext();
   showDraft();
   goOnWriting();
 }
@@ -117,7 +111,7 @@ async function send(to) {
     lastTexts.set(to, text);
   }
   to.draft = '';
-  endContext(to);
+  to.endContext();
   hint('');
   if (to === channel) showDraft();
 }
@@ -142,6 +136,10 @@ async function attach(files) {
 }
 
 on('write', goOnWriting);
+on('deleted', (from, changed) => {
+  if (changed.some(({ isOwn }) => isOwn)) lastTexts.delete(from);
+  if (from === channel && channel.context === null && !$('context').hidden) showDraft();
+});
 onSubmit($('say-form'), submit);
 say.addEventListener('input', (event) => {
   if (!event.isComposing) grow(); // Safari drops a word whose field changes its size

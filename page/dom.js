@@ -108,6 +108,7 @@ export function showStrings() {
 // sent      the user has sent a message           menu      the user asks what can be done with a Message
 // open      the user wants to see it              leave     the user leaves it
 // write     the user goes on writing              link      the user follows a fragment; the Channel is null
+// deleted   the server has deleted messages; the second value lists the Messages that have changed
 // blank     the user wants the form for open channels; the Channel is null
 
 const listeners = {};

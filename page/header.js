@@ -4,7 +4,6 @@
 
 import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
-import { writeReference, writeText } from './chat.js';
 import { referTo } from './composer.js';
 import { confirmStep } from './confirm.js';
 import { $, arrows, element, emit, face, label, nameElement, on, setText, toast } from './dom.js';
@@ -50,6 +49,7 @@ export function showStatus(isSwitch) {
   const banner = $('banner');
   document.body.dataset.status = status;
   document.body.dataset.rights = client.rights;
+  document.body.dataset.moderate = client.moderate;
   if (isSwitch) {
     $('offer').hidden = true;
     menu.close(); // its message is of the other channel
@@ -152,23 +152,32 @@ const ACTIONS = {
   reply: () => referTo('reply', message),
   copy: () => copy(message.summary, t('copied')),
   correct: () => referTo('correction', message),
-  'take-back': () => {
-    const [from, id] = [channel, message.firstId];
-    confirmStep({ title: t('takeBackQuestion'), warnings: [t('cannotBeUndone'), t('takeBackLimit')], action: t('takeBack') }, () => {
-      from.send(writeText(from.client.name, writeReference({ kind: 'takeBack', id })));
-    });
+  delete: () => {
+    const [from, chosen] = [channel, message];
+    const warnings = [t('cannotBeUndone'), t(from.client.keep === undefined ? 'takeBackLimit' : 'deleteLimit')];
+    confirmStep({ title: t('deleteQuestion'), warnings, action: t('delete') }, async () => toast(await from.delete(chosen)));
   },
 };
 
+on('deleted', (from, changed) => {
+  if (changed.includes(message)) {
+    menu.close();
+    $('menu-quote').replaceChildren();
+  }
+  const isShown = (image) => image.src === $('large-image').src;
+  if (from !== channel || [...from.log.root.querySelectorAll('img')].some(isShown)) return;
+  $('large').close();
+  $('large-image').removeAttribute('src');
+});
+
 on('menu', (_, chosen) => {
   message = chosen;
-  if (message.isTakenBack) return;
-  const canRefer = message.id !== undefined && channel.client.rights !== 'read';
+  const canRefer = !message.isTakenBack && message.id !== undefined && channel.client.rights !== 'read';
   $('reply').hidden = !canRefer;
-  $('copy').hidden = message.text === null;
+  $('copy').hidden = message.isTakenBack || message.text === null;
   $('correct').hidden = !canRefer || !message.isOwn || message.text === null;
-  $('take-back').hidden = !canRefer || !message.isOwn;
-  if (!canRefer && message.text === null) return;
+  $('delete').hidden = !channel.offersDelete(message);
+  if (Object.keys(ACTIONS).every((id) => $(id).hidden)) return;
   $('menu-quote').replaceChildren(...quoteParts(message.author, message.summary));
   menu.showModal();
   const { left, bottom } = message.element.querySelector('.do').getBoundingClientRect();

@@ -3,7 +3,7 @@
 // The side bar: the list of channels with the latest message first, or in its place the results of a search.
 
 import { channels } from './channel.js';
-import { $, arrows, button, element, emit, face, icon, nameElement, setText } from './dom.js';
+import { $, arrows, button, element, emit, face, icon, nameElement, on, setText } from './dom.js';
 import { rings } from './notifications.js';
 import { t } from './strings.js';
 import { finderOf, shortTime } from './text.js';
@@ -94,6 +94,7 @@ function search() {
 }
 
 arrows(document.querySelector('nav'), '#search, .row');
+on('deleted', search);
 $('search').addEventListener('input', search);
 $('search').addEventListener('keydown', (event) => {
   if (event.key === 'Enter' && !event.isComposing) {

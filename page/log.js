@@ -12,6 +12,7 @@ const ENTRIES_MAX = 2000;
 const ENTRIES_SLACK = 100; // entries above the limit that are removed together, where each removal forces a layout
 const BYTES_MAX = 64 * 1024 * 1024; // of messages shown
 const READ_MAX = 500; // messages remembered as read
+const DELETIONS_MAX = 1000; // notices remembered for the replies and edits that follow them
 const NAMES_MAX = 20; // in one line about who joined
 const END = 40; // px from the end that count as being there
 const ANCHORS = CSS.supports('overflow-anchor', 'auto'); // what is read stays in place when something above it changes
@@ -45,6 +46,7 @@ export class Log {
   #revealDue = false; // the line was drawn where nobody has seen it
   #line = element('p', 'line', t('new'));
   #quiet = new Set(); // names that joined or wrote
+  #deletions = []; // `includes` of the last events `deleted`
 
   constructor(actions) {
     const { root } = this;
@@ -103,6 +105,7 @@ export class Log {
   clear() {
     [...this.root.children].forEach((entry) => this.#remove(entry));
     this.#quiet.clear();
+    this.#deletions = [];
     this.#liveEntry = null;
     this.unread = 0;
   }
@@ -131,7 +134,7 @@ export class Log {
 
   /** What has been read, to be given to begin(). */
   save() {
-    const messages = this.messages.slice(-READ_MAX);
+    const messages = this.messages.filter(({ isDeleted }) => !isDeleted).slice(-READ_MAX);
     const { top } = this.root.getBoundingClientRect();
     const place = this.following || !this.root.isConnected ? undefined : messages.find(({ element: entry }) => entry.getBoundingClientRect().bottom > top);
     const count = Math.max(this.fresh, this.unread);
@@ -195,10 +198,25 @@ export class Log {
   }
 
   /** The history does not reach back to the lost connection (E2.2), or a sender's numbers skip some (D4.4). */
-  gap(isLive) {
+  gap(isLive, mayBeDeleted) {
     const before = isLive ? null : this.#liveEntry;
     if (this.#lastBefore(before)?.matches('.gap')) return;
-    this.#append(element('p', 'gap', t('gap')), before);
+    this.#append(element('p', 'gap', t(mayBeDeleted ? 'gapOrDeleted' : 'gap')), before);
+  }
+
+  /** Takes `includes` of the event `deleted`. Returns the messages that have changed. */
+  deleted(includes) {
+    this.#deletions = [...this.#deletions.slice(1 - DELETIONS_MAX), includes];
+    const { messages } = this;
+    const changed = messages.filter((message) => message.applyDeletion(includes));
+    const byId = new Map(messages.map((message) => [message.id, message]));
+    for (const reply of messages.filter(({ reference }) => reference?.kind === 'reply')) {
+      const [quoted, isDeleted] = [byId.get(reply.reference.id), includes(reply.reference.id)];
+      if (isDeleted) reply.dropQuote();
+      if (isDeleted || changed.includes(quoted)) reply.showQuote(quoted);
+    }
+    if (this.following) this.toEnd();
+    return changed;
   }
 
   /** The page is not looked at: what comes next is new. */
@@ -216,6 +234,7 @@ export class Log {
     const message = this.#newMessage(data, time ?? (past ? known?.at ?? null : Date.now()), { past, uid, id });
     const entry = message.element;
     if (this.#amend(message)) return { message, isNew: false };
+    if (message.isAmendment) this.#standIn(message);
     const isStale = isOld && known === null && (isLate || time <= (past ? this.#newestBefore : this.#newest));
     const isRead = known === null ? past && !isStale && this.readBefore !== null && time <= this.readBefore : !known.unread;
     const isNew = !message.isOwn && !isRead && !isStale && (when !== 'history' || this.#resumed);
@@ -325,8 +344,18 @@ export class Log {
   #newMessage(frame, at, about) {
     const message = new Message(frame, { client: this.#client, actions: this.#actions, ...about });
     if (at !== null) message.setTime(at, this.days.time(at));
-    if (message.reference?.kind === 'reply') message.showQuote(this.messages.find(({ id }) => id === message.reference.id));
+    if (message.reference?.kind !== 'reply') return message;
+    if (this.#deletions.some((includes) => includes(message.reference.id))) message.dropQuote();
+    message.showQuote(this.messages.find(({ id }) => id === message.reference.id));
     return message;
+  }
+
+  /** The page lacks the original of an amendment. On a private channel, only a retraction tells that the original is gone. */
+  #standIn(amendment) {
+    for (const includes of this.#deletions) amendment.applyDeletion(includes);
+    if (!amendment.isTakenBack) return;
+    const quotesIt = ({ reference }) => reference?.id === amendment.firstId && reference.quote.startsWith(`${amendment.sender}: `);
+    for (const reply of this.messages.filter(quotesIt)) reply.dropQuote();
   }
 
   /** Applies a correction or a taking back to its message. Returns whether it did; if not, it is a message itself. */
@@ -341,7 +370,10 @@ export class Log {
       amendment.showWhole();
       return false;
     }
+    target.bytes += amendment.bytes; // it keeps the text of each edit
+    this.#bytes += amendment.bytes;
     for (const other of others) if (other.reference?.kind === 'reply' && other.reference.id === target.id) other.showQuote(target);
+    this.#trim();
     if (this.following) this.toEnd();
     return true;
   }

@@ -58,7 +58,8 @@ export class Message {
   text = null; // null for a binary message
   at = null; // Unix time in ms
   reference = null; // of readReference()
-  isTakenBack = false;
+  isTakenBack = false; // it was retracted or deleted
+  isDeleted = false;
   key; // fingerprint of the frame
   bytes;
   outgoing; // what Client.send() has returned, or null
@@ -67,6 +68,7 @@ export class Message {
   #actions;
   #uid;
   #id;
+  #versions; // { target, text } of the message and its edits that the server may still have; `target` is for Client.delete()
   #whole = null; // the text with its reference
   #frame = null; // a text whose sender is not known yet
   #urls = []; // of blobs
@@ -96,6 +98,7 @@ export class Message {
     this.element.classList.toggle('past', past);
     if (typeof frame === 'string') this.#readText(frame);
     else this.#readBinary(frame);
+    this.#setVersions(this.isTakenBack ? [] : [{ target: this.#target, text: this.text }]);
     this.#showName();
     if (outgoing === null && !(uid === undefined ? past && this.name === client.name : uid === client.name)) return;
     this.element.classList.add('own');
@@ -118,6 +121,15 @@ export class Message {
   /** The same, unless it stands in for a message that it corrects. */
   get firstId() {
     return this.isAmendment ? this.reference.id : this.id;
+  }
+
+  /** What to pass to Client.delete() for the message and for each of its edits. */
+  get targets() {
+    return this.#versions.map(({ target }) => target);
+  }
+
+  get #target() {
+    return this.outgoing ?? this.#id;
   }
 
   /** The sender that the server vouches for, or null. */
@@ -163,15 +175,54 @@ export class Message {
   }
 
   /** Takes an amendment. Returns false, and changes nothing, if that does not count (spec/chat.md). */
-  amend({ sender, reference: { kind, text } }) {
+  amend(amendment) {
+    const { sender, reference: { kind, text } } = amendment;
     if (sender !== this.sender || (kind === 'correction' && this.text === null)) return false;
+    if (kind === 'correction') this.#setVersions([...this.#versions, { target: amendment.#target, text }]);
     if (!this.isTakenBack) this.#showAmended(kind, text);
     return true;
+  }
+
+  /** Takes `includes` of the event `deleted`. Returns whether that concerns this message or one of its edits. */
+  applyDeletion(includes) {
+    const before = this.#versions;
+    this.#setVersions(before.filter(({ target }) => !includes(target)));
+    const isShorter = this.#versions.length < before.length;
+    if (this.isDeleted) return isShorter;
+    if (this.isAmendment ? includes(this.firstId) || (isShorter && this.#versions.length === 0) : includes(this.#target)) {
+      this.#showDeleted();
+      return true;
+    }
+    if (isShorter && !this.isTakenBack) { // the last version that remains is the text again
+      this.#showAmended('correction', this.#versions.at(-1).text);
+      if (!this.isAmendment && this.#versions.length === 1) this.#footer.querySelector('.corrected').remove();
+    }
+    return isShorter;
+  }
+
+  /** Removes the quotation that a reply contains. */
+  dropQuote() {
+    this.reference.quote = '';
+    this.showQuote(undefined);
+  }
+
+  #setVersions(versions) {
+    this.#versions = versions;
+    this.element.classList.toggle('gone', versions.length === 0);
+  }
+
+  #showDeleted() {
+    this.isDeleted = true;
+    this.#whole = this.#frame = this.#fileName = null;
+    this.reference &&= { ...this.reference, text: '', quote: '' };
+    this.#setVersions(this.targets.map((target) => ({ target, text: null })));
+    this.#showAmended('takeBack');
   }
 
   /** Shows an amendment that does not count as an ordinary text. */
   showWhole() {
     Object.assign(this, { text: this.#whole, reference: null, isTakenBack: false });
+    this.#setVersions([{ target: this.#target, text: this.text }]);
     this.element.classList.remove('taken-back');
     this.#footer.querySelector('.corrected')?.remove();
     this.#showText();
@@ -228,7 +279,7 @@ export class Message {
 
   #showAmended(kind, text) {
     this.isTakenBack = kind === 'takeBack';
-    this.text = this.isTakenBack ? t('takenBack') : text;
+    this.text = this.isTakenBack ? t(this.isDeleted ? 'deleted' : 'takenBack') : text;
     this.#showText();
     this.#footer.querySelector('.corrected')?.remove();
     if (!this.isTakenBack) return this.#footer.prepend(element('span', 'corrected', t('corrected')));

@@ -164,6 +164,9 @@ on('message', (channel, { author: name, summary }) => {
   if (!rings(channel) || !isAway()) return;
   notify(channel, channel.private ? t('aMessage') : `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
 });
+on('deleted', (channel, changed) => {
+  if (changed.includes(channel.log.latest)) closeNotifications(channel); // a notification shows the latest message
+});
 on('leave', (channel) => {
   push.notePlain(channel.name, false);
   const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off

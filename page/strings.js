@@ -88,7 +88,7 @@ export const STRINGS = {
   // Questions before a step that cannot be undone
   leaveQuestion: ['Leave {0}?', '{0} verlassen?'],
   forgetQuestion: ['Forget this invitation?', 'Diese Einladung vergessen?'],
-  takeBackQuestion: ['Retract this message?', 'Diese Nachricht zurücknehmen?'],
+  deleteQuestion: ['Delete this message?', 'Diese Nachricht löschen?'],
   cannotBeUndone: ['This cannot be undone.', 'Das lässt sich nicht rückgängig machen.'],
   losesSecret: [
     'This device will delete the secret of the private channel. Without the link, you cannot read its messages again. Save the link first.',
@@ -127,6 +127,7 @@ export const STRINGS = {
   manyNew: ['{0} new messages', '{0} neue Nachrichten'],
   haveJoined: ['{0} joined', 'Dazugekommen: {0}'],
   gap: ['Messages may be missing here.', 'Hier fehlen vielleicht Nachrichten.'],
+  gapOrDeleted: ['Messages are missing here, or were deleted.', 'Hier fehlen Nachrichten, oder sie wurden gelöscht.'],
   historyFull: ['Older messages are not kept.', 'Ältere Nachrichten werden nicht aufbewahrt.'],
   historyHeavy: ['Older photos may be missing: this channel is nearly full.', 'Ältere Fotos fehlen vielleicht: Dieser Kanal ist fast voll.'],
   unknownSender: ['Unknown sender', 'Unbekannter Absender'],
@@ -158,10 +159,31 @@ export const STRINGS = {
   copied: ['Copied.', 'Kopiert.'],
   correct: ['Edit', 'Bearbeiten'],
   corrected: ['edited', 'bearbeitet'],
-  takeBack: ['Retract', 'Zurücknehmen'],
+  delete: ['Delete', 'Löschen'],
+  deleted: ['Deleted', 'Gelöscht'],
   takenBack: ['Retracted', 'Zurückgenommen'],
-  takeBackLimit: ['The server and older programs still have the message.', 'Der Server und ältere Programme haben die Nachricht weiterhin.'],
   cancel: ['Cancel', 'Abbrechen'],
+
+  // Deleting
+  takeBackLimit: [
+    'This server cannot delete messages. The page will only retract the message: the server and other programs will still have it.',
+    'Dieser Server kann keine Nachrichten löschen. Die Seite nimmt die Nachricht nur zurück: Der Server und andere Programme haben sie weiterhin.',
+  ],
+  deleteLimit: [
+    'Copies can remain in other programs, in backups and in replies that quote the message.',
+    'Kopien können in anderen Programmen, in Sicherungen und in Antworten bleiben, die die Nachricht zitieren.',
+  ],
+  deletedAll: ['The message was deleted from the server.', 'Die Nachricht wurde vom Server gelöscht.'],
+  deletedEdits: ['The edited text was deleted. The server may still have the original message.', 'Der bearbeitete Text wurde gelöscht. Die ursprüngliche Nachricht hat der Server vielleicht noch.'],
+  deletedPartly: ['Only some versions of the edited message were deleted.', 'Nur einige Fassungen der bearbeiteten Nachricht wurden gelöscht.'],
+  deletedUnstored: ['The server could not save the deletion, so the message may return after a restart.', 'Der Server konnte die Löschung nicht speichern. Nach einem Neustart kann die Nachricht wieder erscheinen.'],
+  onlyRetracted: ['The message was only retracted.', 'Die Nachricht wurde nur zurückgenommen.'],
+  willRetract: ['The message will be retracted when the connection returns.', 'Die Nachricht wird zurückgenommen, sobald die Verbindung wieder besteht.'],
+  deleteForbidden: ['The server does not let you delete it. Ask a moderator or the operator.', 'Der Server erlaubt dir nicht, sie zu löschen. Frag einen Moderator oder den Betreiber.'],
+  deleteLimited: ['You have deleted too many messages. Choose Delete again in a minute.', 'Du hast zu viele Nachrichten gelöscht. Wähle in einer Minute erneut Löschen.'],
+  deleteUnknown: ['The server did not find the message to delete.', 'Der Server hat die Nachricht zum Löschen nicht gefunden.'],
+  deleteUnsupported: ['The server cannot delete messages on this channel.', 'Der Server kann in diesem Kanal keine Nachrichten löschen.'],
+  deleteFailed: ['The server has not confirmed the deletion. Choose Delete again later.', 'Der Server hat die Löschung nicht bestätigt. Wähle später erneut Löschen.'],
 
   // Writing
   message: ['Message', 'Nachricht'],

@@ -3,6 +3,7 @@
 
 mod channels;
 mod conversation;
+mod deletion;
 mod images;
 mod invitations;
 mod joining;
@@ -17,8 +18,8 @@ mod replies;
 mod user;
 
 use self::{
-    channels::*, conversation::*, images::*, invitations::*, joining::*, outages::*, phone::*,
-    pictures::*, private::*, reading::*, released::*, replies::*,
+    channels::*, conversation::*, deletion::*, images::*, invitations::*, joining::*, outages::*,
+    phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
 };
 
 black_box::suite! {
@@ -67,6 +68,10 @@ black_box::suite! {
     a_phone_that_the_server_cannot_notify,
     a_private_channel_on_a_phone,
     replies_and_corrections,
+    an_author_deletes,
+    a_moderator_deletes,
+    a_private_message_is_deleted,
+    the_page_does_not_catch_up_from_the_archive,
     with_the_keyboard_alone,
     small_german_and_from_the_right,
     a_new_private_channel,

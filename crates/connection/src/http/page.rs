@@ -33,6 +33,7 @@ const FILES: &[(&str, &[u8])] = files![
     "composer.js",
     "confirm.js",
     "connection.js",
+    "deletion.js",
     "dom.js",
     "file-kind.js",
     "files.js",

@@ -23,19 +23,19 @@ pub(super) fn command(binary: &Binary, server: &Server, secret: &str, line: &str
     Tool::start(binary, &args, &[("MLES_SECRET", secret)])
 }
 
-fn follow_link(tab: &Tab, server: &Server, rest: &str) {
+pub(super) fn follow_link(tab: &Tab, server: &Server, rest: &str) {
     let page = page_of(server);
     tab.go(&format!("{page}#secret={SECRET}&title=garden{rest}"));
     tab.wait_for(FORM);
 }
 
-fn enter_as(tab: &Tab, name: &str) {
+pub(super) fn enter_as(tab: &Tab, name: &str) {
     tab.run("document.getElementById('private-name').value = ''");
     tab.type_into("#private-name", &format!("{name}\u{e007}"));
     tab.wait_for(JOINED);
 }
 
-fn next_binary(client: &mut Client) -> Message {
+pub(super) fn next_binary(client: &mut Client) -> Message {
     std::iter::repeat_with(|| client.recv())
         .find(Message::is_binary)
         .unwrap()
@@ -289,7 +289,7 @@ pub(super) fn a_member_without_the_secret(binary: &Binary) {
     let expected = [
         "3 messages could not be read.",
         "one",
-        "Messages may be missing here.",
+        "Messages are missing here, or were deleted.",
         "three",
         "two",
     ];

@@ -16,14 +16,14 @@ const ESCAPE: &str = "\u{e00c}";
 const UP: &str = "\u{e013}";
 const DOWN: &str = "\u{e015}";
 
-fn wait_until_shown(tab: &Tab, shown: &str) {
+pub(super) fn wait_until_shown(tab: &Tab, shown: &str) {
     tab.wait_for(&format!(
         "{SHOWN} === {shown:?} && !document.querySelector('[data-mark=waits]')"
     ));
 }
 
 /// Chooses from the menu of a message.
-fn choose(tab: &Tab, number: usize, action: &str) {
+pub(super) fn choose(tab: &Tab, number: usize, action: &str) {
     tab.run(&format!(
         "document.querySelectorAll('.message .do')[{number}].click()"
     ));
@@ -31,7 +31,7 @@ fn choose(tab: &Tab, number: usize, action: &str) {
 }
 
 /// The id at the end of a text, which has to begin as given.
-fn id_after(message: &Message, start: &str) -> String {
+pub(super) fn id_after(message: &Message, start: &str) -> String {
     let text = message.to_text().unwrap();
     let id = text.strip_prefix(start).and_then(|it| it.strip_suffix(')'));
     id.expect(text).to_owned()
@@ -69,7 +69,7 @@ pub(super) fn replies_and_corrections(binary: &Binary) {
     let first = "bob|When <b>now</b>?|edited; alice|bob|When <b>now</b>?|At fourteen|edited";
     wait_until_shown(&tab, &format!("{first}; {rest}"));
     tab.run("document.querySelectorAll('.message .do')[0].click()");
-    tab.expect(&is_shown("take-back"), false);
+    tab.expect(&is_shown("delete"), false);
     tab.click("#menu button:last-child");
     // What is typed stays text.
     tab.run("document.getElementById('say').value = ''");
@@ -78,12 +78,13 @@ pub(super) fn replies_and_corrections(binary: &Binary) {
     tab.type_into("#file", &server.home().file("image.png", IMAGE));
     say(&tab, "");
     tab.wait_for("document.querySelector('.media [data-mark=arrived]')");
-    choose(&tab, 7, "#take-back");
+    choose(&tab, 7, "#delete");
     tab.click("#confirm-yes");
+    tab.wait_for(&has("alice", "Deleted"));
     bob.send(format!("bob: (takes back {question})"));
     bob.send(format!("bob: Again (corrects {question})"));
     let first = "bob|Retracted; alice|bob|Retracted|At fourteen|edited";
-    let all = format!("{first}; {rest}; alice|{forged} ; alice|Retracted");
+    let all = format!("{first}; {rest}; alice|{forged} ; alice|Deleted");
     wait_until_shown(&tab, &all);
     tab.reload();
     tab.wait_for(JOINED);

@@ -30,9 +30,9 @@ pub struct Adapter {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Node {
-    id: NodeId,
-    max_payload: u64,
+pub(crate) struct Node {
+    pub(crate) id: NodeId,
+    pub(crate) max_payload: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -78,7 +78,7 @@ impl Adapter {
             return (Vec::from_iter(self.add(label, frame.clone())), sent);
         }
         let actions = match event {
-            Event::Frame(frame) => self.handle_header(&frame),
+            Event::Frame(frame) => self.handle_header(wire::parse_with_sent(&frame)),
             Event::Ping => {
                 let channels = self.next_to_check();
                 vec![Action::Check { channels }]
@@ -96,8 +96,22 @@ impl Adapter {
         (actions, None)
     }
 
-    fn handle_header(&mut self, frame: &Frame) -> Vec<Action> {
-        let (frame, sent) = wire::parse_with_sent(frame).unzip();
+    /// The lower end, once its handshake has arrived.
+    pub(crate) fn node(&self) -> Option<Node> {
+        self.node
+    }
+
+    /// Whether the node's next frame is a payload (F1.3).
+    pub(crate) fn awaits_payload(&self) -> bool {
+        self.awaited_payload.is_some()
+    }
+
+    /// Handles a frame that is not a payload. `None` stands for an invalid frame.
+    pub(crate) fn handle_header(
+        &mut self,
+        parsed: Option<(LinkFrame, Option<Sent>)>,
+    ) -> Vec<Action> {
+        let (frame, sent) = parsed.unzip();
         match (frame, self.node) {
             (Some(LinkFrame::Handshake(handshake)), None) => {
                 let reply = send(&LinkFrame::Handshake(self.own_handshake()));

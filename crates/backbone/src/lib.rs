@@ -39,6 +39,8 @@
 //! Requests are executed in the order of the actions. Answers and published messages arrive in the
 //! order in which the engine produced them. One connection with RESP3 does both.
 //!
+//! The adapter in [`history`] also carries deletions and losses, and needs more from the engine.
+//!
 //! # Flow control
 //!
 //! The node sends its next batch when the runtime reports [`Replayed`]. The runtime does so when the
@@ -51,6 +53,7 @@
 
 mod adapter;
 mod api;
+pub mod history;
 
 pub use adapter::Adapter;
 pub use api::{Action, Event, Opening, SentById, Snapshot};

@@ -27,7 +27,8 @@ use crate::peers::registry::{
 use crate::tls::peer_trust::SystemRoots;
 use connection::Connection;
 use link::Link;
-use mles_backbone::{Adapter, Opening};
+use mles_backbone::Opening;
+use mles_backbone::history::Adapter;
 use mles_common::client::dial::{connect, prepare_for_server};
 use mles_common::io::deadline::connect_tls;
 use mles_common::io::random;
@@ -111,8 +112,8 @@ impl Backbone {
         let deadline = Instant::now() + DIAL_TIMEOUT;
         let mut engine = self.connect(tls, deadline, is_cancelled)?;
         let greeting = greeting::greet(&mut engine, &self.address, deadline);
-        let mut greeting = greeting.map_err(unreachable)?;
-        if let Some(warning) = greeting.warning.take() {
+        let greeting = greeting.map_err(unreachable)?;
+        for warning in greeting.warning.iter().chain(&greeting.without_history) {
             tracing::warn!("backbone {}: {warning}", self.address);
         }
         let nonces = Nonces {
@@ -122,8 +123,12 @@ impl Backbone {
         let (stream, upper) = UnixStream::pair().map_err(failed)?;
         let address = self.address.clone();
         let max_payload = usize::try_from(self.max_payload).unwrap_or(usize::MAX);
+        let adapter = match greeting.without_history {
+            None => Adapter::new,
+            Some(_) => Adapter::disabled,
+        };
         let link = Link {
-            adapter: Adapter::new(Opening {
+            adapter: adapter(Opening {
                 backbone: greeting.backbone,
                 peer_key: self.peer_key.clone(),
                 nonces,

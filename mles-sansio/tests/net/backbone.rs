@@ -1,7 +1,8 @@
 //! Engines that hosts share, and the connections of their adapters. In a list of peers, engine `n`
 //! is entry `FIRST + n`.
 
-use mles_backbone::{Action as Request, Adapter, Event as Answer, Opening, SentById};
+use mles_backbone::history::{Action as Request, Adapter, Event as Answer};
+use mles_backbone::{Action as BasicRequest, Event as BasicAnswer, Opening, SentById};
 
 use super::*;
 use crate::engine::{Engine, Limits};
@@ -13,6 +14,8 @@ pub(crate) const FIRST: usize = 100;
 pub(crate) struct Backbones {
     /// Guards of the design that are missing.
     pub(crate) missing: BTreeSet<Guard>,
+    /// Hosts that use engines as released servers do, without deletions and losses.
+    pub(crate) older_hosts: BTreeSet<usize>,
     engines: Vec<Shared>,
     sessions: BTreeMap<u64, Rc<Session>>,
     next: u64,
@@ -51,7 +54,8 @@ struct Session {
     requests: VecDeque<Request>,
     answers: VecDeque<Answer>,
     subscribed: BTreeSet<Name>,
-    /// The next message that is published does not arrive.
+    hears_deletions: bool,
+    /// The next message or deletion that is published does not arrive, nor any loss before it.
     loses_next: bool,
     /// The numbers that the adapter expects, for [`Guard::Counts`].
     expected: BTreeMap<Name, u64>,
@@ -76,19 +80,134 @@ impl EngineStep {
 impl Session {
     /// Replaces the numbers with those that the adapter expects.
     fn adjust_counts(&mut self, answer: &mut Answer) {
-        match answer {
-            Answer::Read { channel, snapshot } => {
-                self.expected.insert(channel.clone(), snapshot.count);
+        if let Answer::Read {
+            channel, snapshot, ..
+        } = answer
+        {
+            self.expected.insert(channel.clone(), snapshot.count);
+        } else if let Answer::Basic(BasicAnswer::Published { channel, count, .. }) = answer {
+            if let Some(expected) = self.expected.get_mut(channel) {
+                *expected += 1;
+                *count = *expected;
             }
-            Answer::Published { channel, count, .. } => {
-                if let Some(expected) = self.expected.get_mut(channel) {
-                    *expected += 1;
-                    *count = *expected;
-                }
-            }
-            Answer::Checked { counts } => counts.clear(),
-            Answer::Frame(_) | Answer::Ping | Answer::Lost => {}
+        } else if let Answer::Checked { counts, .. } = answer {
+            counts.clear();
         }
+    }
+
+    /// Lets the engine execute a request, and queues the answer. Returns what the engine publishes.
+    fn execute(
+        &mut self,
+        request: Request,
+        engine: &mut Rc<Engine>,
+        is_older: bool,
+    ) -> Vec<Answer> {
+        match request {
+            Request::Basic(request) => {
+                return Vec::from_iter(self.execute_basic(request, engine, is_older));
+            }
+            Request::ReadDeletions => {
+                self.hears_deletions = true;
+                let (count, log) = engine.deletions();
+                self.answers.push_back(Answer::Deletions { count, log });
+            }
+            Request::Delete(deletion) => {
+                let count = Rc::make_mut(engine).delete(&deletion);
+                return Vec::from_iter(count.map(|count| Answer::Deleted { count, deletion }));
+            }
+            Request::Erase { channel, ranges } => Rc::make_mut(engine).erase(&channel, &ranges),
+            Request::Report { by, losses, .. } => {
+                let report = |loss| {
+                    let count = Rc::make_mut(engine).report(&loss)?;
+                    Some(Answer::Reported { count, by, loss })
+                };
+                return losses.into_iter().filter_map(report).collect();
+            }
+            other => panic!("the model does not support {other:?}"),
+        }
+        Vec::new()
+    }
+
+    fn execute_basic(
+        &mut self,
+        request: BasicRequest,
+        engine: &mut Rc<Engine>,
+        is_older: bool,
+    ) -> Option<Answer> {
+        match request {
+            BasicRequest::Subscribe { channel } => _ = self.subscribed.insert(channel),
+            BasicRequest::Unsubscribe { channel } => _ = self.subscribed.remove(&channel),
+            BasicRequest::Read { channel, have } => self.answers.push_back(Answer::Read {
+                snapshot: engine.read(&channel, &have),
+                losses: engine.losses(&channel),
+                channel,
+            }),
+            BasicRequest::Check { channels } => {
+                let count = |it: &Name| (it.clone(), engine.count(it));
+                let reports = |it: &Name| (it.clone(), engine.losses(it).reports);
+                let counts = channels.iter().map(count).collect();
+                self.answers.push_back(if is_older {
+                    BasicAnswer::Checked { counts }.into()
+                } else {
+                    let (reports, (deletions, _)) =
+                        (channels.iter().map(reports).collect(), engine.deletions());
+                    Answer::Checked {
+                        counts,
+                        reports,
+                        deletions,
+                    }
+                });
+            }
+            BasicRequest::Add {
+                channel,
+                entry,
+                announces,
+            } => {
+                let add = if is_older {
+                    Engine::add_untracked
+                } else {
+                    Engine::add
+                };
+                let count = add(Rc::make_mut(engine), &channel, &entry, announces)?;
+                return Some(
+                    BasicAnswer::Published {
+                        channel,
+                        count,
+                        entry,
+                    }
+                    .into(),
+                );
+            }
+            BasicRequest::Send(_) | BasicRequest::Pong | BasicRequest::Close(_) => {}
+        }
+        None
+    }
+
+    fn has_subscribed_to(&self, publication: &Answer, is_older: bool) -> bool {
+        if let Answer::Basic(BasicAnswer::Published { channel, .. }) = publication {
+            self.subscribed.contains(channel)
+        } else if let Answer::Reported { loss, .. } = publication {
+            !is_older && self.subscribed.contains(&loss.channel)
+        } else {
+            self.hears_deletions
+        }
+    }
+}
+
+/// What an adapter's action sends to the node. `None` if the action is for the engine.
+fn packets_for_node(action: &Request) -> Option<Vec<Packet>> {
+    let Request::Basic(action) = action else {
+        return None;
+    };
+    match action {
+        BasicRequest::Send(frames) => Some(frames.iter().cloned().map(Packet::Frame).collect()),
+        BasicRequest::Pong => Some(vec![Packet::Pong]),
+        BasicRequest::Close(why) => Some(vec![Packet::Close(why.code())]),
+        BasicRequest::Subscribe { .. }
+        | BasicRequest::Unsubscribe { .. }
+        | BasicRequest::Read { .. }
+        | BasicRequest::Add { .. }
+        | BasicRequest::Check { .. } => None,
     }
 }
 
@@ -124,7 +243,13 @@ impl Net {
             dialer: 1,
             acceptor: 2,
         };
-        let adapter = Adapter::new(Opening {
+        let is_older = self.backbones.older_hosts.contains(&host);
+        let new = if is_older {
+            Adapter::disabled
+        } else {
+            Adapter::new
+        };
+        let adapter = new(Opening {
             backbone: shared.id,
             peer_key: None,
             nonces,
@@ -139,6 +264,7 @@ impl Net {
             requests: VecDeque::new(),
             answers: VecDeque::new(),
             subscribed: BTreeSet::new(),
+            hears_deletions: false,
             loses_next: false,
             expected: BTreeMap::new(),
         };
@@ -175,8 +301,8 @@ impl Net {
     /// A packet of the node arrives at its adapter.
     pub(super) fn adapter_hears(&mut self, id: u64, packet: Packet) {
         match packet {
-            Packet::Frame(frame) => self.adapter_event(id, Answer::Frame(frame)),
-            Packet::Ping => self.adapter_event(id, Answer::Ping),
+            Packet::Frame(frame) => self.adapter_event(id, BasicAnswer::Frame(frame).into()),
+            Packet::Ping => self.adapter_event(id, BasicAnswer::Ping.into()),
             Packet::Close(_) | Packet::Lost => {
                 self.backbones.sessions.remove(&id);
             }
@@ -192,18 +318,19 @@ impl Net {
         if let Some(log) = &mut self.log {
             log.push(format!("{:>9} a{} <- {event:?}", self.time, session.host));
         }
-        let known = match &event {
-            Answer::Read { channel, .. } | Answer::Published { channel, .. } => {
-                self.backbones.sent.get(channel)
-            }
-            Answer::Frame(_) | Answer::Ping | Answer::Checked { .. } | Answer::Lost => None,
+        let known = if let Answer::Read { channel, .. }
+        | Answer::Basic(BasicAnswer::Published { channel, .. }) = &event
+        {
+            self.backbones.sent.get(channel)
+        } else {
+            None
         };
         let none = SentById::new();
-        let (actions, sent) = session
-            .adapter
-            .handle_with_sent(event, known.unwrap_or(&none));
+        let (actions, sent) = session.adapter.handle(event, known.unwrap_or(&none));
         for action in actions {
-            if let (Request::Add { channel, entry, .. }, Some(sent)) = (&action, sent) {
+            if let (Request::Basic(BasicRequest::Add { channel, entry, .. }), Some(sent)) =
+                (&action, sent)
+            {
                 let known = self.backbones.sent.entry(channel.clone()).or_default();
                 known.insert(entry.id(), sent);
             }
@@ -211,29 +338,20 @@ impl Net {
                 let session = &self.backbones.sessions[&id];
                 log.push(format!("{:>9} a{} -> {action:?}", self.time, session.host));
             }
-            let packets = match action {
-                Request::Send(frames) => frames.iter().cloned().map(Packet::Frame).collect(),
-                Request::Pong => vec![Packet::Pong],
-                Request::Close(why) => vec![Packet::Close(why.code())],
-                Request::Subscribe { .. }
-                | Request::Unsubscribe { .. }
-                | Request::Read { .. }
-                | Request::Add { .. }
-                | Request::Check { .. } => {
-                    let late = self.backbones.missing.contains(&Guard::SubscribedFirst);
-                    if let Some(session) = self.backbones.sessions.get_mut(&id) {
-                        let requests = &mut Rc::make_mut(session).requests;
-                        let read = matches!(action, Request::Read { .. });
-                        let subscription = if late && read {
-                            requests.pop_back()
-                        } else {
-                            None
-                        };
-                        requests.push_back(action);
-                        requests.extend(subscription);
-                    }
-                    continue;
+            let Some(packets) = packets_for_node(&action) else {
+                let late = self.backbones.missing.contains(&Guard::SubscribedFirst);
+                if let Some(session) = self.backbones.sessions.get_mut(&id) {
+                    let requests = &mut Rc::make_mut(session).requests;
+                    let read = matches!(action, Request::Basic(BasicRequest::Read { .. }));
+                    let subscription = if late && read {
+                        requests.pop_back()
+                    } else {
+                        None
+                    };
+                    requests.push_back(action);
+                    requests.extend(subscription);
                 }
+                continue;
             };
             let party = Party::Adapter(id);
             let closes = matches!(packets[..], [Packet::Close(_)]);
@@ -291,54 +409,23 @@ impl Net {
         };
         let place = (session.engine, session.primary);
         let engine = &mut self.backbones.engines[place.0].primaries[place.1];
-        let answer = match request {
-            Request::Subscribe { channel } => {
-                session.subscribed.insert(channel);
-                return;
-            }
-            Request::Unsubscribe { channel } => {
-                session.subscribed.remove(&channel);
-                return;
-            }
-            Request::Read { channel, have } => {
-                let snapshot = engine.read(&channel, &have);
-                Answer::Read { channel, snapshot }
-            }
-            Request::Check { channels } => {
-                let counts = channels.into_iter();
-                let counts = counts.map(|name| (name.clone(), engine.count(&name)));
-                let counts = counts.collect();
-                Answer::Checked { counts }
-            }
-            Request::Add {
-                channel,
-                entry,
-                announces,
-            } => {
-                if let Some(count) = Rc::make_mut(engine).add(&channel, &entry, announces) {
-                    self.publish(place, &channel, count, &entry);
-                }
-                return;
-            }
-            Request::Send(_) | Request::Pong | Request::Close(_) => return,
-        };
-        session.answers.push_back(answer);
+        let is_older = self.backbones.older_hosts.contains(&session.host);
+        for publication in session.execute(request, engine, is_older) {
+            self.publish(place, &publication);
+        }
     }
 
-    fn publish(&mut self, place: (usize, usize), channel: &Name, count: u64, entry: &Entry) {
+    fn publish(&mut self, place: (usize, usize), publication: &Answer) {
         for session in self.backbones.sessions.values_mut() {
             let same = (session.engine, session.primary) == place;
-            if same && session.subscribed.contains(channel) {
+            let is_older = self.backbones.older_hosts.contains(&session.host);
+            if same && session.has_subscribed_to(publication, is_older) {
                 let session = Rc::make_mut(session);
-                if std::mem::take(&mut session.loses_next) {
-                    continue;
+                if session.loses_next {
+                    session.loses_next = matches!(publication, Answer::Reported { .. });
+                } else {
+                    session.answers.push_back(publication.clone());
                 }
-                let (channel, entry) = (channel.clone(), entry.clone());
-                session.answers.push_back(Answer::Published {
-                    channel,
-                    count,
-                    entry,
-                });
             }
         }
     }
@@ -352,7 +439,7 @@ impl Net {
 
     /// A connection to an engine breaks. What is on the way is lost.
     pub(crate) fn lose_session(&mut self, id: u64) {
-        self.adapter_event(id, Answer::Lost);
+        self.adapter_event(id, BasicAnswer::Lost.into());
     }
 
     pub(crate) fn lose_sessions(&mut self, hosts: impl Fn(usize) -> bool) {

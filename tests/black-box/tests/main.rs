@@ -10,6 +10,7 @@
 mod archive_settings;
 mod async_std_host;
 mod backbone;
+mod backbone_history;
 mod bridge;
 mod browser;
 mod certificate;

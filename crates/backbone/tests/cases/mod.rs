@@ -3,15 +3,26 @@
 use std::fmt::Debug;
 
 use mles_backbone::Snapshot;
+use mles_backbone::history::Losses;
+use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Entry, Frame, Name, NodeId};
 
 use super::model::{Engine, Limits};
+
+mod history;
 
 /// An engine with the operations that an adapter requests.
 pub(crate) trait Script {
     fn add(&mut self, channel: &Name, entry: &Entry, announces: bool) -> Option<u64>;
     fn read(&mut self, channel: &Name, have: &[(NodeId, u64)]) -> Snapshot;
     fn count(&mut self, channel: &Name) -> u64;
+    /// Adds a message as a server does that records no losses.
+    fn add_untracked(&mut self, channel: &Name, entry: &Entry, announces: bool) -> Option<u64>;
+    fn delete(&mut self, deletion: &Deletion);
+    fn erase(&mut self, channel: &Name, ranges: &[IdRange]);
+    fn deletions(&mut self) -> (u64, Vec<Deletion>);
+    fn report(&mut self, loss: &Loss);
+    fn losses(&mut self, channel: &Name) -> Losses;
 }
 
 impl Script for Engine {
@@ -25,6 +36,30 @@ impl Script for Engine {
 
     fn count(&mut self, channel: &Name) -> u64 {
         Engine::count(self, channel)
+    }
+
+    fn add_untracked(&mut self, channel: &Name, entry: &Entry, announces: bool) -> Option<u64> {
+        Engine::add_untracked(self, channel, entry, announces)
+    }
+
+    fn delete(&mut self, deletion: &Deletion) {
+        Engine::delete(self, deletion);
+    }
+
+    fn erase(&mut self, channel: &Name, ranges: &[IdRange]) {
+        Engine::erase(self, channel, ranges);
+    }
+
+    fn deletions(&mut self) -> (u64, Vec<Deletion>) {
+        Engine::deletions(self)
+    }
+
+    fn report(&mut self, loss: &Loss) {
+        Engine::report(self, loss);
+    }
+
+    fn losses(&mut self, channel: &Name) -> Losses {
+        Engine::losses(self, channel)
     }
 }
 
@@ -60,6 +95,7 @@ fn same<T: PartialEq + Debug>(clause: &str, found: T, expected: T) {
 
 /// All cases, each with a new and empty engine.
 pub(crate) fn judge<S: Script>(new: impl Fn(Limits) -> S) {
+    history::judge(&new);
     let room = Name::from("room");
 
     let mut engine = new(LIMITS);

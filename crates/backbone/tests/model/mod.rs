@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use mles_backbone::Snapshot;
 use mles_sansio::{Entry, Name, NodeId};
 
+mod history;
+
 /// What limits the keys of a channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Limits {
@@ -27,6 +29,7 @@ type Position = (u64, NodeId, u64);
 pub(crate) struct Engine {
     pub(crate) limits: Limits,
     channels: BTreeMap<Name, Channel>,
+    deletions: history::DeletionLog,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -41,12 +44,16 @@ struct Channel {
     messages: BTreeMap<Position, Entry>,
     /// The latest of each uid.
     announcements: BTreeMap<Name, Entry>,
+    lost: history::Lost,
 }
 
 impl Engine {
     pub(crate) fn new(limits: Limits) -> Self {
-        let channels = BTreeMap::new();
-        Self { limits, channels }
+        Self {
+            limits,
+            channels: BTreeMap::new(),
+            deletions: history::DeletionLog::default(),
+        }
     }
 
     /// Adds a message unless it, or a later one of its origin, was added before. Returns the count
@@ -90,12 +97,16 @@ impl Engine {
 
 impl Channel {
     /// Whether the message is new (S1.1, S2.2).
+    fn is_new(&self, origin: NodeId, seq: u64, ts: u64) -> bool {
+        match self.versions.get(&origin) {
+            Some((last, _)) => seq > *last,
+            None => ts > self.floor,
+        }
+    }
+
+    /// Remembers the number of a message. Returns whether the message is new.
     fn record(&mut self, entry: &Entry, origins: usize) -> bool {
-        let new = match self.versions.get(&entry.origin) {
-            Some((seq, _)) => entry.seq > *seq,
-            None => entry.ts > self.floor,
-        };
-        if !new {
+        if !self.is_new(entry.origin, entry.seq, entry.ts) {
             return false;
         }
         let latest = self.versions.entry(entry.origin).or_default();
@@ -113,6 +124,9 @@ impl Channel {
     /// Stores an entry and removes the oldest ones beyond the limits.
     fn store(&mut self, entry: &Entry, announces: bool, limits: Limits) {
         if entry.cost() > limits.bytes {
+            if !announces {
+                self.lose(entry.origin, (entry.seq, entry.ts), limits.origins);
+            }
             return; // M3.8
         }
         let (mut order, mut most) = (entry.order(), limits.entries);
@@ -127,8 +141,10 @@ impl Channel {
             }
             self.messages.insert(order, entry.clone());
         }
-        if self.messages.len() > most {
-            self.messages.pop_first();
+        if self.messages.len() > most
+            && let Some((_, oldest)) = self.messages.pop_first()
+        {
+            self.lose(oldest.origin, (oldest.seq, oldest.ts), limits.origins);
         }
         if self.announcements.len() > limits.entries {
             self.remove_oldest_announcement();
@@ -137,8 +153,9 @@ impl Channel {
         while self.cost() > limits.bytes {
             let large = self.messages.iter().find(|(_, entry)| is_large(entry));
             let leaves = large.or_else(|| self.messages.first_key_value());
-            match leaves.map(|(order, _)| *order) {
-                Some(order) => drop(self.messages.remove(&order)),
+            let leaves = leaves.map(|(order, _)| *order);
+            match leaves.and_then(|order| self.messages.remove(&order)) {
+                Some(it) => _ = self.lose(it.origin, (it.seq, it.ts), limits.origins),
                 None => self.remove_oldest_announcement(),
             }
         }

@@ -2,25 +2,33 @@
 -- KEYS: state, a hash: count, bytes, floor, small (how many of the oldest messages cost at most their share, M3.12; there
 --   may be more), and the last ts and seq of each origin; log, a sorted set: messages with score 0 and announcements
 --   with score 1, all beginning with ts, origin and seq; uids, a hash of the announcements; sent, a list with id and
---   `sent` of the latest entries that have one (E3.6).
+--   `sent` of the latest entries that have one (E3.6); lost, see losses.lua, unless the user may not use that key.
 -- ARGV: topic; limits: entries, bytes, origins; expiry in seconds; then for each entry: itself, its uid if it announces
 --   that, and its element of the list if it has one.
-local state, log, uids, sent = unpack(KEYS)
+local state, log, uids, sent, lost = unpack(KEYS)
 local topic, most, bytes, origins, expiry = unpack(ARGV, 1, 5)
 local call, first = redis.call, ARGV[6]:sub(17, 48)
 local before, size, floor, small, latest = unpack(call('HMGET', state, 'count', 'bytes', 'floor', 'small', first))
 local count, last, announces = (before or 0) + 0, { [first] = latest }, false
 most, bytes, size, floor, small = most + 0, bytes + 0, (size or 0) + 0, floor or '', (small or 0) + 0
-local has_sent = false
+local has_sent, was_empty, losses = false, size == 0, {}
 local share = bytes / (2 * most)
 if not before then call('DEL', log, uids, sent) end -- The engine evicted the state.
+local tracked = lost and tracked_count(lost, count)
+-- G2.9: an older server has added entries, and may have evicted others without a record.
+local untracked = lost and (tracked or 0) ~= count and table.concat(positions(state))
+-- V2.1: notes the newest lost message of each origin.
+local function lose(entry)
+  local origin = entry:sub(17, 48)
+  if not losses[origin] or losses[origin]:sub(49) < entry:sub(49, 64) then losses[origin] = entry:sub(1, 64) end
+end
 -- Removes a part of the log.
 local function remove(from, number)
   local old = call('ZRANGE', log, from, from + number - 1, 'WITHSCORES')
   if old[1] then call('ZREMRANGEBYRANK', log, from, from + number - 1) else size = 0 end -- The engine evicted the log.
   for i = 1, #old, 2 do
     size = size - #old[i] + 2 -- M3.5: payload, uid and 64.
-    if old[i + 1] == '1' then call('HDEL', uids, old[i]:match('^%Z+', 66)) end
+    if old[i + 1] == '1' then call('HDEL', uids, old[i]:match('^%Z+', 66)) else lose(old[i]) end
   end
   if from < small then small = math.max(small - number, from) end
 end
@@ -40,6 +48,8 @@ for i = 6, #ARGV, 3 do
       if uid ~= '' then call('HSET', uids, uid, entry) end
       size = size + call('ZADD', log, uid == '' and '0' or '1', entry) * (#entry - 2)
       if uid == '' and #entry - 2 > share then small = math.min(small, call('ZRANK', log, entry)) end
+    elseif uid == '' then
+      lose(entry)
     end
     -- M3.3, J3.7: the newest messages stay, and as many announcements. Up to an eighth more may wait to be removed.
     if count % (math.floor(most / 8) + 1) == 0 then
@@ -81,11 +91,16 @@ for origin, position in pairs(last) do
   if position then fields[#fields + 1], fields[#fields + 2] = origin, position end
 end
 call('HSET', state, unpack(fields))
+if lost then
+  call('HSET', lost, 'count', count)
+  if untracked then call('HSET', lost, 'untracked', untracked) end
+  for _, position in pairs(losses) do record_loss(lost, position, origins + 0) end
+end
 if has_sent then
   -- The tags of replaced announcements (N4.2) stay in the list, so it is longer than the log.
   call('LTRIM', sent, -1 - call('ZCARD', log) - most, -1)
   call('EXPIRE', sent, expiry)
 end
--- L1.3: a channel without members expires. The check of the counts renews the others.
-if announces or not before then for _, key in ipairs(KEYS) do call('EXPIRE', key, expiry) end end
+-- L1.3: a channel without members expires. The check of the counts renews the others. A new key has no expiry yet.
+if announces or was_empty or lost and not tracked then for _, key in ipairs(KEYS) do call('EXPIRE', key, expiry) end end
 return count

@@ -12,20 +12,35 @@ pub(crate) fn number(number: u64) -> String {
     format!("{number:0WIDTH$}")
 }
 
+/// The length of a [`position`].
+pub(crate) const POSITION_LEN: usize = 64;
+
+/// The start of an entry.
+pub(crate) fn position(ts: u64, origin: NodeId, seq: u64) -> String {
+    format!("{ts:0WIDTH$}{origin}{seq:0WIDTH$}")
+}
+
+/// Parses the start of an entry into `ts`, `origin` and `seq`.
+pub(crate) fn parse_position(stored: &[u8]) -> Option<(u64, NodeId, u64)> {
+    let position = std::str::from_utf8(stored.get(..POSITION_LEN)?).ok()?;
+    let origin = NodeId(u128::from_str_radix(position.get(16..48)?, 16).ok()?);
+    let (ts, seq) = (position.get(..16)?, position.get(48..)?);
+    Some((ts.parse().ok()?, origin, seq.parse().ok()?))
+}
+
 /// Everything before the payload.
 pub(crate) fn head(entry: &Entry) -> String {
-    let Entry { origin, uid, .. } = entry;
-    let (ts, seq) = (number(entry.ts), number(entry.seq));
+    let (position, uid) = (position(entry.ts, entry.origin, entry.seq), &entry.uid);
     let kind = match entry.frame.kind {
         Kind::Text => 't',
         Kind::Binary => 'b',
     };
-    format!("{ts}{origin}{seq}{kind}{uid}\0")
+    format!("{position}{kind}{uid}\0")
 }
 
 /// Parses an entry.
 pub(crate) fn parse(stored: Bytes) -> Option<Entry> {
-    let position = std::str::from_utf8(stored.get(..64)?).ok()?;
+    let (ts, origin, seq) = parse_position(&stored)?;
     let kind = match stored.get(64)? {
         b't' => Kind::Text,
         b'b' => Kind::Binary,
@@ -34,9 +49,9 @@ pub(crate) fn parse(stored: Bytes) -> Option<Entry> {
     let uid = stored[65..].split(|byte| *byte == 0).next()?;
     let payload = stored.get(65 + uid.len() + 1..)?;
     Some(Entry {
-        ts: position.get(..16)?.parse().ok()?,
-        origin: NodeId(u128::from_str_radix(position.get(16..48)?, 16).ok()?),
-        seq: position.get(48..)?.parse().ok()?,
+        ts,
+        origin,
+        seq,
         uid: std::str::from_utf8(uid).ok()?.into(),
         frame: Frame {
             kind,

@@ -8,7 +8,8 @@ use mles_sansio::NodeId;
 
 use crate::backbone::advice::{OTHER_SERVER, explain, lost};
 use crate::backbone::connection::Connection;
-use crate::backbone::requests::{CHECK, SCRIPTS};
+use crate::backbone::requests::history::{DELETIONS_TOPIC, LOG_KEY, LOST_TOPIC};
+use crate::backbone::requests::{CHECK, DELETIONS, SCRIPTS};
 use crate::backbone::resp::{Value, request};
 
 /// What the engine answered.
@@ -21,9 +22,11 @@ pub(crate) struct Greeting {
     /// Which process it is.
     pub(crate) identity: String,
     /// The hashes of [`SCRIPTS`].
-    pub(crate) scripts: [String; 4],
+    pub(crate) scripts: [String; SCRIPTS.len()],
     /// Something that the operator should change.
     pub(crate) warning: Option<String>,
+    /// The warning for the operator, if the user may not use the keys and topics for deletions and losses.
+    pub(crate) without_history: Option<String>,
 }
 
 /// Tells a primary from its successor: from the sections `server` and `replication` of `INFO`.
@@ -58,10 +61,15 @@ pub(crate) fn greet(
     hello.extend(["SETNAME", "mles"]);
     let mut ask = |arguments: &[&str]| {
         request(&mut engine.output, arguments);
-        match engine.answer(deadline) {
-            Ok(Value::Error(error)) => Err(explain(&error)),
-            Ok(value) => Ok(value),
-            Err(error) => Err(lost(&error)),
+        loop {
+            match engine.answer(deadline) {
+                // Another server may publish a deletion while its topic is tried out.
+                Ok(Value::Push(push)) if push.first().is_some_and(|it| it.text() == "smessage") => {
+                }
+                Ok(Value::Error(error)) => return Err(explain(&error)),
+                Ok(value) => return Ok(value),
+                Err(error) => return Err(lost(&error)),
+            }
         }
     };
     ask(&hello)?;
@@ -79,9 +87,17 @@ pub(crate) fn greet(
         *script = ask(&["SCRIPT", "LOAD", script])?.text();
     }
     // A link needs these later. A missing command or permission shows now.
-    ask(&["EVALSHA", &scripts[CHECK], "0", "0"])?;
+    ask(&["EVALSHA", &scripts[CHECK], "0", "0", "1"])?;
     ask(&["SSUBSCRIBE", TOPIC])?;
     ask(&["SUNSUBSCRIBE", TOPIC])?;
+    let without_history = match try_history(&mut ask, &scripts[DELETIONS], address.database) {
+        Ok(()) => None,
+        Err(why) if why.contains("NOPERM") => Some(format!(
+            "deletions and gap notices do not pass through the database, so deleted messages stay in it and on other \
+             servers: {why}; then restart this server"
+        )),
+        Err(why) => return Err(why),
+    };
     let drawn = random::nonce().map_err(|error| error.to_string())? as u64;
     ask(&["SETNX", BACKBONE, &format!("{drawn:016x}")])?;
     let id = u64::from_str_radix(&ask(&["GET", BACKBONE])?.text(), 16);
@@ -99,7 +115,31 @@ pub(crate) fn greet(
         identity: identity(&info),
         scripts,
         warning: eviction(&info),
+        without_history,
     })
+}
+
+/// Tries out the keys and topics for deletions and losses. A user that was created for an older server may lack them.
+fn try_history(
+    mut ask: impl FnMut(&[&str]) -> Result<Value, String>,
+    script: &str,
+    database: u32,
+) -> Result<(), String> {
+    // The engine requires the permission to read and write each key that a script is given.
+    ask(&[
+        "EVALSHA",
+        script,
+        "2",
+        LOG_KEY,
+        &format!("{TOPIC}:lost"),
+        "count",
+    ])?;
+    for end in [DELETIONS_TOPIC, LOST_TOPIC] {
+        let topic = format!("{TOPIC}:{database}{end}");
+        ask(&["SSUBSCRIBE", &topic])?;
+        ask(&["SUNSUBSCRIBE", &topic])?;
+    }
+    Ok(())
 }
 
 /// Warns if a full engine evicts channels, which the servers would notice one after the other.

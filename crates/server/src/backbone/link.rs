@@ -5,7 +5,8 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use bytes::Buf;
-use mles_backbone::{Action, Adapter, Event, SentById};
+use mles_backbone::history::{self, Adapter};
+use mles_backbone::{Action, Event, SentById};
 use mles_common::client::dial::wait;
 use mles_common::io::socket::interest;
 use mles_common::websocket::{
@@ -148,7 +149,9 @@ impl Link {
         let Some(event) = self.requests.receive(value).map_err(End::Engine)? else {
             return Ok(());
         };
-        if let Event::Read { channel, snapshot } = &event
+        if let history::Event::Read {
+            channel, snapshot, ..
+        } = &event
             && let Some(warning) = ahead(snapshot, self.now())
         {
             (self.warn)(&warning);
@@ -181,15 +184,25 @@ impl Link {
         Ok(())
     }
 
-    fn handle(&mut self, event: Event) -> Result<(), End> {
+    fn handle(&mut self, event: impl Into<history::Event>) -> Result<(), End> {
+        let event = event.into();
         // What was published before an entry belongs to it, and to no frame of the node in between.
-        let sent = match event {
-            Event::Read { .. } | Event::Published { .. } => std::mem::take(&mut self.requests.sent),
-            Event::Frame(_) | Event::Ping | Event::Checked { .. } | Event::Lost => SentById::new(),
+        let has_entries = matches!(
+            event,
+            history::Event::Read { .. } | history::Event::Basic(Event::Published { .. })
+        );
+        let sent = if has_entries {
+            std::mem::take(&mut self.requests.sent)
+        } else {
+            SentById::new()
         };
-        let (actions, sent) = self.adapter.handle_with_sent(event, &sent);
+        let (actions, sent) = self.adapter.handle(event, &sent);
         for action in actions {
-            match action {
+            let history::Action::Basic(basic) = &action else {
+                self.requests.send(&action, None, &mut self.engine.output);
+                continue;
+            };
+            match basic {
                 Action::Send(frames) => {
                     for frame in frames.iter() {
                         let (header, used) = encode_header(frame.kind, frame.payload.len());
@@ -198,7 +211,7 @@ impl Link {
                     }
                 }
                 Action::Pong => put_pong(&mut self.node.output, &self.ping),
-                Action::Close(why) => {
+                &Action::Close(why) => {
                     self.close(why);
                     return Err(End::Adapter(why));
                 }

@@ -3,35 +3,46 @@
 //! A channel has four keys, which `add.lua` describes: `{mles:NAME}:state`, `:log`, `:uids` and `:sent`. Its entries are
 //! published on the topic `{mles:NAME}:DATABASE`, each after its `sent` on `:DATABASE:sent`. The braces would keep them
 //! together in a cluster. What servers have stored must stay readable, and servers without `sent` use the same database, so
-//! none of this may change.
+//! none of this may change. [`history`] describes the further keys and topics for deletions and losses.
 
 use std::collections::VecDeque;
 use std::slice;
 use std::time::Instant;
 
-use mles_backbone::{Action, Event, SentById, Snapshot};
+use bytes::Bytes;
+use mles_backbone::history::{Action, Event};
+use mles_backbone::{Action as BasicAction, Event as BasicEvent, SentById, Snapshot};
 use mles_sansio::{Entry, Name, NodeId, Sent};
 
 use crate::backbone::entry;
 use crate::backbone::greeting::{Greeting, IDENTITY, identity};
 use crate::backbone::resp::{Value, request};
+use history::{DELETIONS_TOPIC, LOST_TOPIC};
 
-/// Adds entries, reads a channel, reads the counts of many, and corrects dates: [`Greeting::scripts`] has their hashes.
-pub(crate) const SCRIPTS: [&str; 4] = [
-    include_str!("add.lua"),
-    include_str!("read.lua"),
+pub(crate) mod history;
+
+/// The scripts, each after the functions that it needs. [`Greeting::scripts`] has their hashes.
+pub(crate) const SCRIPTS: [&str; 7] = [
+    concat!(include_str!("losses.lua"), include_str!("add.lua")),
+    concat!(include_str!("losses.lua"), include_str!("read.lua")),
     include_str!("check.lua"),
-    include_str!("correct.lua"),
+    concat!(include_str!("losses.lua"), include_str!("correct.lua")),
+    concat!(include_str!("losses.lua"), include_str!("report.lua")),
+    include_str!("delete.lua"),
+    include_str!("deletions.lua"),
 ];
 
 /// Positions in [`SCRIPTS`].
-const ADD: usize = 0;
+pub(crate) const ADD: usize = 0;
 const READ: usize = 1;
 pub(crate) const CHECK: usize = 2;
 const CORRECT: usize = 3;
+const REPORT: usize = 4;
+const DELETE: usize = 5;
+pub(crate) const DELETIONS: usize = 6;
 
-/// The keys of a channel, as the scripts get them.
-const KEYS: [&str; 4] = ["state", "log", "uids", "sent"];
+/// The keys of a channel, as the scripts get them. The last one is left out if the user may not use it.
+const KEYS: [&str; 5] = ["state", "log", "uids", "sent", "lost"];
 
 /// What the topic for `sent` has after the name of the channel's topic, as in `add.lua`.
 const SENT_TOPIC: &str = ":sent";
@@ -53,7 +64,9 @@ pub(crate) struct Requests {
     adding: usize,
     /// Answers to the parts of a check.
     counts: Vec<(Name, u64)>,
-    /// The first parts of a published entry.
+    reports: Vec<(Name, u64)>,
+    deletions: u64,
+    /// The first parts of a published entry or deletion.
     parts: Vec<u8>,
     /// Of the entries in the next event.
     pub(crate) sent: SentById,
@@ -82,6 +95,8 @@ enum Awaited {
     Count(usize),
     Snapshot(Name),
     Counts(Vec<Name>),
+    Deletions,
+    DeletionCount,
     /// The last part of a check.
     Identity,
 }
@@ -97,6 +112,8 @@ impl Requests {
             awaited: VecDeque::new(),
             adding: 0,
             counts: Vec::new(),
+            reports: Vec::new(),
+            deletions: 0,
             parts: Vec::new(),
             sent: SentById::new(),
             reads: 0,
@@ -120,19 +137,34 @@ impl Requests {
     /// Appends the commands for an action of the adapter, if it is for the engine. Entries to add may wait for
     /// [`Requests::finish_batch`]; `sent` belongs to such an entry.
     pub(crate) fn send(&mut self, action: &Action, sent: Option<Sent>, out: &mut Vec<u8>) {
-        if !matches!(action, Action::Add { .. }) {
+        if !matches!(action, Action::Basic(BasicAction::Add { .. })) {
             self.finish_batch(out);
         }
         match action {
-            Action::Add {
+            Action::Basic(action) => self.send_basic(action, sent, out),
+            Action::ReadDeletions => self.read_deletions(out),
+            Action::Delete(it) => self.delete(&it.channel, &[it.range], Some(it), out),
+            Action::Erase { channel, ranges } => self.delete(channel, ranges, None, out),
+            Action::Report {
+                channel,
+                by,
+                losses,
+            } => self.report(channel, *by, losses, out),
+            _ => debug_assert!(false, "no command for {action:?}"),
+        }
+    }
+
+    fn send_basic(&mut self, action: &BasicAction, sent: Option<Sent>, out: &mut Vec<u8>) {
+        match action {
+            BasicAction::Add {
                 channel,
                 entry,
                 announces,
             } => self.add(channel, entry, *announces, sent, out),
             // The answers to these two are pushes.
-            Action::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
-            Action::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
-            Action::Read { channel, have } => {
+            BasicAction::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
+            BasicAction::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
+            BasicAction::Read { channel, have } => {
                 let mut command = self.script(READ, slice::from_ref(channel));
                 for (origin, seq) in have {
                     command.extend([origin.to_string().into(), entry::number(*seq).into()]);
@@ -140,15 +172,19 @@ impl Requests {
                 self.reads += 1;
                 self.ask(&command, Awaited::Snapshot(channel.clone()), out);
             }
-            Action::Check { channels } => {
+            BasicAction::Check { channels } => {
                 for part in channels.chunks(CHECK_MAX) {
                     let mut command = self.script(CHECK, part);
                     command.push(self.limits[3].clone());
+                    command.push(self.key_names().len().to_string().into());
                     self.ask(&command, Awaited::Counts(part.to_vec()), out);
+                }
+                if self.has_history() {
+                    self.ask_deletions("count", Awaited::DeletionCount, out);
                 }
                 self.ask(IDENTITY, Awaited::Identity, out);
             }
-            Action::Send(_) | Action::Pong | Action::Close(_) => {}
+            BasicAction::Send(_) | BasicAction::Pong | BasicAction::Close(_) => {}
         }
     }
 
@@ -206,14 +242,34 @@ impl Requests {
 
     /// The command that runs one of [`SCRIPTS`] with the keys of each channel. The script's own arguments follow.
     fn script(&self, script: usize, channels: &[Name]) -> Command {
-        let count = (KEYS.len() * channels.len()).to_string();
+        self.script_with_keys(script, self.keys(channels))
+    }
+
+    fn script_with_keys(&self, script: usize, keys: Vec<Vec<u8>>) -> Command {
+        let count = keys.len().to_string();
         let start = ["EVALSHA", &self.greeting.scripts[script], &count];
-        let mut command = Vec::from(start.map(Vec::from));
+        start.into_iter().map(Vec::from).chain(keys).collect()
+    }
+
+    fn keys(&self, channels: &[Name]) -> Vec<Vec<u8>> {
+        let mut keys = Vec::new();
         for channel in channels {
             let name = |key| format!("{{mles:{channel}}}:{key}").into();
-            command.extend(KEYS.iter().map(name));
+            keys.extend(self.key_names().iter().map(name));
         }
-        command
+        keys
+    }
+
+    fn key_names(&self) -> &'static [&'static str] {
+        if self.has_history() {
+            &KEYS
+        } else {
+            &KEYS[..4]
+        }
+    }
+
+    fn has_history(&self) -> bool {
+        self.greeting.without_history.is_none()
     }
 
     /// Appends a command that has an answer.
@@ -222,13 +278,18 @@ impl Requests {
         self.awaited.push_back((Instant::now(), answer));
     }
 
-    /// Appends a command for both topics of a channel.
+    /// Appends a command for all topics of a channel.
     fn name_topics(&self, command: &str, channel: &Name, out: &mut Vec<u8>) {
         let topic = self.topic(channel);
-        request(out, &[command, &topic, &format!("{topic}{SENT_TOPIC}")]);
+        let ends = ["", SENT_TOPIC]
+            .into_iter()
+            .chain(self.has_history().then_some(LOST_TOPIC));
+        let mut command = vec![command.to_owned()];
+        command.extend(ends.map(|end| format!("{topic}{end}")));
+        request(out, &command);
     }
 
-    fn topic(&self, channel: &Name) -> String {
+    fn topic(&self, channel: &str) -> String {
         format!("{{mles:{channel}{}", self.topic_end)
     }
 
@@ -251,21 +312,48 @@ impl Requests {
             }
             (Awaited::Snapshot(channel), Value::List(parts)) => {
                 self.reads -= 1;
-                let (snapshot, size) = snapshot(&parts, &mut self.sent).ok_or(STRANGE)?;
+                let [parts @ .., Value::List(losses)] = &parts[..] else {
+                    return Err(STRANGE.to_owned());
+                };
+                let losses = history::parse_losses(&channel, losses).ok_or(STRANGE)?;
+                let (snapshot, size) = snapshot(parts, &mut self.sent).ok_or(STRANGE)?;
                 self.largest = self.largest.max(size).min(READS_MAX);
-                Ok(Some(Event::Read { channel, snapshot }))
+                Ok(Some(Event::Read {
+                    channel,
+                    snapshot,
+                    losses,
+                }))
             }
             (Awaited::Counts(channels), Value::List(counts)) => {
-                let counts = counts.iter().map(Value::number);
-                self.counts.extend(channels.into_iter().zip(counts));
+                for (channel, pair) in channels.into_iter().zip(counts.chunks_exact(2)) {
+                    self.counts.push((channel.clone(), pair[0].number()));
+                    self.reports.push((channel, pair[1].number()));
+                }
+                Ok(None)
+            }
+            (Awaited::Deletions, Value::List(parts)) => {
+                let (count, log) = history::parse_log(&parts).ok_or(STRANGE)?;
+                Ok(Some(Event::Deletions { count, log }))
+            }
+            (Awaited::DeletionCount, Value::List(parts)) => {
+                (self.deletions, _) = history::parse_log(&parts).ok_or(STRANGE)?;
                 Ok(None)
             }
             (Awaited::Identity, value) if identity(&value.text()) == self.greeting.identity => {
-                let counts = std::mem::take(&mut self.counts);
-                Ok(Some(Event::Checked { counts }))
+                Ok(Some(Event::Checked {
+                    counts: std::mem::take(&mut self.counts),
+                    reports: std::mem::take(&mut self.reports),
+                    deletions: self.deletions,
+                }))
             }
             (Awaited::Identity, _) => Err(FAILOVER.to_owned()),
-            (Awaited::Snapshot(_) | Awaited::Counts(_), _) => Err(STRANGE.to_owned()),
+            (
+                Awaited::Snapshot(_)
+                | Awaited::Counts(_)
+                | Awaited::Deletions
+                | Awaited::DeletionCount,
+                _,
+            ) => Err(STRANGE.to_owned()),
         }
     }
 
@@ -285,24 +373,38 @@ impl Requests {
             self.sent.extend(entry::parse_sent_element(message));
             return Ok(None);
         }
-        let (count, is_last, mut entry) = entry::published(message).ok_or(STRANGE)?;
+        let (count, is_last, mut body) = entry::published(message).ok_or(STRANGE)?;
         // All parts come one after the other, because the script adds nothing else meanwhile.
         if !is_last || !self.parts.is_empty() {
-            self.parts.extend_from_slice(&entry);
+            self.parts.extend_from_slice(&body);
             if !is_last {
                 return Ok(None);
             }
-            entry = std::mem::take(&mut self.parts).into();
+            body = std::mem::take(&mut self.parts).into();
         }
-        let channel = std::str::from_utf8(topic).ok();
-        let channel = channel.and_then(|topic| topic.strip_prefix("{mles:"));
-        let channel = channel.and_then(|topic| topic.strip_suffix(&self.topic_end));
-        let (channel, entry) = channel.zip(entry::parse(entry)).ok_or(STRANGE)?;
-        Ok(Some(Event::Published {
-            channel: channel.into(),
-            count,
-            entry,
-        }))
+        Ok(Some(self.publication(topic, count, body).ok_or(STRANGE)?))
+    }
+
+    /// Parses a complete publication. The topic of a channel's entries ends with a digit, unlike the other topics.
+    fn publication(&self, topic: &[u8], count: u64, body: Bytes) -> Option<Event> {
+        let topic = std::str::from_utf8(topic).ok()?.strip_prefix("{mles:")?;
+        let channel = |topic: &str| topic.strip_suffix(&self.topic_end).map(Name::from);
+        if topic.ends_with(DELETIONS_TOPIC) {
+            let deletion = history::parse_record(&body)?;
+            Some(Event::Deleted { count, deletion })
+        } else if let Some(topic) = topic.strip_suffix(LOST_TOPIC) {
+            history::parse_report(&channel(topic)?, count, &body)
+        } else {
+            let (channel, entry) = (channel(topic)?, entry::parse(body)?);
+            Some(
+                BasicEvent::Published {
+                    channel,
+                    count,
+                    entry,
+                }
+                .into(),
+            )
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests with a real engine. `MLES_ENGINE` names its program, which is `redis-server` by default.
 
+mod history;
 mod link;
 mod peer;
 mod process;

@@ -48,6 +48,11 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "G2.4",
         "a node with a backbone among its peers needs a database of its own, which the tester does not have",
     ),
+    ("G2.5", INSIDE_A_BACKBONE),
+    ("G2.6", INSIDE_A_BACKBONE),
+    ("G2.7", INSIDE_A_BACKBONE),
+    ("G2.8", INSIDE_A_BACKBONE),
+    ("G2.9", INSIDE_A_BACKBONE),
     (
         "L1.4",
         "what is activity decides when a history expires, which takes 30 days and is not configured",
@@ -91,3 +96,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",
     ),
 ];
+
+/// The reason for the clauses about deletions and losses in a shared database.
+const INSIDE_A_BACKBONE: &str =
+    "it is about a node's own database and its upper end, which the tester cannot observe";

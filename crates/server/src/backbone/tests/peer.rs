@@ -5,6 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use mles_common::websocket::{Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping};
+use mles_sansio::history::wire::{HistoryFrame, has_history, with_history};
 use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
 use mles_sansio::{Frame, Name, NodeId};
 
@@ -17,7 +18,9 @@ pub(super) struct Peer {
     stream: UnixStream,
     reader: Reader,
     received: Vec<u8>,
-    seq: u64,
+    pub(super) seq: u64,
+    /// Whether the handshake of the upper end has `"history":1`.
+    pub(super) has_history: bool,
 }
 
 /// What the upper end sent.
@@ -29,6 +32,7 @@ pub(super) enum Received {
     Have(Vec<(NodeId, u64)>),
     Done,
     Message(String),
+    History(HistoryFrame),
     Pong,
     /// The close code, or 0 for the end of the stream.
     Closed(u16),
@@ -50,6 +54,15 @@ pub(super) fn backbone(engine: &Engine) -> Backbone {
 impl Peer {
     /// Dials and shakes hands.
     pub(super) fn dial(backbone: &Backbone, id: u128) -> Self {
+        Self::dial_with(backbone, id, Frame::clone)
+    }
+
+    /// The same for a node that supports deletions and losses.
+    pub(super) fn dial_with_history(backbone: &Backbone, id: u128) -> Self {
+        Self::dial_with(backbone, id, with_history)
+    }
+
+    fn dial_with(backbone: &Backbone, id: u128, extend: fn(&Frame) -> Frame) -> Self {
         let opened = backbone.open(|| unreachable!("without TLS"), &|| false);
         let (stream, _) = opened.unwrap();
         stream
@@ -61,9 +74,10 @@ impl Peer {
             reader: Reader::of_server(32 << 20),
             received: Vec::new(),
             seq: 0,
+            has_history: false,
         };
-        peer.send(
-            LinkFrame::Handshake(Handshake {
+        peer.send(extend(
+            &LinkFrame::Handshake(Handshake {
                 uid: peer.id,
                 channel: "mles".into(),
                 auth: None,
@@ -73,7 +87,7 @@ impl Peer {
                 probe: false,
             })
             .compose(),
-        );
+        ));
         let Received::Handshake { backbone } = peer.next() else {
             panic!("no handshake");
         };
@@ -83,8 +97,7 @@ impl Peer {
 
     /// Joins the channel. Returns what the engine has, and the messages.
     pub(super) fn join(&mut self) -> (Vec<(NodeId, u64)>, Vec<String>) {
-        let (uid, channel, have) = (self.id, room(), vec![]);
-        self.send(LinkFrame::Join { uid, channel, have }.compose());
+        self.send_join();
         let Received::Have(have) = self.next() else {
             panic!("no answer to a join");
         };
@@ -96,6 +109,15 @@ impl Peer {
         }
         assert_eq!(next, Received::Done);
         (have, messages)
+    }
+
+    pub(super) fn send_join(&mut self) {
+        let (uid, channel, have) = (self.id, room(), vec![]);
+        self.send(LinkFrame::Join { uid, channel, have }.compose());
+    }
+
+    pub(super) fn send_history(&mut self, frame: &HistoryFrame) {
+        self.send(frame.compose(self.id));
     }
 
     pub(super) fn say(&mut self, text: &str) {
@@ -147,6 +169,10 @@ impl Peer {
             Some(Incoming::Ping(_)) => panic!("a ping"),
             None => return Received::Closed(0),
         };
+        if let Some((_, frame)) = HistoryFrame::parse(&frame) {
+            return Received::History(frame);
+        }
+        self.has_history |= has_history(&frame);
         match wire::parse(&frame) {
             Some(LinkFrame::Handshake(handshake)) => Received::Handshake {
                 backbone: handshake.uid,

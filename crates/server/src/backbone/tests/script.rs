@@ -2,8 +2,10 @@
 
 use std::cell::Cell;
 
-use mles_backbone::{Action, Event, Snapshot};
-use mles_sansio::{Entry, Frame, Name, NodeId};
+use mles_backbone::history::{self, Event, Losses};
+use mles_backbone::{Action, Snapshot};
+use mles_sansio::history::{Deletion, IdRange, Loss};
+use mles_sansio::{Entry, Frame, Name, NodeId, Sent};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
@@ -12,13 +14,15 @@ use super::model;
 use super::process::{Engine, LIMITS, soon};
 use crate::backbone::connection::Connection;
 use crate::backbone::greeting::greet;
-use crate::backbone::requests::{AHEAD_MAX, Requests};
+use crate::backbone::requests::{ADD, AHEAD_MAX, Requests};
 use crate::backbone::resp::Value;
 
 /// A database of a real engine.
 struct Real {
     connection: Connection,
     requests: Requests,
+    /// Adds entries with the script of a released server.
+    released: Requests,
 }
 
 impl Real {
@@ -30,35 +34,56 @@ impl Real {
         let [.., expiry] = LIMITS;
         let (entries, origins) = (limits.entries as u64, limits.origins as u64);
         let limits = [entries, limits.bytes, origins, expiry];
+        let mut released = greet(&mut connection, &address, soon()).unwrap();
+        released.scripts[ADD] = engine
+            .command(&["SCRIPT", "LOAD", include_str!("add-69dd6eaa.lua")])
+            .text();
+        released.without_history = Some(String::new());
         Self {
             connection,
+            released: Requests::new(released, limits, database),
             requests: Requests::new(greeting, limits, database),
         }
     }
 
-    fn ask(&mut self, action: &Action) -> (Value, Option<Event>) {
+    fn ask(&mut self, action: &history::Action) -> Option<Event> {
         self.requests
             .send(action, None, &mut self.connection.output);
-        self.answer()
+        self.answer().1
+    }
+
+    fn read_all(&mut self, channel: &Name, have: &[(NodeId, u64)]) -> (Snapshot, Losses) {
+        let (channel, have) = (channel.clone(), have.to_vec());
+        match self.ask(&history::Action::Basic(Action::Read { channel, have })) {
+            Some(Event::Read {
+                snapshot, losses, ..
+            }) => (snapshot, losses),
+            other => panic!("{other:?}"),
+        }
     }
 
     fn answer(&mut self) -> (Value, Option<Event>) {
         self.requests.finish_batch(&mut self.connection.output);
-        let value = self.connection.answer(soon()).unwrap();
-        (value.clone(), self.requests.receive(value).unwrap())
+        loop {
+            let value = self.connection.answer(soon()).unwrap();
+            if !matches!(value, Value::Push(_)) {
+                return (value.clone(), self.requests.receive(value).unwrap());
+            }
+        }
     }
 
     /// Adds these entries with one script.
     fn add_all(&mut self, channel: &Name, entries: &[(Entry, bool)]) -> Option<u64> {
         for (entry, announces) in entries {
             let (channel, entry, announces) = (channel.clone(), entry.clone(), *announces);
-            let action = Action::Add {
+            let sent = Sent::parse(&format!("{:016x}.{}", 7, entry.seq));
+            let action = history::Action::Basic(Action::Add {
                 channel,
                 entry,
                 announces,
-            };
+            });
             self.requests
-                .send(&action, None, &mut self.connection.output);
+                .send(&action, sent, &mut self.connection.output);
         }
         let (count, _) = self.answer();
         if count == Value::Null {
@@ -75,24 +100,55 @@ impl Script for Real {
     }
 
     fn read(&mut self, channel: &Name, have: &[(NodeId, u64)]) -> Snapshot {
-        let (channel, have) = (channel.clone(), have.to_vec());
-        match self.ask(&Action::Read { channel, have }) {
-            (_, Some(Event::Read { snapshot, .. })) => snapshot,
-            other => panic!("{other:?}"),
-        }
+        self.read_all(channel, have).0
     }
 
     fn count(&mut self, channel: &Name) -> u64 {
         let channels = vec![channel.clone()];
-        let (Value::List(counts), None) = self.ask(&Action::Check { channels }) else {
-            panic!("no counts");
-        };
-        let identity = self.connection.answer(soon()).unwrap();
-        self.requests.receive(identity).unwrap();
-        match counts[..] {
-            [Value::Number(count)] => count as u64,
-            _ => panic!("{counts:?}"),
+        let mut event = self.ask(&history::Action::Basic(Action::Check { channels }));
+        while event.is_none() {
+            event = self.answer().1;
         }
+        match event {
+            Some(Event::Checked { counts, .. }) => counts[0].1,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn add_untracked(&mut self, channel: &Name, entry: &Entry, announces: bool) -> Option<u64> {
+        std::mem::swap(&mut self.requests, &mut self.released);
+        let count = self.add(channel, entry, announces);
+        std::mem::swap(&mut self.requests, &mut self.released);
+        count
+    }
+
+    fn delete(&mut self, deletion: &Deletion) {
+        self.ask(&history::Action::Delete(deletion.clone()));
+    }
+
+    fn erase(&mut self, channel: &Name, ranges: &[IdRange]) {
+        let (channel, ranges) = (channel.clone(), ranges.to_vec());
+        self.ask(&history::Action::Erase { channel, ranges });
+    }
+
+    fn deletions(&mut self) -> (u64, Vec<Deletion>) {
+        match self.ask(&history::Action::ReadDeletions) {
+            Some(Event::Deletions { count, log }) => (count, log),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn report(&mut self, loss: &Loss) {
+        let (channel, by, losses) = (loss.channel.clone(), NodeId(9), vec![loss.clone()]);
+        self.ask(&history::Action::Report {
+            channel,
+            by,
+            losses,
+        });
+    }
+
+    fn losses(&mut self, channel: &Name) -> Losses {
+        self.read_all(channel, &[]).1
     }
 }
 
@@ -108,8 +164,8 @@ fn the_script_does_what_it_has_to() {
 }
 
 /// One message: its origin, by how much its number and time rise, its uid, whether it announces that, and whether the next
-/// one is added together with it.
-type Step = (u8, u64, u64, u8, bool, bool);
+/// one is added together with it. The last number can make it a deletion, a loss, or a message of a released server.
+type Step = (u8, u64, u64, u8, bool, bool, u8);
 
 #[test]
 #[ignore = "needs redis-server: run by .ci/run"]
@@ -130,6 +186,7 @@ fn script_and_model_agree() {
         0..5u8,
         any::<bool>(),
         any::<bool>(),
+        0..10u8,
     );
     let steps = proptest::collection::vec(step, 1..60);
     let mut runner = TestRunner::new(Config {
@@ -142,7 +199,7 @@ fn script_and_model_agree() {
         channels.set(channels.get() + 1);
         let room: Name = format!("room {{}} {}", channels.get()).into();
         let (mut last, mut batch, mut expected) = ([(0, 0); 6], Vec::new(), None);
-        for (origin, seq, ts, uid, announces, more) in steps {
+        for (origin, seq, ts, uid, announces, more, kind) in steps {
             let (last_seq, last_ts) = &mut last[usize::from(origin)];
             *last_seq += seq;
             *last_ts += if seq > 0 { ts } else { 0 };
@@ -153,13 +210,33 @@ fn script_and_model_agree() {
                 uid: "ü".repeat(1 + usize::from(uid)).into(),
                 frame: Frame::binary(vec![0; 30 * usize::from(uid)]),
             };
-            if entry.seq > 0 {
+            if entry.seq > 0 && kind < 3 && batch.is_empty() {
+                let both: [&mut dyn Script; 2] = [&mut *real, &mut model];
+                for engine in both {
+                    let low = entry.seq.saturating_sub(uid.into()).max(1);
+                    let range = IdRange::new(entry.id().server, low, entry.seq);
+                    match kind {
+                        0 => engine.delete(&Deletion::new(room.clone(), range, entry.ts)),
+                        1 => engine.report(&Loss::new(
+                            room.clone(),
+                            entry.origin,
+                            entry.seq,
+                            entry.ts,
+                        )),
+                        _ => _ = engine.add_untracked(&room, &entry, announces),
+                    }
+                }
+            } else if entry.seq > 0 {
                 expected = Script::add(&mut model, &room, &entry, announces).or(expected);
                 batch.push((entry, announces));
             }
             if !more && !batch.is_empty() {
                 prop_assert_eq!(real.add_all(&room, &batch), expected.take());
-                prop_assert_eq!(real.read(&room, &[]), Script::read(&mut model, &room, &[]));
+                let modelled = (
+                    Script::read(&mut model, &room, &[]),
+                    Script::losses(&mut model, &room),
+                );
+                prop_assert_eq!(real.read_all(&room, &[]), modelled);
                 batch.clear();
             }
         }
@@ -221,6 +298,37 @@ fn a_channel_without_state_begins_anew() {
     assert_eq!(real.read(&room, &[]).entries, [entry(2)]);
 }
 
+/// A channel that was deleted with `DEL` must not pass its losses on to its successor.
+#[test]
+#[ignore = "needs redis-server: run by .ci/run"]
+fn a_channel_without_state_has_no_losses() {
+    let engine = Engine::start(&[]);
+    let (mut real, room) = channel(&engine);
+    real.add(&room, &entry(1), false);
+    real.report(&Loss::new(room.clone(), NodeId(1), 2, 2));
+    assert_eq!(real.losses(&room).reports, 1);
+    engine.command(&["DEL", "{mles:room}:state"]);
+    assert_eq!(real.losses(&room), Losses::default());
+}
+
+/// E3.6, L1.3: the other messages keep their `sent`, and a log that was emptied still expires.
+#[test]
+#[ignore = "needs redis-server: run by .ci/run"]
+fn a_deletion_leaves_the_other_keys_in_order() {
+    let engine = Engine::start(&[]);
+    let (mut real, room) = channel(&engine);
+    real.add(&room, &entry(1), false);
+    for seq in 2..100 {
+        real.add(&room, &entry(seq), false);
+        real.erase(&room, &[entry(seq).id().into()]);
+    }
+    assert_eq!(real.read(&room, &[]).entries, [entry(1)]);
+    assert_eq!(Vec::from_iter(real.requests.sent.keys()), [&entry(1).id()]);
+    real.erase(&room, &[entry(1).id().into()]);
+    real.add(&room, &entry(100), false);
+    assert!(engine.command(&["TTL", "{mles:room}:log"]).number() > 0);
+}
+
 /// S2.5: all dates that are too far ahead become earlier by the same time, but not before a right one.
 #[test]
 #[ignore = "needs redis-server: run by .ci/run"]
@@ -243,7 +351,10 @@ fn dates_of_a_wrong_clock_are_corrected() {
         real.requests.correct_dates(&room, now, out);
         real.answer();
     };
+    real.report(&Loss::new(room.clone(), NodeId(2), 1, dates[3]));
     correct(&mut real);
+    let losses = real.losses(&room);
+    assert_eq!((losses.recorded[0].ts, losses.untracked), (now, vec![]));
     let snapshot = real.read(&room, &[]);
     let corrected = [now - 9, now + AHEAD_MAX, now + AHEAD_MAX, now + AHEAD_MAX];
     let expected = (1..).zip(corrected).map(|(seq, ts)| dated(seq, ts));

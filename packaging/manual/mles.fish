@@ -91,6 +91,7 @@ complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a c
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
 complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_needs_command" -f -a "erase" -d 'Delete messages on a running server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c mles -n "__fish_mles_using_subcommand talk" -s c -l channel -d 'Channel to join' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
@@ -152,10 +153,20 @@ complete -c mles -n "__fish_mles_using_subcommand history" -l export -d 'Print t
 complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete the messages of this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID. This option requires --channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
+complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

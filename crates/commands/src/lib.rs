@@ -1,4 +1,5 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret` and `history`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret`, `history` and
+//! `erase`.
 
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -13,8 +14,8 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, InviteCommand, SecretCommand, Settings, Task,
-    variable_warnings,
+    CommandConfig, Config, EraseCommand, HistoryCommand, InviteCommand, SecretCommand, Settings,
+    Task, variable_warnings,
 };
 use mles_server::program::startup;
 use mles_server::tls;
@@ -23,6 +24,7 @@ use mles_server::tls::self_signed::{data_directory, kept_certificates};
 mod channel_names;
 mod chat;
 mod default_name;
+mod erase;
 mod held;
 #[cfg(feature = "history")]
 mod history;
@@ -57,6 +59,11 @@ fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     match SecretCommand::load(std::env::args_os()) {
         Ok(None) => {}
         Ok(Some(command)) => return exit_code(secret::run(command)),
+        Err(exit) => return startup::quit(&exit),
+    }
+    match EraseCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(erase::run(&command)),
         Err(exit) => return startup::quit(&exit),
     }
     match HistoryCommand::load(std::env::args_os()) {

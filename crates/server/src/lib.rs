@@ -24,6 +24,7 @@
 //! | [`peers`] | connections to other servers |
 //! | [`backbone`] | a database that several servers share |
 //! | [`observe`] | metrics |
+//! | [`control`] | the socket for the operator's commands |
 //!
 //! [`config`] reads the settings, and [`program`] contains what concerns the whole process.
 
@@ -31,6 +32,7 @@ mod accept;
 pub mod acme;
 pub mod backbone;
 pub mod config;
+pub mod control;
 mod driver;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]

@@ -17,9 +17,11 @@ use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
 use crate::config::{Config, Settings, session_budget};
+use crate::control::Control;
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::config::ArchiveSettings;
+use crate::history::erase::Eraser;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
@@ -142,7 +144,7 @@ impl Server {
             mut ready,
             keys,
             archive,
-            control: _control,
+            control,
             reload,
             incoming,
             context,
@@ -154,6 +156,7 @@ impl Server {
             web.start_channels(&ready.config, inbox, incoming.clone());
         }
         let banner = ready.banner_with(Some(&archive));
+        let port = ready.bound.addresses.first().map_or(0, SocketAddr::port);
         let acceptor =
             |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();
@@ -171,7 +174,14 @@ impl Server {
             reload,
         };
         let watchers = services.start_threads(keys, inbox)?;
-        let closers = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
+        // An embedded server has a control socket only on request.
+        let control = (signals.is_some() || control.is_some())
+            .then(|| Control::start(control, port, Eraser::default()))
+            .flatten();
+        // The control socket closes first, so that a successor that gets the port also gets the socket.
+        let control = control.map(|it| Box::new(move || it.close()) as Closer);
+        let listeners = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
+        let closers = control.into_iter().chain(listeners);
         let stop = Arc::new(Stop {
             listeners: Mutex::new(closers.collect()),
             is_embedded: signals.is_none(),

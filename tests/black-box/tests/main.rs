@@ -18,6 +18,7 @@ mod client;
 mod configuration;
 mod embedded;
 mod entries;
+mod erase;
 mod examples;
 mod fail2ban;
 mod history;

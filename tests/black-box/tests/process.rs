@@ -81,8 +81,8 @@ fn help_and_version(binary: &Binary) {
     }
     for (flag, part) in [
         ("--help", "--listen"),
-        ("-h", "<talk|pub|sub|invite|secret|history>"),
-        ("help", "<talk|pub|sub|invite|secret|history>"),
+        ("-h", "<talk|pub|sub|invite|secret|history|erase>"),
+        ("help", "<talk|pub|sub|invite|secret|history|erase>"),
         ("--version", &*version),
         ("-V", &version),
     ] {

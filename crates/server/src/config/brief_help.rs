@@ -26,7 +26,7 @@ pub(super) fn text(program: &Command) -> String {
     let options = options.filter(|option| !option.is_hide_short_help_set());
     let examples = EXAMPLES.map(|(line, purpose)| (format!("{name} {line}"), purpose.to_owned()));
     format!(
-        "{}\n\n\
+        "{}\n\
          Usage: {name} [OPTIONS]\n       {name} <{command_names}>\n\n\
          Commands:\n{}\n\
          Common server options ({name} --help lists all options):\n{}\n\

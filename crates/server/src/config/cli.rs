@@ -9,7 +9,7 @@ use super::arguments::matches;
 use super::exit::Exit;
 use super::kind::Kind;
 use super::settings::{CONFIG, GENERAL, SECTIONS, Setting};
-use super::{brief_help, client, history_file, invite, secret, settings, units};
+use super::{brief_help, client, erase, history_file, invite, secret, settings, units};
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -31,7 +31,7 @@ fn server() -> Command {
         .allow_negative_numbers(true)
         // Without a command it is the server, whose options no command has.
         .args_conflicts_with_subcommands(true)
-        .subcommand_value_name("talk|pub|sub|invite|secret|history")
+        .subcommand_value_name("talk|pub|sub|invite|secret|history|erase")
         .after_help("Without a command, the program runs the server. --help lists all options.")
         .after_long_help(include_str!("after_help.txt").trim_end())
         .args(sections)
@@ -168,6 +168,7 @@ pub fn command() -> Command {
             invite::options::command(),
             secret::command(),
             history_file::command(),
+            erase::command(),
         ])
         .map(|command| {
             let about = command.get_about().map(ToString::to_string);

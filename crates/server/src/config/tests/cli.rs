@@ -77,7 +77,7 @@ fn brief_help() {
     }
     let places = [
         "Usage: mles [OPTIONS]",
-        "<talk|pub|sub|invite|secret|history>",
+        "<talk|pub|sub|invite|secret|history|erase>",
         "  talk  ",
         "  pub  ",
         "  sub  ",

@@ -1,0 +1,302 @@
+//! The command line of `mles erase`, which deletes messages on a running server.
+
+use std::ffi::OsString;
+
+use clap::Parser;
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use mles_sansio::{EntryId, HEADER_MAX};
+
+use super::exit::Exit;
+use super::server_location::ServerLocation;
+use super::{arguments, hyphens, units};
+use crate::control::{Location, MessageFilter};
+
+/// What `mles erase` does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EraseCommand {
+    /// The messages to delete.
+    pub filter: MessageFilter,
+    /// Whether the operator has confirmed in advance.
+    pub is_confirmed: bool,
+    /// Where to find the server.
+    pub server: Location,
+}
+
+/// Delete messages on a running server.
+///
+/// The command selects the messages that match all given conditions. It shows their number, and
+/// asks before it deletes them. Then the server rewrites its history file, so that the deleted text
+/// does not remain in it. The server rewrites the file even if no message matches. Peers delete the
+/// messages too, but run the command on each of them to rewrite their files.
+///
+/// Names accept the codes that mles history shows, such as \u{200b}.
+///
+/// The command looks for the server in your data directory and in /var/lib/mles. Run it as the
+/// server's user, or with sudo. The exit status is 1 if the deletion was not stored, or if the file
+/// was not rewritten.
+#[derive(Parser)]
+#[command(name = "mles erase", verbatim_doc_comment)]
+struct Erase {
+    /// Select messages that were sent to this server with a key of WHO (see the key file).
+    #[arg(value_name = "WHO")]
+    who: Option<String>,
+
+    /// Select messages that were sent under this name.
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+
+    /// Select messages on this channel.
+    #[arg(short, long, value_name = "CHANNEL")]
+    channel: Option<String>,
+
+    /// Select the message with this ID. This option requires --channel.
+    #[arg(long, value_name = "ID")]
+    id: Option<String>,
+
+    /// Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z.
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
+
+    /// Not supported, because the server does not store the address of a message.
+    #[arg(long, value_name = "ADDRESS", hide = true)]
+    address: Option<String>,
+
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    yes: bool,
+
+    #[command(flatten)]
+    server: ServerLocation,
+}
+
+const NAME: &str = "erase";
+
+/// Its command line, as a subcommand.
+pub(super) fn command() -> clap::Command {
+    arguments::of::<Erase>().name(NAME)
+}
+
+impl EraseCommand {
+    /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, or what is wrong, in one line.
+    pub fn load(
+        mut args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        if args.nth(1).is_none_or(|command| command != NAME) {
+            return Ok(None);
+        }
+        let args = hyphens::join_values(args, &["--name", "--channel", "-c"], command());
+        let given: Erase = arguments::parse(args)?;
+        let filter = given.filter(Timestamp::now());
+        Ok(Some(Self {
+            filter: filter.map_err(|error| Exit::mistakes(&[error]))?,
+            is_confirmed: given.yes,
+            server: given.server.resolve(env),
+        }))
+    }
+}
+
+impl Erase {
+    fn filter(&self, now: Timestamp) -> Result<MessageFilter, String> {
+        if self.address.is_some() {
+            return Err(
+                "--address: the server does not store the address of a message: give WHO or --name"
+                    .to_owned(),
+            );
+        }
+        if let Some(id) = &self.id {
+            if EntryId::parse(id).is_none() {
+                return Err(format!(
+                    "--id: '{id}' is not a message ID: give one such as 4f1c09ab77e2.813"
+                ));
+            }
+            if self.channel.is_none() {
+                return Err("--id requires --channel".to_owned());
+            }
+        }
+        let since = self.since.as_deref().map(|text| {
+            parse_since(text, now).ok_or_else(|| format!(
+                "--since: '{text}' is not a time: give an age such as 30m, 1h or 7d, a date such as 2027-01-31, \
+                 or a time such as 2027-01-31T14:00:00Z"
+            ))
+        });
+        let filter = MessageFilter {
+            who: name("WHO", self.who.as_deref())?,
+            name: name("--name", self.name.as_deref())?,
+            channel: name("--channel", self.channel.as_deref())?,
+            id: self.id.clone(),
+            since: since.transpose()?,
+        };
+        if filter == MessageFilter::default() {
+            return Err(
+                "select the messages to delete: give WHO, --name, --channel or --since".to_owned(),
+            );
+        }
+        Ok(filter)
+    }
+}
+
+fn name(option: &str, given: Option<&str>) -> Result<Option<String>, String> {
+    match given.map(unescape) {
+        // Most likely a script's variable is not set.
+        Some(name) if name.is_empty() => Err(format!("{option} is empty: give a name")),
+        Some(name) if name.len() > HEADER_MAX => Err(format!(
+            "{option} is too long: a name has at most {HEADER_MAX} bytes"
+        )),
+        name => Ok(name),
+    }
+}
+
+/// Replaces codes such as `\u{200b}` with their characters. Other backslashes stay.
+fn unescape(text: &str) -> String {
+    const START: &str = "\\u{";
+    let decode = |part: &'_ str| {
+        let (digits, rest) = part.split_once('}')?;
+        let is_hex = digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let code = u32::from_str_radix(digits, 16).ok().filter(|_| is_hex)?;
+        Some(format!("{}{rest}", char::from_u32(code)?))
+    };
+    let mut parts = text.split(START);
+    let mut name = parts.next().unwrap_or_default().to_owned();
+    name.extend(parts.map(|part| decode(part).unwrap_or_else(|| format!("{START}{part}"))));
+    name
+}
+
+/// An age, a date or a time, in microseconds since 1970.
+fn parse_since(text: &str, now: Timestamp) -> Option<u64> {
+    let microseconds = |time: Timestamp| u64::try_from(time.as_microsecond()).unwrap_or(0);
+    // Without a unit, a year would count as seconds.
+    if text.ends_with(|c: char| c.is_ascii_alphabetic())
+        && let Some(age) = units::milliseconds(text)
+    {
+        return Some(microseconds(now).saturating_sub(age.saturating_mul(1000)));
+    }
+    // `Date` also parses a time without an offset, and would drop the time of day.
+    if text.len() == "2027-01-31".len() {
+        let date: Date = text.parse().ok()?;
+        return Some(microseconds(date.to_zoned(TimeZone::UTC).ok()?.timestamp()));
+    }
+    text.parse().ok().map(microseconds)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn load_with(line: &str, variables: &[(&str, &str)]) -> Result<Option<EraseCommand>, Exit> {
+        let env = |name: &str| {
+            variables
+                .iter()
+                .find(|it| it.0 == name)
+                .map(|it| it.1.into())
+        };
+        EraseCommand::load(line.split(' ').map(OsString::from), &env)
+    }
+
+    fn load(line: &str) -> EraseCommand {
+        load_with(&format!("mles erase {line}"), &[])
+            .unwrap()
+            .unwrap()
+    }
+
+    #[test]
+    fn filters() {
+        assert_eq!(load_with("mles history h.db", &[]), Ok(None));
+        assert!(!load("guest").is_confirmed);
+        let command = load(
+            r"guest --name Alice\u{200b} -c -yeDzAAAAAAAAAAAAAAAAA --id 4f1c09ab77e2.813 --since 1970-01-02 -y",
+        );
+        let expected = MessageFilter {
+            who: Some("guest".to_owned()),
+            name: Some("Alice\u{200b}".to_owned()),
+            channel: Some("-yeDzAAAAAAAAAAAAAAAAA".to_owned()),
+            id: Some("4f1c09ab77e2.813".to_owned()),
+            since: Some(86_400_000_000),
+        };
+        assert_eq!((command.filter, command.is_confirmed), (expected, true));
+    }
+
+    #[test]
+    fn errors() {
+        for (line, expected) in [
+            ("--yes --port 1", "select the messages"),
+            ("guest --address ::1", "does not store the address"),
+            ("--id 4f1c09ab77e2.813", "--id requires --channel"),
+            ("--id 813 -c club", "not a message ID"),
+            ("--name= -c club", "--name is empty"),
+            (&format!("-c {}", "x".repeat(4097)), "--channel is too long"),
+            ("--since yesterday", "not a time"),
+            ("guest --port 1 --control c", "cannot be used with"),
+        ] {
+            let exit = load_with(&format!("mles erase {line}"), &[]).unwrap_err();
+            assert!(exit.code == 2 && exit.stderr.contains(expected), "{exit:?}");
+        }
+    }
+
+    #[test]
+    fn help_describes_the_command() {
+        let help = load_with("mles erase --help", &[]).unwrap_err().stdout;
+        assert!(
+            help.starts_with("Delete messages on a running server"),
+            "{help}"
+        );
+        assert!(!help.contains("--address"), "{help}");
+    }
+
+    #[test]
+    fn escapes() {
+        for (given, name) in [
+            (r"\u{20}a\u{d}", " a\r"),
+            (r"a\u{5c}u{d}", r"a\u{d}"),
+            (r"DOMAIN\user", r"DOMAIN\user"),
+            (r"\u{d800}\u{}\u{+41}\u{41", r"\u{d800}\u{}\u{+41}\u{41"),
+        ] {
+            assert_eq!(unescape(given), name);
+        }
+    }
+
+    #[test]
+    fn times() {
+        let now = Timestamp::from_second(100_000).unwrap();
+        for (text, seconds) in [
+            ("1h", Some(96_400)),
+            ("30m", Some(98_200)),
+            ("7d", Some(0)),
+            ("1970-01-02", Some(86_400)),
+            ("1970-01-01T00:01:00Z", Some(60)),
+            ("1970-01-01T02:00:00+01:00", Some(3600)),
+            ("1970-01-02T14:00", None),
+            ("2026", None),
+            ("1M", None),
+            ("", None),
+        ] {
+            let expected = seconds.map(|seconds: u64| seconds * 1_000_000);
+            assert_eq!(parse_since(text, now), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn locations() {
+        let server = |options: &str, variables: &[(&str, &str)]| {
+            let command = load_with(&format!("mles erase guest{options}"), variables);
+            command.unwrap().unwrap().server
+        };
+        let variables = [("XDG_DATA_HOME", "/data"), ("MLES_CONTROL", "/variable")];
+        let search = |directories: &[&str], port| Location::Search {
+            directories: directories.iter().map(Into::into).collect(),
+            port,
+        };
+        assert_eq!(server("", &[]), search(&["/var/lib/mles"], None));
+        let both = search(&["/data/mles", "/var/lib/mles"], Some(443));
+        assert_eq!(server(" --port 443", &variables), both);
+        let socket = |path: &str| Location::Socket(path.into());
+        assert_eq!(server("", &variables), socket("/variable"));
+        assert_eq!(server(" --control /option", &variables), socket("/option"));
+    }
+}

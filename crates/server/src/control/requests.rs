@@ -1,0 +1,116 @@
+//! Answers the requests of the control socket.
+
+use mles_sansio::EntryId;
+use serde_json::{Value, json};
+
+use super::protocol::{EraseOutcome, Matches, MessageFilter, Reply, Request};
+use crate::history::erase::{Count, Erased, Eraser, Filter};
+
+/// The parts of the server that do the work. Each connection has a clone, and the methods may block.
+pub(crate) trait Backend: Clone + Send + 'static {
+    fn count(&self, filter: &Filter) -> Result<Count, String>;
+    fn erase(&self, filter: &Filter) -> Result<Erased, String>;
+}
+
+impl Backend for Eraser {
+    fn count(&self, filter: &Filter) -> Result<Count, String> {
+        Eraser::count(self, filter)
+    }
+
+    fn erase(&self, filter: &Filter) -> Result<Erased, String> {
+        Eraser::erase(self, filter)
+    }
+}
+
+/// The reply to one line.
+pub(super) fn answer(line: &[u8], backend: &impl Backend) -> Reply<Value> {
+    let version = env!("CARGO_PKG_VERSION");
+    let result = match serde_json::from_slice(line) {
+        Ok(Request::Count { filter }) => count(filter, backend).map(|it| json!(it)),
+        Ok(Request::Erase { filter, until }) => erase(filter, until, backend).map(|it| json!(it)),
+        Ok(Request::Unknown) => Err(format!(
+            "the server, version {version}, does not support this request: if you have upgraded Mles, restart the server"
+        )),
+        Err(error) => Err(format!(
+            "the server, version {version}, cannot read the request: {error}"
+        )),
+    };
+    result.map_or_else(Reply::Error, Reply::Ok)
+}
+
+fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Matches, String> {
+    backend.count(&checked(filter, None)?).map(matches)
+}
+
+fn erase(
+    filter: MessageFilter,
+    until: u64,
+    backend: &impl Backend,
+) -> Result<EraseOutcome, String> {
+    let filter = checked(filter, Some(until))?;
+    let result = backend.erase(&filter).map(|erased| EraseOutcome {
+        deleted: matches(erased.count),
+        not_stored: erased.stored.err(),
+        not_rewritten: erased.overwritten.err(),
+    });
+    match log_line(&filter, &result) {
+        Ok(line) => tracing::info!("{line}"),
+        Err(line) => tracing::warn!("{line}"),
+    }
+    result
+}
+
+/// The command checks the same, but any program can use the socket.
+fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filter, String> {
+    if filter == MessageFilter::default() {
+        return Err("the filter is empty, and would select every message".to_owned());
+    }
+    if filter.id.is_some() && filter.channel.is_none() {
+        return Err("a message ID needs a channel".to_owned());
+    }
+    let parse = |id: String| EntryId::parse(&id).ok_or("the message ID is invalid");
+    Ok(Filter {
+        who: filter.who,
+        name: filter.name,
+        channel: filter.channel,
+        id: filter.id.map(parse).transpose()?,
+        since: filter.since,
+        until,
+    })
+}
+
+fn matches(count: Count) -> Matches {
+    Matches {
+        messages: count.messages,
+        channels: count.channels,
+        newest: count.newest,
+    }
+}
+
+/// The line for the log. It is an error if anything has failed.
+pub(super) fn log_line(
+    filter: &Filter,
+    result: &Result<EraseOutcome, String>,
+) -> Result<String, String> {
+    // Quoting escapes line feeds and invisible characters.
+    let quoted = |text: &Option<String>| text.as_ref().map(|text| format!("{text:?}"));
+    let fields = [
+        ("who", quoted(&filter.who)),
+        ("name", quoted(&filter.name)),
+        ("channel", quoted(&filter.channel)),
+        ("id", filter.id.map(|id| id.to_string())),
+        ("since", filter.since.map(mles_connection::json::time)),
+    ];
+    let fields = fields.into_iter();
+    let fields = fields.filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
+    let start = format!("erase{}", String::from_iter(fields));
+    let outcome = result
+        .as_ref()
+        .map_err(|why| format!("{start}: failed: {why}"))?;
+    let line = format!("{start}: deleted {}", outcome.deleted);
+    match (&outcome.not_stored, &outcome.not_rewritten) {
+        (None, None) => Ok(line),
+        (Some(why), _) => Err(format!("{line}, but the deletion is not stored: {why}")),
+        (None, Some(why)) => Err(format!("{line}, but the file is not rewritten: {why}")),
+    }
+}

@@ -357,53 +357,11 @@ impl Client {
         }
     }
 
-    /// Whether a message would be accepted for sending now.
-    ///
-    /// # Errors
-    ///
-    /// The reason for a refusal.
-    pub fn accepts(&self, frame: &Frame) -> Result<(), Refusal> {
-        let (messages, bytes) = (self.queue.len(), self.queue.bytes());
-        if self.finishing || matches!(self.state, State::Ended) {
-            Err(Refusal::Ended)
-        } else if cost(frame) > self.config.queue_bytes || self.config.queue_messages == 0 {
-            Err(Refusal::TooBig)
-        } else if messages >= self.config.queue_messages
-            || bytes + cost(frame) > self.config.queue_bytes
-        {
-            Err(Refusal::Full)
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Number of unconfirmed own messages.
-    #[must_use]
-    pub fn unconfirmed(&self) -> u64 {
-        self.queue.len() as u64
-    }
-
     /// Retries at this time, also after the client has ended. Messages of at least `too_long` bytes
     /// are skipped.
     pub(crate) fn retry_at(&mut self, at: Instant, too_long: usize) {
         self.state = State::AwaitRetry { at };
         self.rejected_length = too_long;
-    }
-
-    /// Length of the longest payload that was handed to the runtime and is not confirmed.
-    pub(crate) fn longest_unconfirmed(&self) -> Option<usize> {
-        let in_doubt = self.queue.first()..self.seen.sent.end();
-        let frames = in_doubt.filter_map(|number| self.queue.get(number));
-        let lengths = frames.map(|frame| frame.payload.len());
-        lengths
-            .filter(|length| *length < self.rejected_length)
-            .max()
-    }
-
-    /// Number of own messages that are confirmed, or count as accepted.
-    #[must_use]
-    pub fn accepted(&self) -> u64 {
-        self.queue.first()
     }
 
     /// The current settings.
@@ -424,16 +382,6 @@ impl Client {
 
     fn notice(&mut self, notice: ClientNotice) {
         self.emit(ClientOutput::Notice(notice));
-    }
-
-    fn queue_message(&mut self, frame: Frame) {
-        match self.accepts(&frame) {
-            Ok(()) => self.queue.push(frame),
-            Err(why) => {
-                self.sender_waits |= why == Refusal::Full;
-                self.emit(ClientOutput::Refused { frame, why });
-            }
-        }
     }
 
     fn handle_timeout(&mut self, now: Instant) {

@@ -57,6 +57,8 @@
 //! | skip oversized messages | [`ClientOptions::skip_too_big`] | [`ClientOutput::Skipped`] |
 //! | choose a free name | [`ClientOptions::rename_if_taken`] | |
 //! | survive a server crash | [`ClientOptions::resend_after_crash`] | |
+//! | choose the first message, catch up from an archive | [`ClientInput::SetHistory`] | |
+//! | resume after a restart, learn of deletions | the same | [`ClientOutput::Advanced`], [`ClientOutput::Deleted`] |
 //! | respect `Retry-After` | [`ClientInput::Failed`] | |
 //!
 //! Options are an input, too: pass them with [`ClientInput::SetOptions`].
@@ -144,10 +146,14 @@ use crate::wire::header;
 mod api;
 mod close_codes;
 mod entries;
+mod history;
 mod input;
 mod liveness;
 mod matching;
+mod newest;
+mod notices;
 mod output;
+mod position;
 mod queue;
 mod receipts;
 mod reconnect;
@@ -156,12 +162,15 @@ mod sending;
 mod session;
 
 pub use api::{Age, ClientConfig, ClientEvent, ClientNotice, Delivery, End, Goodbye, Refusal};
+pub use history::HistoryOptions;
 pub use input::{ClientInput, ClientOptions, ServerFeatures};
 pub use output::{ClientOutput, ClientOutputs};
+pub use position::{Advance, Position};
 pub(crate) use queue::cost;
 pub use released::{ClientAction, ClientActions};
 
 use entries::Entries;
+use history::History;
 use matching::recent_frames::Seen;
 use queue::Queue;
 use session::Session;
@@ -182,6 +191,7 @@ pub struct Client {
     /// Whether a server has sent a frame that violates E1 or E3. The client then does without entries.
     has_bad_envelopes: bool,
     entries: Entries,
+    history: History,
     rights: Rights,
     /// The original uid and the number of its variants tried.
     base_uid: (Name, u32),
@@ -261,6 +271,7 @@ impl Client {
             server_has_entries: false,
             has_bad_envelopes: false,
             entries: Entries::new(seed, 0, true),
+            history: History::default(),
             rights: Rights::ReadWrite,
             state: State::AwaitRetry {
                 at: Instant::default(),
@@ -304,6 +315,7 @@ impl Client {
         match input {
             ClientInput::Event(event) => self.handle_event(now, event),
             ClientInput::SetOptions(options) => self.options = options,
+            ClientInput::SetHistory(options) => self.set_history(options),
             ClientInput::Opened { conn, features } => {
                 if self.state.is_dialing(conn) {
                     self.server_marks_replay_end = Some(features.marks_live);
@@ -425,6 +437,7 @@ impl Client {
             State::Open(_) => {
                 self.write_queued(now);
                 self.ping_if_queue_fills();
+                self.schedule_confirmation(now);
             }
             State::AwaitRetry { .. } | State::Dialing { .. } if self.finishing => {
                 // The next replay may still prove messages that only count as accepted.

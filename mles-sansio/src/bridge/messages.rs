@@ -58,6 +58,8 @@ impl Bridges {
                 }
                 // This client is never asked to finish.
                 ClientOutput::Close { .. } | ClientOutput::Room => {}
+                // A bridge does not enable these outputs.
+                ClientOutput::Deleted(_) | ClientOutput::Advanced(_) => {}
             }
         }
         let Some(bridged) = self.channel_mut(key) else {

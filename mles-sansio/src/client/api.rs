@@ -46,6 +46,7 @@ pub struct ClientConfig {
     /// old session (J1.2).
     pub first_frame: Duration,
     /// Time after which a replay counts as complete in any case. A server gives up then (L3.7).
+    /// With [`HistoryOptions`](super::HistoryOptions), a server with entries has no such limit.
     pub replay_most: Duration,
     /// Time for the server to answer a close frame.
     pub close_timeout: Duration,
@@ -190,7 +191,9 @@ pub enum ClientNotice {
         /// Time until the next dial.
         delay: Duration,
     },
-    /// Precedes the first new message after a reconnect.
+    /// Precedes the first new message after a reconnect. With
+    /// [`HistoryOptions`](super::HistoryOptions), it also reports a gap in the first replay or on an
+    /// open connection.
     Resumed {
         /// Whether messages may be missing here, because the history no longer contained them.
         gap_possible: bool,

@@ -4,7 +4,10 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
+use super::Advance;
+use super::history::History;
 use crate::api::{EntryId, Frame, Seed, Sent};
 use crate::wire::envelope::Envelope;
 use crate::wire::header::{self, HEADER_MAX};
@@ -21,8 +24,10 @@ pub(super) struct Entries {
     first_index: Option<u64>,
     /// Indexes of messages that were too big, and so have no number. Ascending.
     omitted: VecDeque<u64>,
-    /// The highest id of each server, the one that was silent for the longest time first.
-    highest: VecDeque<EntryId>,
+    /// Covers all that the client has received.
+    pub(super) reached: Advance,
+    /// The ids that the last header had no room for.
+    pub(super) left_out: Vec<EntryId>,
     sent: RecentSent,
 }
 
@@ -36,32 +41,39 @@ impl Entries {
             has_unreported_gap: false,
             first_index: None,
             omitted: VecDeque::new(),
-            highest: VecDeque::new(),
+            reached: Advance::default(),
+            left_out: Vec::new(),
             sent: RecentSent::default(),
         }
     }
 
     /// Adds the members for entries to a header; `None` if they do not fit. `first` is the index of
     /// the first unconfirmed message.
-    pub(super) fn header(&mut self, header: &Frame, first: u64, is_rejoin: bool) -> Option<Frame> {
+    pub(super) fn header(
+        &mut self,
+        header: &Frame,
+        first: u64,
+        is_rejoin: bool,
+        history: &History,
+    ) -> Option<Frame> {
         let (token, sent) = (&self.token, self.count_before(first));
         let mut members = format!(r#""entries":"{token}","sent":{sent}"#);
         if !self.has_all_ids {
             // The comparison needs the whole replay.
-            (self.highest, self.sent) = Default::default();
+            (self.reached, self.sent) = Default::default();
         } else if is_rejoin {
-            let used = header.payload.len() + members.len() + r#",,"since":"""#.len();
-            let mut since = String::new();
-            for id in self.highest.iter().rev().map(|id| format!("{id} ")) {
-                // E4.5
-                if used + since.len() + id.len() > HEADER_MAX {
-                    break;
-                }
-                since += &id;
-            }
-            members += &format!(r#","since":"{}""#, since.trim_end());
+            // A raised `start` may have more digits.
+            let digits = self.reached.start.map_or(0, |_| DIGITS_MAX);
+            let fields = history.fields(&self.reached, true).len() + digits;
+            let used = header.payload.len() + members.len() + r#",,"since":"""#.len() + fields;
+            let (since, left_out) = self.reached.since(HEADER_MAX.saturating_sub(used));
+            self.reached.raise_start_past(&left_out); // V1.5
+            self.left_out = left_out;
+            members += &format!(r#","since":"{since}""#);
         }
-        header::with_members(header, &members)
+        let fields = history.fields(&self.reached, self.has_all_ids);
+        header::with_members(header, &format!("{members}{fields}"))
+            .or_else(|| header::with_members(header, &members))
     }
 
     /// Whether messages were sent under this token.
@@ -107,19 +119,12 @@ impl Entries {
         self.omitted.iter().fold(index, skip)
     }
 
-    /// Records an entry or a receipt. Returns whether it is new (E4.1).
-    pub(super) fn record(&mut self, envelope: &Envelope) -> bool {
-        let id = envelope.id;
-        let known = self.highest.iter().rposition(|it| it.server == id.server);
-        // E4.1
-        if known.is_some_and(|at| id.number <= self.highest[at].number) {
-            return false;
-        }
-        if let Some(at) = known.or((self.highest.len() == SERVERS_MAX).then_some(0)) {
-            self.highest.remove(at);
-        }
-        self.highest.push_back(id);
-        envelope.sent.is_none_or(|sent| self.sent.insert(sent))
+    /// Records an entry or a receipt. Returns whether it is new (E4.1). Without `by_time`, `since`
+    /// lists the servers in the order in which they were last heard.
+    pub(super) fn record(&mut self, envelope: &Envelope, by_time: bool) -> bool {
+        let ts = if by_time { envelope.ts } else { 0 };
+        self.reached.record(envelope.id, ts)
+            && envelope.sent.is_none_or(|sent| self.sent.insert(sent))
     }
 }
 
@@ -157,8 +162,8 @@ impl RecentSent {
     }
 }
 
-/// Servers whose highest number is remembered. Each start of a server is a new one.
-const SERVERS_MAX: usize = 1024;
+/// Digits of a whole number below 2^53.
+const DIGITS_MAX: usize = 16;
 
 /// Runs of `sent` that are remembered at least.
 const RUNS: usize = 1000;

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use super::ClientEvent;
+use super::{ClientEvent, HistoryOptions};
 use crate::api::ConnId;
 
 /// One thing that the client has to know. A runtime without optional features needs only
@@ -15,6 +15,10 @@ pub enum ClientInput {
     Event(ClientEvent),
     /// Use these options from now on. Pass them before the first connection opens.
     SetOptions(ClientOptions),
+    /// Use the extension of `spec/history.md`. This has no effect after the first connection has
+    /// opened. It enables [`Deleted`](super::ClientOutput::Deleted) and
+    /// [`Advanced`](super::ClientOutput::Advanced).
+    SetHistory(HistoryOptions),
     /// The dialed WebSocket is open. Pass this instead of [`ClientEvent::Opened`] if you can read
     /// the response to the upgrade.
     Opened {
@@ -57,6 +61,12 @@ impl From<ClientEvent> for ClientInput {
 impl From<ClientOptions> for ClientInput {
     fn from(options: ClientOptions) -> Self {
         Self::SetOptions(options)
+    }
+}
+
+impl From<HistoryOptions> for ClientInput {
+    fn from(options: HistoryOptions) -> Self {
+        Self::SetHistory(options)
     }
 }
 

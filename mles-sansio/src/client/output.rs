@@ -2,8 +2,9 @@
 
 use alloc::collections::VecDeque;
 
-use super::{ClientNotice, Delivery, Refusal};
+use super::{Advance, ClientNotice, Delivery, Refusal};
 use crate::api::{ConnId, Frame};
+use crate::history::IdRange;
 use crate::wire::envelope::Envelope;
 
 /// One thing for the runtime to do. The runtime executes outputs in order.
@@ -68,6 +69,14 @@ pub enum ClientOutput {
     Room,
     /// For the user or a log.
     Notice(ClientNotice),
+    /// For the user: the server has deleted these messages. The range may contain messages that the
+    /// client never received, and may be reported again. The client emits this only after
+    /// [`SetHistory`](super::ClientInput::SetHistory).
+    Deleted(IdRange),
+    /// Apply this to the user's [`Position`](super::Position) when the user has taken all earlier
+    /// outputs. An advance follows each delivery that has an envelope. The client emits this only
+    /// after [`SetHistory`](super::ClientInput::SetHistory).
+    Advanced(Advance),
 }
 
 /// The outputs of one step, in order. Take all of them before the next step.

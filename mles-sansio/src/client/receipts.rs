@@ -23,9 +23,11 @@ impl Client {
     pub(super) fn ask_for_entries(&mut self, marked_header: Option<&Frame>) -> Option<Frame> {
         let header = marked_header.filter(|_| self.server_has_entries && !self.has_bad_envelopes);
         let first = self.queue.first();
-        let header = header.and_then(|it| self.entries.header(it, first, self.was_member));
+        let (is_rejoin, history) = (self.was_member, &self.history);
+        let header = header.and_then(|it| self.entries.header(it, first, is_rejoin, history));
         if header.is_none() {
             self.entries = Entries::new(&self.seed, self.next_conn, false); // E4.4
+            self.history.expect_usual_replay();
         }
         header
     }
@@ -35,6 +37,7 @@ impl Client {
         let State::Open(session) = &mut self.state else {
             return;
         };
+        let by_time = self.history.receives();
         match (session.stage, envelope::split(frame)) {
             (Stage::AwaitToken, _) if frame.payload == self.entries.token => {
                 session.stage = Stage::AwaitAnswer;
@@ -57,30 +60,36 @@ impl Client {
                 if let Some(replay) = self.state.replay() {
                     replay.answer(gap || self.entries.has_unreported_gap, resent); // E2.2
                 }
+                self.handle_replay_facts(frame, gap);
             }
             (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {
-                self.entries.record(&envelope);
+                self.entries.record(&envelope, by_time);
                 self.failed_attempts = 0; // A connection that carries messages has not failed.
                 let written = session.next_to_write;
                 self.confirm_proved(now, self.entries.index_after(accepted).min(written)); // E4.3
+                self.skip(&envelope);
             }
             (Stage::Entries, Some(Enveloped::Entry { envelope, frame })) => {
-                if self.entries.record(&envelope) {
-                    let is_join = header::announces(&frame, &envelope.uid, &self.config.channel);
-                    if !is_join {
-                        self.failed_attempts = 0;
-                    }
-                    let joined = is_join.then(|| envelope.uid.clone());
-                    self.handle_message(now, frame, joined, Some(envelope));
+                let is_join = header::announces(&frame, &envelope.uid, &self.config.channel);
+                let is_new = self.entries.record(&envelope, by_time);
+                if !is_new || self.is_before_start(&envelope, !is_join) {
+                    return self.skip(&envelope);
                 }
+                if !is_join {
+                    self.failed_attempts = 0;
+                }
+                let joined = is_join.then(|| envelope.uid.clone());
+                self.handle_message(now, frame, joined, Some(envelope));
             }
             // A later version may have more to say.
             (Stage::Entries, Some(Enveloped::Answer { .. })) => {}
-            _ => {
-                self.has_bad_envelopes = true;
+            (stage, _) => {
                 let conn = session.conn;
-                self.emit(ClientOutput::Drop { conn });
-                self.handle_closed(now, Goodbye::Lost);
+                if stage != Stage::Entries || !self.handle_notice(frame) {
+                    self.has_bad_envelopes = true;
+                    self.emit(ClientOutput::Drop { conn });
+                    self.handle_closed(now, Goodbye::Lost);
+                }
             }
         }
     }

@@ -35,6 +35,7 @@ impl SortedOutputs {
             }
             ClientOutput::Room => ClientAction::Room,
             ClientOutput::Notice(notice) => ClientAction::Notice(notice),
+            ClientOutput::Deleted(_) | ClientOutput::Advanced(_) => return,
         };
         self.actions.push_back((action, None));
     }

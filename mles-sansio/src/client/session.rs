@@ -23,6 +23,8 @@ pub(super) struct Session {
     pub(super) stage: Stage,
     /// Whether the server marks the end of the replay (J2.7).
     end_is_marked: bool,
+    /// Whether a server with entries may take any time for its replay (V4.3).
+    replay_may_be_long: bool,
     /// Whether the runtime reports signs of life and sends pings.
     liveness_reported: bool,
     /// The number of the first message that no earlier connection sent.
@@ -64,6 +66,10 @@ impl Session {
 
     fn replay_ends_at(&self, config: &ClientConfig, received: &RecentFrames) -> Option<Instant> {
         let replay = self.replay.as_ref()?;
+        // V4.3
+        if self.replay_may_be_long && matches!(self.stage, Stage::AwaitAnswer | Stage::Entries) {
+            return None;
+        }
         let most = self.opened + config.replay_most;
         if self.end_is_marked {
             return Some(most);
@@ -110,6 +116,7 @@ impl Session {
             settled,
             over,
             self.receipts_deadline,
+            self.replay.as_ref().and_then(|replay| replay.reconnect_at),
             self.liveness_timeout(),
         ]
         .into_iter()
@@ -176,7 +183,7 @@ impl Client {
         };
         let marked = header.is_some();
         let mut replay = Replay::new(self.has_joined, marked, self.queue.first(), &self.seen);
-        replay.gap_reported = !self.was_member;
+        replay.gap_reported = !self.was_member && self.entries.reached.start.is_none();
         let (stage, header) = match self.ask_for_entries(header.as_ref()) {
             Some(header) => (Stage::AwaitToken, Some(header)),
             None => (Stage::Bare, header),
@@ -198,6 +205,7 @@ impl Client {
             opened: now,
             stage,
             end_is_marked: marked,
+            replay_may_be_long: self.history.is_enabled(),
             first_new: self.seen.sent.end(),
             first_written: self.queue.first(),
             next_to_write: self.queue.first(),
@@ -308,6 +316,7 @@ impl Client {
             replay.has_own_announcement |= it.joined.as_ref() == Some(&self.config.uid);
             replay.messages += u64::from(it.joined.is_none());
             if known {
+                it.envelope.iter().for_each(|it| self.advance_past(it));
                 return self.confirm_from_replay();
             }
             if !replay.gap_reported && it.joined.is_none() {
@@ -324,12 +333,18 @@ impl Client {
         let item = RecentFrame::new(it.digest, &frame, joined.is_some());
         self.seen.received.push(item, self.config.remember);
         let (delivery, envelope) = (Delivery { frame, age, joined }, it.envelope);
-        self.emit(ClientOutput::Deliver { delivery, envelope });
+        if age == Age::Live {
+            self.release_newest();
+        }
+        let passed = envelope.clone();
+        self.emit_in_order(ClientOutput::Deliver { delivery, envelope });
+        passed.iter().for_each(|it| self.advance_past(it));
     }
 
     /// Confirms the unconfirmed messages early if the replay contains the last of them.
     fn confirm_from_replay(&mut self) {
-        let Some(replay) = self.state.replay().filter(|_| !self.entries.has_sent()) else {
+        let may_confirm = !self.entries.has_sent() && !self.history.is_partial;
+        let Some(replay) = self.state.replay().filter(|_| may_confirm) else {
             return;
         };
         let first = self.queue.first();
@@ -409,6 +424,7 @@ impl Client {
             self.end_replay();
         }
         self.check_liveness(now);
+        self.reconnect_for_confirmation(now);
     }
 
     /// Ends the replay. Own messages that it did not confirm are sent again.
@@ -425,11 +441,13 @@ impl Client {
             let gap_possible = replay.gap_possible();
             self.notice(ClientNotice::Resumed { gap_possible });
         }
+        self.end_history();
         let mut resent = replay.resent;
         // While messages of earlier connections are unconfirmed, nothing is written.
         if next_to_write < self.seen.sent.end() && !self.entries.has_sent() {
-            let accepted = replay.accepted(self.queue.first());
-            self.confirm(accepted);
+            if !self.history.is_partial {
+                self.confirm(replay.accepted(self.queue.first()));
+            }
             resent = self.seen.sent.end().saturating_sub(self.queue.first());
         }
         self.settle_unproved(&replay);

@@ -2,7 +2,9 @@
 
 mod connections;
 pub(crate) mod harness;
+mod history;
 mod liveness;
 mod own_messages;
+mod position;
 mod replay;
 mod step;

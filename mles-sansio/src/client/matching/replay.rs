@@ -33,6 +33,8 @@ pub(crate) struct Replay {
     /// Silence that ends the history, if the server does not mark its end.
     pub(crate) pause: Option<Duration>,
     pub(crate) last_frame_at: Option<Instant>,
+    /// When to replace the connection, because receipts wait behind a catch-up.
+    pub(crate) reconnect_at: Option<Instant>,
     /// Number of messages so far, known or new.
     pub(crate) messages: u64,
     /// Whether an earlier announcement of the client itself was in it.
@@ -72,6 +74,7 @@ impl Replay {
             first_unconfirmed,
             pause: None,
             last_frame_at: None,
+            reconnect_at: None,
             messages: 0,
             has_own_announcement: false,
             gap_reported: false,

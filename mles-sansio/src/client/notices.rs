@@ -1,0 +1,71 @@
+//! Parses notices, and the further fields of the answer (spec: V1.4, V2.4, V3.3).
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::position::parse_state;
+use crate::api::Frame;
+use crate::history::{IdRange, Retention};
+use crate::wire::json::{self, Value};
+
+/// What the answer says about the replay.
+#[derive(Debug, Default)]
+pub(super) struct ReplayFacts {
+    /// `None` if the server has ignored `last` and `start`.
+    pub(super) start: Option<u64>,
+    /// Whether the channel has an archive with more than one message.
+    pub(super) has_archive: bool,
+}
+
+impl ReplayFacts {
+    pub(super) fn parse(answer: &Frame) -> Self {
+        let Some([start, keep]) = fields(answer, ["start", "keep"]) else {
+            return Self::default();
+        };
+        let keep = keep.and_then(|keep| Retention::parse(&keep.into_string()?));
+        Self {
+            start: start.and_then(Value::into_number),
+            has_archive: keep.is_some_and(Retention::keeps_older),
+        }
+    }
+}
+
+/// An envelope that describes no entry. A notice of a later version has none of these fields.
+#[derive(Debug)]
+pub(super) struct Notice {
+    pub(super) gap: bool,
+    pub(super) deleted: Vec<IdRange>,
+    pub(super) state: Option<String>,
+}
+
+impl Notice {
+    /// `None` if the frame is no notice. Invalid fields and ranges are ignored.
+    pub(super) fn parse(frame: &Frame) -> Option<Self> {
+        let names = ["at", "accepted", "gap", "deleted", "state"];
+        let [None, None, gap, ranges, state] = fields(frame, names)? else {
+            return None;
+        };
+        let mut deleted = Vec::new();
+        if let Some(Value::Other(ranges)) = ranges {
+            _ = json::array(ranges, |range| {
+                if let Value::Other(range) = range {
+                    deleted.extend(IdRange::parse(range));
+                }
+            });
+        }
+        Some(Self {
+            gap: gap == Some(Value::Bool(true)),
+            deleted,
+            state: state.and_then(parse_state),
+        })
+    }
+}
+
+/// These fields of a frame's envelope.
+fn fields<'a, const N: usize>(
+    frame: &'a Frame,
+    names: [&str; N],
+) -> Option<[Option<Value<'a>>; N]> {
+    let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
+    json::members(core::str::from_utf8(&frame.payload[..end]).ok()?, names).ok()
+}

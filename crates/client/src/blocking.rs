@@ -22,7 +22,7 @@ use std::time::Instant;
 use mles_common::client::Event;
 use mles_sansio::{Frame, Name};
 
-use crate::{Envelope, Error, Message, Options, Rights, Update};
+use crate::{Envelope, Error, Message, Options, Position, Rights, Update};
 
 /// A client for any number of threads, which share its clones. It ends when the last one is dropped, or when it has
 /// [closed](Self::close).
@@ -114,6 +114,12 @@ impl Client {
     #[must_use]
     pub fn rights(&self) -> Rights {
         self.0.rights()
+    }
+
+    /// Does the same as [`Client::position`](crate::Client::position).
+    #[must_use]
+    pub fn position(&self) -> Option<Position> {
+        self.0.position()
     }
 
     /// The next event, if there is one already.

@@ -11,7 +11,7 @@ use std::time::Instant;
 use mles_common::client::chat::Names;
 use mles_common::client::dial::{DialError, DialFailure, connect, wait};
 use mles_common::client::link::Link;
-use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Progress};
+use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Output, Progress};
 use mles_common::io::address::Address;
 use mles_common::io::thread::{self, SERVICE};
 use mles_common::tls::client_trust::client_config;
@@ -21,10 +21,11 @@ use mles_sansio::access::Denial;
 use mles_sansio::client::{ClientEvent, Goodbye};
 use rustix::event::{PollFd, PollFlags};
 
-use crate::mailbox::{Mailbox, Report};
+use crate::inbox::{Inbox, Item, Report};
+use crate::mailbox::Mailbox;
 use crate::private::{Private, Sealer};
 use crate::socket::{Socket, Target};
-use crate::{Error, Options};
+use crate::{Envelope, Error, Options};
 
 /// A running client. Dropping it ends the client.
 pub(crate) struct Handle {
@@ -48,7 +49,9 @@ impl Handle {
         let link = Link::parse(url);
         let sealer = Sealer::new(&link, &mut options)?;
         let private = sealer.as_ref().map(|it| Arc::clone(&it.shared));
+        let (history, reports_deletions) = (options.history()?, options.deletions);
         let options = options.check()?;
+        let inbox = Inbox::new(options.config.channel.clone(), history.position.clone());
         let target = Target {
             address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
             tls: client_config(&options.trust, hints).map_err(Error::Invalid)?,
@@ -57,6 +60,7 @@ impl Handle {
         };
         let mut machine = Machine::new(options.config, options.receive).map_err(Error::Invalid)?;
         machine.set_hints(hints);
+        machine.set_history(history);
         if rename {
             machine.rename_if_taken();
         }
@@ -71,7 +75,7 @@ impl Handle {
         let system = |error| Error::System(format!("the system has no file descriptor: {error}"));
         let (wake_writer, wake_reader) = UnixStream::pair().map_err(system)?;
         wake_writer.set_nonblocking(true).map_err(system)?;
-        let mailbox = Arc::new(Mailbox::new(wake_writer));
+        let mailbox = Arc::new(Mailbox::new(wake_writer, inbox));
         let driver = Driver {
             heard: machine.watch_connections(),
             machine,
@@ -84,6 +88,7 @@ impl Handle {
             requests: VecDeque::new(),
             events: Vec::new(),
             joined: false,
+            reports_deletions,
         };
         spawn("client", move || driver.run()).map_err(Error::System)?;
         Ok(Self {
@@ -119,6 +124,7 @@ struct Driver {
     events: Vec<Report>,
     /// Whether the server has let the client in: it has sent something, or stayed silent for long enough.
     joined: bool,
+    reports_deletions: bool,
 }
 
 enum Connection {
@@ -139,7 +145,8 @@ impl Driver {
     fn run(mut self) {
         loop {
             let joined = std::mem::take(&mut self.joined);
-            let unconfirmed = self.machine.has_unconfirmed();
+            // During a catch-up, the state machine gets its confirmations by reconnecting.
+            let unconfirmed = self.machine.has_unconfirmed() && !self.machine.is_catching_up();
             let turn =
                 self.mailbox
                     .exchange(&mut self.events, joined, &mut self.requests, unconfirmed);
@@ -164,9 +171,10 @@ impl Driver {
             }
             // A dial does not wait for the user.
             let room = if self.is_dialing() { EVENTS } else { turn.room };
-            let is_due = self.wait(room, turn.until);
+            let reads = room > 0 || self.machine.awaits_answer();
+            let is_due = self.wait(reads, turn.until);
             // Before the timeout, which ends silent connections.
-            if room == 0 {
+            if !reads {
                 self.machine.reading_paused();
             }
             if let Err(failure) = self.continue_dial(is_due) {
@@ -191,15 +199,15 @@ impl Driver {
 
     /// Waits for the socket, the user or a time, unless there is something to do already. Returns whether a timeout of
     /// the state machine is due.
-    fn wait(&mut self, room: usize, patience: Option<Instant>) -> bool {
+    fn wait(&mut self, reads: bool, patience: Option<Instant>) -> bool {
         let timeout = self.machine.next_timeout();
         let mut until = timeout.into_iter().chain(patience).min();
         let mut events = PollFlags::empty();
         let mut socket = self.wake_reader.as_fd();
         let mut is_busy = !self.events.is_empty();
         if let Connection::Open(open) = &self.connection {
-            is_busy |= room > 0 && open.has_input();
-            events = open.interest(room > 0 && !open.has_input());
+            is_busy |= reads && open.has_input();
+            events = open.interest(reads && !open.has_input());
             // The end of a connection is reported even if no events are requested, which would make this loop spin.
             if !events.is_empty() {
                 socket = open.stream.as_fd();
@@ -255,7 +263,7 @@ impl Driver {
             let Connection::Open(socket) = &mut self.connection else {
                 return;
             };
-            if self.events.len() >= room {
+            if self.events.len() >= room && !self.machine.awaits_answer() {
                 return;
             }
             match socket.next() {
@@ -297,28 +305,39 @@ impl Driver {
     }
 
     fn execute(&mut self) {
-        while let Some((action, envelope)) = self.machine.next_action_with_envelope() {
-            match action {
-                Action::Dial(conn) => self.dial(conn),
-                Action::Send(_, frame) => self.put(|socket| socket.send(&frame)),
-                Action::Close(_) => self.put(|socket| socket.close(1000)),
-                Action::Drop(_) => self.connection = Connection::None,
-                // The socket has allowed more, for the envelope.
-                Action::Tell(Event::Received(delivery))
-                    if delivery.frame.payload.len() > self.target.max_message => {}
-                Action::Tell(event) => {
-                    self.joined |= matches!(event, Event::CaughtUp { .. });
-                    match (&mut self.sealer, event) {
-                        (Some(sealer), Event::Received(delivery)) => {
-                            sealer.open(&delivery, envelope, &mut self.events);
-                        }
-                        (Some(_) | None, event) => self.events.push((event, envelope)),
-                    }
+        while let Some(output) = self.machine.next_output() {
+            match output {
+                Output::Action(action, envelope) => self.act(action, envelope),
+                Output::Deleted(range) if self.reports_deletions => {
+                    self.events.push(Report::Item(Item::Deleted(range)));
                 }
+                Output::Advanced(advance) => self.events.push(Report::Advanced(advance)),
+                Output::Deleted(_) | _ => {}
             }
         }
         if self.machine.take_ping().is_some() {
             self.put(|socket| socket.ping());
+        }
+    }
+
+    fn act(&mut self, action: Action, envelope: Option<Envelope>) {
+        match action {
+            Action::Dial(conn) => self.dial(conn),
+            Action::Send(_, frame) => self.put(|socket| socket.send(&frame)),
+            Action::Close(_) => self.put(|socket| socket.close(1000)),
+            Action::Drop(_) => self.connection = Connection::None,
+            // The socket has allowed more, for the envelope.
+            Action::Tell(Event::Received(delivery))
+                if delivery.frame.payload.len() > self.target.max_message => {}
+            Action::Tell(event) => {
+                self.joined |= matches!(event, Event::CaughtUp { .. });
+                match (&mut self.sealer, event) {
+                    (Some(sealer), Event::Received(delivery)) => {
+                        sealer.open(&delivery, envelope, &mut self.events);
+                    }
+                    (Some(_) | None, event) => self.events.push(Report::event(event, envelope)),
+                }
+            }
         }
     }
 

@@ -58,10 +58,34 @@
 //!
 //! `examples/notify.rs` and `examples/bot.rs` are complete programs.
 //!
+//! # Continuing after a restart
+//!
+//! A program that stores its [position](Client::position) receives the messages that were sent while it did not run.
+//! They come from the server's archive, if the server has one.
+//!
+//! ```no_run
+//! use mles_client::{Options, Position, blocking::Client};
+//!
+//! fn process(stored: Option<&str>, store: impl Fn(String)) -> Result<(), Box<dyn std::error::Error>> {
+//!     let position = stored.map(|text| Position::parse(text).ok_or("the position is damaged"));
+//!     // `last` applies only to the first start, which has no position.
+//!     let options = Options::new("shop", "orders").last(0).resume(position.transpose()?);
+//!     let client = Client::connect("wss://mles.example", options)?;
+//!     while let Some(message) = client.next_message() {
+//!         println!("{:?}", message.text());
+//!         if let Some(position) = client.position() {
+//!             store(position.to_string());
+//!         }
+//!     }
+//!     Ok(client.close()?)
+//! }
+//! ```
+//!
 //! # What it does by itself
 //!
 //! - *Reconnecting.* The client replaces a lost connection, with growing delays. It reports no message twice, and
-//!   [`Event::Resumed`] says whether messages may be missing. A server with entries sends only what is new.
+//!   [`Event::Resumed`] says whether messages may be missing. A server with entries sends only what is new, from its
+//!   archive if necessary.
 //! - *Sending again.* A message stays in the client's queue until the server is known to have it. It arrives in
 //!   order: once if the server has entries, and otherwise at least once. Call [`Client::close`] before the program ends:
 //!   dropping the client drops the queue, which holds up to 16,384 messages and 32 MiB.
@@ -119,6 +143,7 @@ use std::task::Context;
 pub mod blocking;
 mod driver;
 mod error;
+mod inbox;
 mod mailbox;
 mod message;
 mod options;
@@ -136,12 +161,14 @@ pub use mles_common::client::private::Irregularities;
 pub use mles_common::client::secret::Secret;
 pub use mles_common::tls::client_trust::Trust;
 pub use mles_sansio::access::Rights;
-pub use mles_sansio::client::{Age, Delivery, End};
+pub use mles_sansio::client::{Age, Delivery, End, Position};
 pub use mles_sansio::envelope::{Envelope, Seal};
+pub use mles_sansio::history::IdRange;
 pub use mles_sansio::{EntryId, Frame, Key, Kind, Name};
 pub use options::Options;
 
 use driver::Handle;
+use inbox::Item;
 use mles_common::client::private::sealed_size;
 use mles_common::io::thread::lock;
 
@@ -267,9 +294,18 @@ impl Client {
         self.0.progress.rights()
     }
 
+    /// The position after the last message that you have taken from this client or its clones. Store it when you have
+    /// handled that message, and pass it to [`Options::resume`] at the next start.
+    ///
+    /// Unless the client has started from a position, this is `None` until a server with entries has answered.
+    #[must_use]
+    pub fn position(&self) -> Option<Position> {
+        self.0.mailbox.position()
+    }
+
     /// The next event, if there is one already.
     pub fn ready(&self) -> Option<Event> {
-        self.0.mailbox.ready().map(|(event, _)| event)
+        self.0.mailbox.ready()
     }
 
     /// The next event; `None` after the end. Dropping the future loses nothing.
@@ -279,15 +315,22 @@ impl Client {
 
     /// The same, with the sender, time and id of [`Event::Received`] if the server has entries.
     pub async fn next_with_envelope(&self) -> Option<(Event, Option<Envelope>)> {
-        let (report, _) = poll_fn(|cx| self.0.mailbox.poll_next(cx)).await?;
-        Some(report)
+        loop {
+            let (item, _) = poll_fn(|cx| self.0.mailbox.poll_next(cx)).await?;
+            if let Item::Event(event, envelope) = item {
+                return Some((event, envelope));
+            }
+        }
     }
 
     /// The next message, join or change of the connection; `None` after the end. Dropping the future loses nothing.
     pub async fn next_update(&self) -> Option<Update> {
-        let ((event, envelope), age) = poll_fn(|cx| self.0.mailbox.poll_next(cx)).await?;
+        let (item, age) = poll_fn(|cx| self.0.mailbox.poll_next(cx)).await?;
         let names = &mut lock(&self.0.names);
-        Some(Update::new(event, envelope.as_ref(), age, names))
+        Some(match item {
+            Item::Event(event, envelope) => Update::new(event, envelope.as_ref(), age, names),
+            Item::Deleted(range) => Update::Deleted(range),
+        })
     }
 
     /// The next message; `None` after the end, whose reason [`close`](Self::close) returns. This skips all other

@@ -7,17 +7,14 @@ use std::sync::{Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use mles_common::client::age::{AgeTracker, MessageAge};
+use mles_common::client::age::MessageAge;
 use mles_common::client::{COMMANDS, EVENTS, Event};
 use mles_common::io::thread::lock;
 use mles_sansio::Frame;
 use mles_sansio::client::ClientEvent;
-use mles_sansio::envelope::Envelope;
 
-use crate::Error;
-
-/// An event, with the envelope of a received message if the server has entries.
-pub(crate) type Report = (Event, Option<Envelope>);
+use crate::inbox::{Inbox, Item, Report};
+use crate::{Error, Position};
 
 /// A single lock. It is only held to move values.
 pub(crate) struct Mailbox {
@@ -43,9 +40,7 @@ struct Inner {
     requests: VecDeque<ClientEvent>,
     /// No more messages are accepted.
     finished: bool,
-    events: VecDeque<(Report, MessageAge)>,
-    /// Sees every event, including those that are dropped later.
-    ages: AgeTracker,
+    events: Inbox,
     /// Since when the user has taken no event, although `events` is full.
     full_since: Option<Instant>,
     /// The server has let the client in.
@@ -66,9 +61,12 @@ struct Inner {
 }
 
 impl Mailbox {
-    pub(crate) fn new(wake_writer: UnixStream) -> Self {
+    pub(crate) fn new(wake_writer: UnixStream, events: Inbox) -> Self {
         Self {
-            inner: Mutex::default(),
+            inner: Mutex::new(Inner {
+                events,
+                ..Inner::default()
+            }),
             wake_writer,
             #[cfg(test)]
             life: Mutex::default(),
@@ -125,7 +123,7 @@ impl Mailbox {
     /// Waits until the server has let the client in. Unless it `retries`, the loss of a connection is an error.
     pub(crate) fn poll_joined(&self, retries: bool, cx: &Context<'_>) -> Poll<Result<(), Error>> {
         let mut inner = self.lock();
-        let lost = inner.events.iter().find_map(|((event, _), _)| {
+        let lost = inner.events.events().find_map(|event| {
             let Event::Waiting { why } = event else {
                 return None;
             };
@@ -133,9 +131,7 @@ impl Mailbox {
         });
         if inner.joined {
             // The caller learns of it by the return. Earlier events explain why it took so long.
-            inner
-                .events
-                .retain(|((event, _), _)| *event != Event::Connected);
+            inner.events.remove_connected();
             Poll::Ready(Ok(()))
         } else if let Some(why) = lost {
             Poll::Ready(Err(Error::Unreachable(why.to_owned())))
@@ -157,17 +153,27 @@ impl Mailbox {
     pub(crate) fn give_up(&self) {
         let mut inner = self.lock();
         inner.given_up = true;
-        inner.events.clear();
+        inner.events = Inbox::default();
         self.wake_thread(&mut inner);
     }
 
     /// The next event, if there is one already.
-    pub(crate) fn ready(&self) -> Option<Report> {
-        self.take(&mut self.lock()).map(|(report, _)| report)
+    pub(crate) fn ready(&self) -> Option<Event> {
+        let mut inner = self.lock();
+        loop {
+            if let (Item::Event(event, _), _) = self.take(&mut inner)? {
+                return Some(event);
+            }
+        }
     }
 
-    fn take(&self, inner: &mut Inner) -> Option<(Report, MessageAge)> {
-        let event = inner.events.pop_front();
+    /// The position after the events that the user has taken.
+    pub(crate) fn position(&self) -> Option<Position> {
+        self.lock().events.position()
+    }
+
+    fn take(&self, inner: &mut Inner) -> Option<(Item, MessageAge)> {
+        let event = inner.events.take();
         inner.full_since = None;
         // Not for each event, so that it has more to do when it continues.
         if inner.events.len() == EVENTS / 2 {
@@ -177,7 +183,7 @@ impl Mailbox {
     }
 
     /// Waits for the next event; `None` after the end.
-    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<(Report, MessageAge)>> {
+    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<(Item, MessageAge)>> {
         let mut inner = self.lock();
         let event = self.take(&mut inner);
         if event.is_some() || inner.over {
@@ -202,14 +208,11 @@ impl Mailbox {
             return None;
         }
         inner.joined |= joined;
-        if let Some((Event::Ended { end, why }, _)) = events.last() {
+        if let Some(Report::Item(Item::Event(Event::Ended { end, why }, _))) = events.last() {
             inner.outcome = Some(Error::of(*end, why));
         }
         if joined || !events.is_empty() {
-            for (event, envelope) in events.drain(..) {
-                let age = inner.ages.observe(&event, envelope.as_ref());
-                inner.events.push_back(((event, envelope), age));
-            }
+            events.drain(..).for_each(|it| inner.events.push(it));
             wake(&mut inner.user_tasks);
         }
         if requests.is_empty() && !inner.requests.is_empty() {
@@ -278,10 +281,7 @@ impl Inner {
     fn drop_oldest_events(&mut self) {
         if let Some(excess) = self.events.len().checked_sub(EVENTS) {
             // Two more make room for `Resumed` and for the next event.
-            self.events.drain(..excess + 2);
-            let gap_possible = true;
-            let report = (Event::Resumed { gap_possible }, None);
-            self.events.push_front((report, MessageAge::Live));
+            self.events.drop_oldest(excess + 2);
         }
     }
 }

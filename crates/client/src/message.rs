@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::chat::{self, Names};
-use crate::{Envelope, Event, Frame, Kind, MessageAge, Name};
+use crate::{EntryId, Envelope, Event, Frame, IdRange, Kind, MessageAge, Name};
 
 /// What has happened on the channel or to the connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,10 @@ pub enum Update {
     Joined(Join),
     /// The state of the connection has changed. This is never [`Event::Received`].
     Status(Event),
+    /// The server has deleted the messages whose [`entry_id`](Message::entry_id) is in this range. The range may
+    /// contain messages that you never received, and may be reported again. Requires
+    /// [`Options::deletions`](crate::Options::deletions).
+    Deleted(IdRange),
 }
 
 /// A received message.
@@ -32,6 +36,8 @@ pub struct Message {
     pub time: Option<SystemTime>,
     /// The id by which replies refer to the message, such as `4f1c09ab77e2.813`.
     pub id: Option<String>,
+    /// The server's id of the message, to which deletions refer. It differs from `id` only on a private channel.
+    pub entry_id: Option<EntryId>,
     /// Whether the message is from the history, was missed during an outage, or is live.
     pub age: MessageAge,
     /// The name in front of the text.
@@ -95,6 +101,7 @@ impl Update {
             sender,
             time: envelope.and_then(|it| UNIX_EPOCH.checked_add(Duration::from_micros(it.ts))),
             id: envelope.map(id),
+            entry_id: envelope.map(|it| it.id).filter(|id| id.number > 0),
             age,
             frame: delivery.frame,
         })

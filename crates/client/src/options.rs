@@ -1,12 +1,14 @@
 //! Settings of a client.
 
 use std::path::PathBuf;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use mles_common::client::Options as Inner;
 use mles_common::client::link::Link;
 use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::Key;
+use mles_sansio::client::{HistoryOptions, Position};
 
 use crate::Error;
 
@@ -32,6 +34,8 @@ pub struct Options {
     pub(crate) secret: Option<Secret>,
     /// Whether the key is bound to the name, so that the server has to see it (D1.7).
     pub(crate) is_bound: bool,
+    history: HistoryOptions,
+    pub(crate) deletions: bool,
 }
 
 impl Options {
@@ -159,10 +163,48 @@ impl Options {
         self
     }
 
-    /// Whether to receive messages. Default: yes.
+    /// Whether to receive messages. Default: yes. A client that does not receive asks the server for no history.
     #[must_use]
     pub fn receive(mut self, receive: bool) -> Self {
         self.inner.receive = receive;
+        self
+    }
+
+    /// Starts with this number of the newest messages, and with no history at all for 0. The messages come from the
+    /// server's archive if necessary. Default: the history that the server has in memory.
+    #[must_use]
+    pub fn last(mut self, messages: u64) -> Self {
+        self.history.last = Some(messages);
+        self
+    }
+
+    /// Starts with the messages that the server has accepted since this time, by the server's clock. Together with
+    /// [`last`](Self::last), the later start counts. [`Event::Resumed`](crate::Event::Resumed) reports a possible gap
+    /// if the server no longer has all of them. A server without entries sends its whole history instead.
+    #[must_use]
+    pub fn since(mut self, time: SystemTime) -> Self {
+        let micros = time
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_micros();
+        self.history.start = Some(u64::try_from(micros).unwrap_or(u64::MAX));
+        self
+    }
+
+    /// Continues after a [position](crate::Client::position) of an earlier client. The messages since then count as
+    /// [missed](crate::MessageAge::Missed). With a position, [`last`](Self::last) and [`since`](Self::since) have no
+    /// effect. A position of another channel makes the start fail with [`Error::Invalid`].
+    #[must_use]
+    pub fn resume(mut self, position: impl Into<Option<Position>>) -> Self {
+        self.history.position = position.into();
+        self
+    }
+
+    /// Whether [`Client::next_update`](crate::Client::next_update) reports [deletions](crate::Update::Deleted).
+    /// Default: no.
+    #[must_use]
+    pub fn deletions(mut self, deletions: bool) -> Self {
+        self.deletions = deletions;
         self
     }
 
@@ -179,6 +221,19 @@ impl Options {
     pub fn hints(mut self, hints: TrustHints) -> Self {
         self.hints = hints;
         self
+    }
+
+    pub(crate) fn history(&self) -> Result<HistoryOptions, Error> {
+        let mut history = self.history.clone();
+        history.send_only = !self.inner.receive;
+        match &history.position {
+            Some(position) if position.channel() != &*self.inner.config.channel => {
+                let why =
+                    "the position belongs to another channel: store one position for each channel";
+                Err(Error::Invalid(why.to_owned()))
+            }
+            Some(_) | None => Ok(history),
+        }
     }
 
     pub(crate) fn check(self) -> Result<Inner, Error> {
@@ -204,6 +259,8 @@ impl From<Inner> for Options {
             resend: true,
             secret: None,
             is_bound: false,
+            history: HistoryOptions::default(),
+            deletions: false,
         }
     }
 }

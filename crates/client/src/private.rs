@@ -8,7 +8,7 @@ use mles_common::client::private::{Irregularities, Member, sealed_size};
 use mles_common::io::random;
 use mles_common::io::thread::lock;
 
-use crate::mailbox::Report;
+use crate::inbox::Report;
 use crate::{Delivery, Envelope, Error, Event, Frame, Name, Options};
 
 /// What the user can ask.
@@ -73,10 +73,10 @@ impl Sealer {
         let noticed = self.member.irregularities();
         let before = std::mem::replace(&mut *lock(&self.shared.irregularities), noticed);
         if noticed.missing > before.missing {
-            events.push((Event::Resumed { gap_possible: true }, None));
+            events.push(Report::event(Event::Resumed { gap_possible: true }, None));
         }
         let opened = opened.filter(|(it, _)| it.frame.payload.len() <= self.max_message);
-        events.extend(opened.map(|(delivery, envelope)| (Event::Received(delivery), envelope)));
+        events.extend(opened.map(|(it, envelope)| Report::event(Event::Received(it), envelope)));
     }
 }
 

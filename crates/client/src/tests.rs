@@ -22,6 +22,7 @@ use crate::mailbox::PATIENCE;
 use crate::{End, Error, Event, Frame, Kind, Options, Trust};
 
 mod connections;
+mod history;
 mod tasks;
 mod threads;
 
@@ -93,6 +94,11 @@ fn url(listener: &TcpListener) -> String {
 }
 
 fn accept(listener: &TcpListener) -> Socket {
+    accept_with(listener, &[])
+}
+
+/// Announces these features in the response.
+fn accept_with(listener: &TcpListener, features: &[&'static str]) -> Socket {
     let key = rcgen::KeyPair::generate().unwrap();
     let params = rcgen::CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
     let certificate = params.self_signed(&key).unwrap().der().clone();
@@ -119,6 +125,9 @@ fn accept(listener: &TcpListener) -> Socket {
         response
             .headers_mut()
             .insert("Sec-WebSocket-Protocol", token);
+        for feature in features {
+            response.headers_mut().insert(*feature, 1.into());
+        }
         Ok(response)
     };
     tungstenite::accept_hdr(stream, select).unwrap()

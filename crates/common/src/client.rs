@@ -18,7 +18,7 @@ mod machine;
 pub mod private;
 pub mod secret;
 
-pub use machine::{Action, ActivityFlag, Machine};
+pub use machine::{Action, ActivityFlag, Machine, Output};
 
 /// Settings of a client.
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ pub enum Event {
         /// The reason and the delay, for a person.
         why: String,
     },
-    /// Follows a reconnect, before the first new message.
+    /// Follows a reconnect, before the first new message. It also reports any other gap.
     Resumed {
         /// Whether messages may be missing here.
         gap_possible: bool,

@@ -14,7 +14,7 @@ pub enum MessageAge {
     /// The message was sent before the client first joined. On a private channel, this also applies to a message that
     /// is out of order, or more than five minutes off the client's clock.
     History,
-    /// The message was sent while the client was reconnecting.
+    /// The message was sent while the client was reconnecting, or after the stored position that it started from.
     Missed,
     /// The message was sent while the client was connected.
     Live,
@@ -38,6 +38,15 @@ pub struct AgeTracker {
 }
 
 impl AgeTracker {
+    /// For a client that continues from a stored position: it has missed all messages of its first replay.
+    #[must_use]
+    pub fn resumed() -> Self {
+        Self {
+            is_caught_up: true,
+            ..Self::default()
+        }
+    }
+
     /// Takes the next event. The result is meaningful only for [`Event::Received`].
     pub fn observe(&mut self, event: &Event, envelope: Option<&Envelope>) -> MessageAge {
         match event {

@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    Refusal, ServerFeatures,
+    Advance, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions,
+    ClientOutput, HistoryOptions, Refusal, ServerFeatures,
 };
 use mles_sansio::envelope::Envelope;
+use mles_sansio::history::IdRange;
 use mles_sansio::{ConnId, Frame, Seed};
 
 use super::{Event, Progress};
@@ -38,6 +39,18 @@ pub enum Action {
     Drop(ConnId),
     /// Pass this event to the user.
     Tell(Event),
+}
+
+/// An action, or an output that [`Machine::set_history`] enables.
+#[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Output {
+    /// An action, with the envelope of [`Event::Received`] if the server has entries.
+    Action(Action, Option<Envelope>),
+    /// See [`ClientOutput::Deleted`].
+    Deleted(IdRange),
+    /// See [`ClientOutput::Advanced`].
+    Advanced(Advance),
 }
 
 /// Set by the reading side when bytes arrive.
@@ -70,7 +83,7 @@ pub struct Machine {
     features: ServerFeatures,
     /// The connection that needs a ping after all actions.
     ping: Option<ConnId>,
-    actions: VecDeque<(Action, Option<Envelope>)>,
+    outputs: VecDeque<Output>,
 }
 
 impl Machine {
@@ -94,7 +107,7 @@ impl Machine {
             heard: ActivityFlag::default(),
             features: ServerFeatures::default(),
             ping: None,
-            actions: VecDeque::new(),
+            outputs: VecDeque::new(),
         })
     }
 
@@ -111,6 +124,23 @@ impl Machine {
     /// Sends again what a server may have lost in a crash; see [`ClientOptions::resend_after_crash`].
     pub fn resend_after_crash(&mut self) {
         self.change_options(|options| options.resend_after_crash = true);
+    }
+
+    /// Chooses the messages of the past, and asks for notices. Call it before the first connection opens.
+    pub fn set_history(&mut self, options: HistoryOptions) {
+        self.step(options.into());
+    }
+
+    /// See [`Client::is_catching_up`].
+    #[must_use]
+    pub fn is_catching_up(&self) -> bool {
+        self.machine.is_catching_up()
+    }
+
+    /// See [`Client::awaits_answer`].
+    #[must_use]
+    pub fn awaits_answer(&self) -> bool {
+        self.machine.awaits_answer()
     }
 
     /// Sets how errors name the settings. Default: as in a library.
@@ -155,7 +185,16 @@ impl Machine {
 
     /// The same, with the envelope of [`Event::Received`] if the server has entries.
     pub fn next_action_with_envelope(&mut self) -> Option<(Action, Option<Envelope>)> {
-        self.actions.pop_front()
+        loop {
+            if let Output::Action(action, envelope) = self.next_output()? {
+                return Some((action, envelope));
+            }
+        }
+    }
+
+    /// The next action or other output, if there is one.
+    pub fn next_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     /// Enables the detection of dead connections. The runtime must set the flag when bytes arrive, and send the pings
@@ -284,8 +323,10 @@ impl Machine {
             }
             ClientOutput::Deliver { delivery, envelope } if self.receive => {
                 let action = Action::Tell(Event::Received(delivery));
-                self.actions.push_back((action, envelope));
+                self.outputs.push_back(Output::Action(action, envelope));
             }
+            ClientOutput::Deleted(range) => self.outputs.push_back(Output::Deleted(range)),
+            ClientOutput::Advanced(advance) => self.outputs.push_back(Output::Advanced(advance)),
             ClientOutput::Refused {
                 frame,
                 why: Refusal::Full,
@@ -308,6 +349,6 @@ impl Machine {
     }
 
     fn queue(&mut self, action: Action) {
-        self.actions.push_back((action, None));
+        self.outputs.push_back(Output::Action(action, None));
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn run(
         }
         let mut step = Continue(());
         match program_event {
-            Some(ProgramEvent::Client(event, envelope)) => {
+            Some(ProgramEvent::Client(event, envelope, _)) => {
                 step = chat.event(event, envelope, &name)
             }
             Some(ProgramEvent::Typed(line)) => match chat.typed(&line, &name) {

@@ -35,6 +35,7 @@ mod program;
 mod publish;
 mod secret;
 mod show;
+mod state_file;
 mod subscribe;
 mod talk;
 

@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
-use mles_client::{Envelope, Irregularities};
+use mles_client::{Envelope, Irregularities, Position};
 use mles_common::client::{Event, Options};
 use mles_common::io::thread;
 use mles_common::tls::client_trust::TrustHints;
@@ -19,7 +19,8 @@ use signal_hook::iterator::Signals;
 use crate::say;
 
 pub(crate) enum ProgramEvent {
-    Client(Event, Option<Envelope>),
+    /// An event of the client. With `--state-file`, the position after it follows.
+    Client(Event, Option<Envelope>, Option<Box<Position>>),
     /// SIGINT, SIGTERM or Ctrl-C.
     Interrupted,
     /// A line that was typed, or several pasted ones.
@@ -48,6 +49,15 @@ impl Program {
     /// Starts the client, and forwards its events, SIGINT and SIGTERM. If the default name or that of an invitation is
     /// in use, the client takes another one.
     pub(crate) fn start(config: &CommandConfig, options: Options) -> Result<Self, String> {
+        Self::start_at(config, options, None)
+    }
+
+    /// Does the same as [`start`](Self::start), but continues after a stored position if there is one.
+    pub(crate) fn start_at(
+        config: &CommandConfig,
+        options: Options,
+        position: Option<Position>,
+    ) -> Result<Self, String> {
         // Of many messages, those that are too big for the server are omitted instead of ending the client.
         let is_single =
             matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
@@ -57,7 +67,17 @@ impl Program {
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
             .key_is_bound(config.uid.is_some() && config.uid.as_deref() == config.link.bound_name())
-            .leave_out_too_big(!is_single);
+            .leave_out_too_big(!is_single)
+            .resume(position);
+        let has_state_file = config.state_file.is_some();
+        // A position inside a skipped history would make the next run print the rest of it.
+        let skips_history = has_state_file && matches!(config.task, Task::Sub(it) if it.live);
+        if let Some(last) = config.last.or(skips_history.then_some(0)) {
+            options = options.last(last);
+        }
+        if let Some(since) = config.since {
+            options = options.since(since);
+        }
         if let Some(secret) = config.link.secret.clone().transpose()? {
             options = options.secret(secret);
         }
@@ -82,7 +102,12 @@ impl Program {
                 {
                     *why = UNKNOWN_KEY.to_owned();
                 }
-                let _ = events.send(ProgramEvent::Client(event, envelope));
+                let position = has_state_file.then(|| client.position()).flatten();
+                let _ = events.send(ProgramEvent::Client(
+                    event,
+                    envelope,
+                    position.map(Box::new),
+                ));
             }
         })?;
         // Without a handler, they end the program, too.
@@ -142,7 +167,7 @@ impl Program {
         self.client.finish();
         let deadline = Some(Instant::now() + LEAVE_TIMEOUT);
         while let Some(event) = self.next(deadline)
-            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }, _))
+            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }, ..))
         {}
     }
 

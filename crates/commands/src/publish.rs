@@ -46,7 +46,7 @@ pub(crate) fn run(
         let event = program.next(publish.deadline());
         let (given, accepted) = (lock(&source).given, client.confirmed());
         match event {
-            Some(ProgramEvent::Client(event, _)) => {
+            Some(ProgramEvent::Client(event, ..)) => {
                 let mut source = lock(&source);
                 source.left_out(&client.take_left_out());
                 if let Event::Ended { end, why } = event {

@@ -1,11 +1,11 @@
 //! `sub`: prints messages.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
-use std::ops::ControlFlow::{Break, Continue};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::time::Instant;
 
-use mles_client::Envelope;
+use mles_client::{Envelope, Position};
 use mles_common::client::age::{AgeTracker, MessageAge};
 use mles_common::client::{Event, Options};
 use mles_sansio::access::Denial;
@@ -15,6 +15,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::held::HeldHistory;
 use crate::program::{Program, ProgramEvent};
+use crate::state_file::StateFile;
 use crate::{ConnectionStatus, Step, after_write, code, say, show};
 
 /// Runs `sub`.
@@ -25,7 +26,12 @@ pub(crate) fn run(
 ) -> Result<ExitCode, String> {
     // Avoids duplicates after a reconnect, also on servers with a long history.
     options.config.remember = REMEMBER;
-    let program = Program::start(config, options)?;
+    let state_file = config.state_file.as_ref();
+    let state_file = state_file
+        .map(|file| StateFile::open(file, &config.channel))
+        .transpose()?;
+    let position = state_file.as_ref().and_then(StateFile::position).cloned();
+    let program = Program::start_at(config, options, position)?;
     program.spawn(|_, events| {
         reader_gone();
         let _ = events.send(ProgramEvent::Interrupted);
@@ -36,15 +42,25 @@ pub(crate) fn run(
         .and_then(|time| Instant::now().checked_add(time));
     let terminal = io::stdout().is_terminal();
     let mut sub = Subscribe::new(&config.url, io::stdout().lock(), terminal, wanted);
+    sub.needs_entries = config.since.is_some();
+    if let Some(state_file) = state_file {
+        sub.use_state_file(state_file);
+    }
+    // An archive can supply messages without a pause for hours.
+    let reads_archive = sub.needs_entries || config.last.is_some();
     let outcome = loop {
+        if reads_archive && until.is_some_and(|until| until <= Instant::now()) {
+            break sub.flush().break_value().unwrap_or_else(|| sub.timed_out());
+        }
         if let Break(outcome) = sub.step(&program, until) {
             break outcome;
         }
     };
+    let saved = sub.state_file.as_mut().map_or(Ok(()), StateFile::save);
     // Flushes the output.
     drop(sub);
     program.leave();
-    outcome
+    saved.and(outcome)
 }
 
 /// Waits until stdout is closed, so that `| head -1` ends the program on an idle channel, too.
@@ -66,6 +82,11 @@ struct Subscribe<W: Write> {
     ages: AgeTracker,
     /// If names are printed separately.
     history: Option<HeldHistory>,
+    /// Whether the first replay is complete.
+    has_history: bool,
+    /// Whether the options require the times or ids of messages.
+    needs_entries: bool,
+    state_file: Option<StateFile>,
 }
 
 impl<W: Write> Subscribe<W> {
@@ -78,28 +99,70 @@ impl<W: Write> Subscribe<W> {
             wanted,
             ages: AgeTracker::default(),
             history: wanted.names.then(HeldHistory::default),
+            has_history: false,
+            needs_entries: false,
+            state_file: None,
         }
+    }
+
+    fn use_state_file(&mut self, state_file: StateFile) {
+        if state_file.position().is_some() {
+            self.ages = AgeTracker::resumed();
+        }
+        (self.needs_entries, self.state_file) = (true, Some(state_file));
     }
 
     /// Waits for an event and handles it. Events that are available are written together.
     fn step(&mut self, program: &Program, until: Option<Instant>) -> Step {
+        let save_due = self.save_if_due()?;
         let mut program_event = program.next(Some(Instant::now()));
         if program_event.is_none() {
             self.flush()?;
             program.say_notes();
-            program_event = program.next(until);
+            program_event = program.next(until.into_iter().chain(save_due).min());
         }
         match program_event {
-            Some(ProgramEvent::Client(Event::CaughtUp { .. }, _))
+            Some(ProgramEvent::Client(Event::CaughtUp { .. }, ..))
                 if !program.client.rights().may_read() =>
             {
                 Break(Err(Denial::WriteOnly.reason().to_owned()))
             }
-            Some(ProgramEvent::Client(event, envelope)) => self.event(event, envelope),
+            Some(ProgramEvent::Client(event, envelope, None)) => self.event(event, envelope),
+            Some(ProgramEvent::Client(event, envelope, Some(position))) => {
+                self.event_at(event, envelope.as_ref(), *position)
+            }
             Some(ProgramEvent::Interrupted) => Break(Ok(ExitCode::SUCCESS)),
             Some(ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_)) => Continue(()),
+            None if save_due.is_some() => Continue(()),
             None => Break(self.timed_out()),
         }
+    }
+
+    /// Saves the state file if that is due. Otherwise returns when it will be.
+    fn save_if_due(&mut self) -> ControlFlow<Result<ExitCode, String>, Option<Instant>> {
+        let Some(file) = &mut self.state_file else {
+            return Continue(None);
+        };
+        if file.due().is_some_and(|due| due <= Instant::now())
+            && let Err(line) = file.save()
+        {
+            return Break(Err(line));
+        }
+        Continue(file.due())
+    }
+
+    /// Handles an event, and records the position after it if its output is completely written. The history is not
+    /// held back, because a server with entries names the senders.
+    fn event_at(&mut self, event: Event, envelope: Option<&Envelope>, position: Position) -> Step {
+        if let (Some(history), Event::Received(delivery)) = (&mut self.history, &event) {
+            delivery.joined.iter().for_each(|it| history.names.add(it));
+        }
+        self.handle(event, envelope)?;
+        self.flush()?;
+        if let Some(file) = &mut self.state_file {
+            file.record(position);
+        }
+        self.end_if_complete()
     }
 
     fn event(&mut self, event: Event, envelope: Option<Envelope>) -> Step {
@@ -107,9 +170,19 @@ impl<W: Write> Subscribe<W> {
             Some(history) => history.pass(event, envelope),
             None => vec![(event, envelope)],
         };
-        events
-            .into_iter()
-            .try_for_each(|(event, envelope)| self.handle(event, envelope.as_ref()))
+        events.into_iter().try_for_each(|(event, envelope)| {
+            self.handle(event, envelope.as_ref())?;
+            self.end_if_complete()
+        })
+    }
+
+    /// Ends the command when `--count` or `--history` is satisfied.
+    fn end_if_complete(&mut self) -> Step {
+        if self.wanted.count == Some(0) || self.wanted.history && self.has_history {
+            self.flush()?;
+            return Break(Ok(ExitCode::SUCCESS));
+        }
+        Continue(())
     }
 
     fn handle(&mut self, event: Event, envelope: Option<&Envelope>) -> Step {
@@ -117,14 +190,8 @@ impl<W: Write> Subscribe<W> {
         match event {
             Event::Received(delivery) => return self.received(&delivery, envelope, age),
             Event::Ended { end, why } => return Break(Ok(code(end, &why))),
-            Event::CaughtUp { .. } if self.wanted.history => {
-                self.flush()?;
-                return Break(Ok(ExitCode::SUCCESS));
-            }
-            Event::Connected
-            | Event::Waiting { .. }
-            | Event::Resumed { .. }
-            | Event::CaughtUp { .. } => {}
+            Event::CaughtUp { .. } => self.has_history = true,
+            Event::Connected | Event::Waiting { .. } | Event::Resumed { .. } => {}
         }
         self.state.tell(&event);
         Continue(())
@@ -136,6 +203,9 @@ impl<W: Write> Subscribe<W> {
         envelope: Option<&Envelope>,
         age: MessageAge,
     ) -> Step {
+        if self.needs_entries && envelope.is_none_or(|it| it.id.number == 0) {
+            return Break(Err(NO_ENTRIES.to_owned()));
+        }
         let counts = delivery.joined.is_none();
         if !counts && self.wanted.format != Format::Json {
             return Continue(());
@@ -150,10 +220,6 @@ impl<W: Write> Subscribe<W> {
         after_write(self.write(delivery, envelope))?;
         if let Some(left) = &mut self.wanted.count {
             *left -= u64::from(counts);
-            if *left == 0 {
-                self.flush()?;
-                return Break(Ok(ExitCode::SUCCESS));
-            }
         }
         Continue(())
     }
@@ -201,159 +267,11 @@ impl<W: Write> Subscribe<W> {
 /// Messages that are compared after a reconnect.
 const REMEMBER: usize = 8192;
 
+const NO_ENTRIES: &str = "this server does not tell the times and ids of messages (entries): leave out --since and \
+    --state-file";
+
 const STALE: &str = "mles: --live has left out a message that is out of order, or more than five minutes off: check the \
     clocks of this machine and of the sender";
 
 #[cfg(test)]
-mod tests {
-    use mles_sansio::Frame;
-    use mles_sansio::client::Age;
-
-    use super::*;
-
-    fn wanted(count: Option<u64>, format: Format, live: bool) -> Subscription {
-        Subscription {
-            count,
-            format,
-            live,
-            history: false,
-            names: false,
-            timeout: None,
-        }
-    }
-
-    fn received(text: &str, age: Age, joined: Option<&str>) -> Event {
-        Event::Received(Delivery {
-            frame: Frame::text(text.to_owned()),
-            age,
-            joined: joined.map(Into::into),
-        })
-    }
-
-    #[test]
-    fn announcements_do_not_count() {
-        for (format, live, expected) in [
-            (Format::Lines, false, "a\nb\n"),
-            (Format::Raw, true, "bc"),
-            (
-                Format::Json,
-                true,
-                "{\"kind\":\"joined\",\"uid\":\"u\",\"replay\":false}\n\
-                 {\"kind\":\"text\",\"payload\":\"b\",\"replay\":false}\n\
-                 {\"kind\":\"text\",\"payload\":\"c\",\"replay\":false}\n",
-            ),
-        ] {
-            let mut out = Vec::new();
-            let mut sub = Subscribe::new("wss://h", &mut out, false, wanted(Some(2), format, live));
-            let events = [
-                received("a", Age::History, None),
-                received("{}", Age::Live, Some("u")),
-                received("b", Age::Live, None),
-                received("c", Age::Live, None),
-            ];
-            let ended = events
-                .into_iter()
-                .try_for_each(|event| sub.event(event, None));
-            assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
-            drop(sub);
-            assert_eq!(String::from_utf8(out).unwrap(), expected);
-        }
-    }
-
-    #[test]
-    fn ends_after_the_history() {
-        let mut out = Vec::new();
-        let wanted = Subscription {
-            history: true,
-            ..wanted(None, Format::Lines, false)
-        };
-        let mut sub = Subscribe::new("wss://h", &mut out, false, wanted);
-        for event in [Event::Connected, received("a", Age::History, None)] {
-            assert_eq!(sub.event(event, None), Continue(()));
-        }
-        let ended = sub.event(Event::CaughtUp { resent: 0 }, None);
-        assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
-        drop(sub);
-        assert_eq!(out, b"a\n");
-    }
-
-    /// Scripts see whether they got what they waited for.
-    #[test]
-    fn a_timeout_is_a_failure_if_something_is_missing() {
-        for (count, history, messages, failure) in [
-            (None, false, 0, None),
-            (Some(2), false, 1, Some("1 of the --count")),
-            (None, true, 1, Some("the history")),
-        ] {
-            let wanted = Subscription {
-                history,
-                ..wanted(count, Format::Lines, false)
-            };
-            let mut sub = Subscribe::new("wss://h", io::sink(), false, wanted);
-            assert!(sub.timed_out().unwrap_err().starts_with("no connection"));
-            assert_eq!(sub.event(Event::Connected, None), Continue(()));
-            for _ in 0..messages {
-                assert_eq!(
-                    sub.event(received("a", Age::History, None), None),
-                    Continue(())
-                );
-            }
-            match failure {
-                None => assert_eq!(sub.timed_out(), Ok(ExitCode::SUCCESS)),
-                Some(start) => assert!(sub.timed_out().unwrap_err().starts_with(start)),
-            }
-        }
-    }
-
-    /// J3.6: of two announcements, the history has the later one.
-    #[test]
-    fn names_announced_late_in_the_history_apply() {
-        let mut out = Vec::new();
-        let names = Subscription {
-            names: true,
-            ..wanted(None, Format::Json, false)
-        };
-        let mut sub = Subscribe::new("wss://h", &mut out, false, names);
-        for event in [
-            received("eve: hi", Age::History, None),
-            received("{}", Age::History, Some("eve")),
-            Event::CaughtUp { resent: 0 },
-        ] {
-            assert_eq!(sub.event(event, None), Continue(()));
-        }
-        drop(sub);
-        let text = String::from_utf8(out).unwrap();
-        assert!(text.contains("\"name\":\"eve\""), "{text}");
-    }
-
-    /// Messages sent during an outage are printed.
-    #[test]
-    fn live_starts_after_the_first_history() {
-        let caught_up = || Event::CaughtUp { resent: 0 };
-        let waiting = || {
-            let why = "lost".to_owned();
-            Event::Waiting { why }
-        };
-        for (first, expected) in [
-            (vec![caught_up()], "new\n"),
-            (vec![caught_up(), waiting()], "new\n"),
-            (vec![Event::Connected, waiting(), Event::Connected], ""),
-            (vec![waiting(), Event::Connected], ""),
-        ] {
-            let mut out = Vec::new();
-            let mut sub = Subscribe::new(
-                "wss://h",
-                &mut out,
-                false,
-                wanted(None, Format::Lines, true),
-            );
-            let events = [received("old", Age::History, None)].into_iter();
-            let events = events.chain(first);
-            for event in events.chain([received("new", Age::History, None)]) {
-                assert_eq!(sub.event(event, None), Continue(()));
-            }
-            drop(sub);
-            assert_eq!(String::from_utf8(out).unwrap(), expected);
-        }
-    }
-}
+mod tests;

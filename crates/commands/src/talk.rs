@@ -31,7 +31,7 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
     })?;
     loop {
         match program.next(None) {
-            Some(ProgramEvent::Client(event, _)) => {
+            Some(ProgramEvent::Client(event, ..)) => {
                 program.say_notes();
                 if matches!(event, Event::CaughtUp { .. }) && !program.client.rights().may_read() {
                     say(&format!("mles: {}", Denial::WriteOnly.reason()));

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use black_box::{Binary, Ended, Tool};
 
+mod catching_up;
 mod library;
 mod receiving;
 mod refusals;

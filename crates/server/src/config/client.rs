@@ -22,6 +22,7 @@ use task::{Format, Publication, PublishInput, Subscription, Task};
 
 pub(super) mod common;
 mod options;
+mod since;
 pub(super) mod task;
 
 /// The commands that are clients.
@@ -99,7 +100,13 @@ impl CommandConfig {
                     // MLES_TIMEOUT is for `pub`.
                     timeout: timeout(given.timeout, &|_| None),
                 });
-                (given.config, given.name, task)
+                let config = CommandConfig {
+                    last: given.last,
+                    since: given.since,
+                    state_file: given.state_file,
+                    ..given.config
+                };
+                (config, given.name, task)
             }
             Some(_) | None => return Ok(None),
         };

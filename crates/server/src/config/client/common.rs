@@ -1,6 +1,7 @@
 //! The options that all clients have.
 
 use std::ffi::OsString;
+use std::time::SystemTime;
 
 use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
@@ -72,6 +73,18 @@ pub struct CommandConfig {
     /// The value of `mles pub --filename`.
     #[arg(skip)]
     pub filename: Option<String>,
+
+    /// The value of `mles sub --last`.
+    #[arg(skip)]
+    pub last: Option<u64>,
+
+    /// The value of `mles sub --since`.
+    #[arg(skip)]
+    pub since: Option<SystemTime>,
+
+    /// The value of `mles sub --state-file`.
+    #[arg(skip)]
+    pub state_file: Option<NamedFile>,
 }
 
 /// Parses the path of a file for the option of this name.

@@ -1,11 +1,13 @@
 //! The options of the clients.
 
 use std::ffi::OsString;
+use std::time::SystemTime;
 
 use clap::Parser;
 use mles_common::io::file::NamedFile;
 
 use crate::config::client::common::{CommandConfig, named_file};
+use crate::config::client::since;
 use crate::config::exit::Exit;
 use crate::config::{arguments, hyphens};
 
@@ -145,6 +147,25 @@ pub(super) struct Sub {
     /// first short pause as the end.
     #[arg(long, verbatim_doc_comment)]
     pub(super) live: bool,
+
+    /// Start with the newest N messages. --last 1 --history prints the latest value and exits.
+    #[arg(long, value_name = "N", conflicts_with = "live", value_parser = last)]
+    pub(super) last: Option<u64>,
+
+    /// Start with the messages since this time. Give an age with h, d, w or y (7d), a date
+    /// (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.
+    #[arg(long, value_name = "TIME", conflicts_with = "live", value_parser = since::parse, verbatim_doc_comment)]
+    pub(super) since: Option<SystemTime>,
+
+    /// Record in this file how far the channel was printed, and continue there in the next run.
+    /// --last, --since and --live then decide only where the first run starts.
+    #[arg(long, value_name = "FILE", value_parser = named_file("--state-file"), verbatim_doc_comment)]
+    pub(super) state_file: Option<NamedFile>,
+}
+
+/// Parses the value of `--last`.
+fn last(text: &str) -> Result<u64, &'static str> {
+    text.parse().map_err(|_| "give a whole number, or 0")
 }
 
 /// Parses the value of `--count`.

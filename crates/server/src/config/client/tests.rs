@@ -50,6 +50,9 @@ fn everything_at_once() {
         insecure: false,
         retry: true,
         filename: None,
+        last: None,
+        since: None,
+        state_file: None,
         task: Task::Talk { plain: false },
     };
     assert_eq!(load(line, &[]), Ok(Some(expected)));
@@ -112,6 +115,18 @@ fn everything_at_once() {
     ] {
         let line = format!("sub wss://h --channel c {options}");
         assert_eq!(task(&line), Task::Sub(expected));
+    }
+}
+
+#[test]
+fn where_sub_starts() {
+    let line = "sub wss://h -c c --last 0 --since 1970-01-01T00:01:00Z --state-file f";
+    let config = load(line, &[]).unwrap().unwrap();
+    let minute = std::time::UNIX_EPOCH + Duration::from_secs(60);
+    assert_eq!((config.last, config.since), (Some(0), Some(minute)));
+    assert_eq!(config.state_file, Some(NamedFile::new("--state-file", "f")));
+    for options in ["--last x", "--last 1 --live", "--since 1h --live"] {
+        assert!(load(&format!("sub wss://h -c c {options}"), &[]).is_err());
     }
 }
 

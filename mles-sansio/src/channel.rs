@@ -6,20 +6,27 @@ use alloc::vec::Vec;
 
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now, Record};
+use crate::history::IdRange;
 use crate::wire::header;
 
 pub(crate) mod accept;
 pub(crate) mod channels;
 mod dates;
+mod eviction;
+mod gaps;
 mod history;
+mod losses;
 mod version_vector;
 
 pub use dates::DateCorrection;
-pub(crate) use history::{Bounds, Dropped, Form, History, Position};
+use eviction::{NameGroup, Weight};
+pub(crate) use gaps::Comparison;
+pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
+pub(crate) use losses::{Losses, Mark, Noticed};
 pub(crate) use version_vector::VersionVector;
 
 /// Overhead of a channel, in bytes, besides its name and history (M3.5).
-const CHANNEL_COST: u64 = 256;
+const CHANNEL_COST: u64 = 1024;
 
 /// Additional overhead for each link on which it is joined, in bytes.
 const LINK_COST: u64 = 512;
@@ -54,13 +61,30 @@ pub(crate) struct Channel {
     pub(crate) awaiting_history: BTreeMap<ConnId, usize>,
     /// Entries evicted since the first of these members began to wait (W1.3). The number is the
     /// length of this map before the insertion.
-    evicted_meanwhile: BTreeMap<Position, (usize, Record)>,
+    evicted_meanwhile: BTreeMap<Position, (usize, Option<Record>)>,
     evicted_meanwhile_cost: u64,
     /// Uids whose announcements a replay has left out, and that were not announced since (J3.10).
     /// The history still has these announcements, which bounds their number.
     left_out: BTreeSet<Name>,
     /// The channel's key in the index of evictable channels. It is updated lazily.
     indexed_activity: Option<u64>,
+    name_group: Option<NameGroup>,
+    /// This node's numbers up to this one are from before the channel was last forgotten.
+    pub(crate) seq_at_creation: u64,
+    /// From this time on, each message is in the history, among its losses, or deleted.
+    pub(crate) known_from: u64,
+    /// Some member may not read older messages (V4.5).
+    pub(crate) hidden_before: u64,
+    pub(crate) refill: Refill,
+}
+
+/// Whether the archive has to supply the window of a kept channel (V4.4).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Refill {
+    #[default]
+    Due,
+    Requested,
+    Done,
 }
 
 impl Config {
@@ -87,7 +111,16 @@ impl Config {
 }
 
 impl Channel {
+    fn weight(&self) -> Weight {
+        let (cost, bulk) = (self.cost(), self.history.bulk());
+        Weight { cost, bulk }
+    }
+
     fn cost(&self) -> u64 {
+        // M3.5: the limit on subscriptions bounds such channels.
+        if self.has_subscriptions && self.history.is_empty() {
+            return self.evicted_meanwhile_cost + self.history.cost();
+        }
         self.fixed_cost() + self.versions.cost() + self.evicted_meanwhile_cost + self.history.cost()
     }
 
@@ -127,12 +160,24 @@ impl Channel {
     /// Stores an entry within the limits of this channel, unless it exceeds the budget alone. The
     /// caller enforces the budget over all channels (M3.7). Returns evicted entries, and `entry`
     /// itself if it is not stored.
-    pub(crate) fn store(&mut self, entry: Record, config: &Config) -> Dropped {
+    pub(crate) fn store(&mut self, entry: Arrival, config: &Config) -> Dropped {
         let bounds = config.bounds(self.fixed_cost());
-        let announces = header::announces(&entry.frame, &entry.uid, &self.name);
+        let announces = header::announces(&entry.record.frame, &entry.record.uid, &self.name);
         let dropped = self.history.insert(entry, announces, bounds);
         self.handle_dropped(dropped.iter());
         dropped
+    }
+
+    /// Removes the entries of a range, and returns them (V3.1).
+    pub(crate) fn delete(&mut self, range: IdRange) -> Vec<Record> {
+        let removed = self.history.delete(range);
+        let history = &self.history;
+        self.left_out.retain(|uid| history.has_announcement(uid));
+        // Their cost and their numbers stay until the wait is over.
+        for (_, record) in self.evicted_meanwhile.values_mut() {
+            record.take_if(|it| range.contains(it.id()));
+        }
+        removed
     }
 
     /// The announcement to send to the members before a message of this uid (J3.10).
@@ -154,7 +199,7 @@ impl Channel {
             self.evicted_meanwhile_cost += entry.cost();
             let before = self.evicted_meanwhile.len();
             self.evicted_meanwhile
-                .insert(entry.order(), (before, entry.clone())); // W1.3
+                .insert(entry.order(), (before, Some(entry.clone()))); // W1.3
         }
     }
 
@@ -171,19 +216,19 @@ impl Channel {
 
     /// Ends the wait of a member, if it waited, and starts its replay. `form` says how an entry
     /// appears in it. Announcements of those of whom nothing else is left are omitted (J2.9).
-    /// `limit` is that of the history.
+    /// `limit` is that of the history. The replay starts with the frames of `prefix`.
     pub(crate) fn start_replay(
         &mut self,
         conn: ConnId,
-        deadline: Instant,
-        limit: usize,
+        (deadline, limit): (Instant, usize),
+        prefix: Vec<Frame>,
         has_token: bool,
         form: impl Fn(&Record) -> Form,
     ) -> Option<(u64, Arc<[Frame]>)> {
         let since = *self.awaiting_history.get(&conn).unwrap_or(&usize::MAX);
         let evicted = self.evicted_meanwhile.values();
         let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
-        let awaited = awaited.map(|(_, entry)| entry);
+        let awaited = awaited.filter_map(|(_, entry)| entry.as_ref());
         let may_be_member = |uid: &Name| self.bridges > 0 || self.members.contains_key(uid);
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
         for entry in awaited.clone() {
@@ -200,13 +245,26 @@ impl Channel {
         };
         self.left_out.extend(obsolete.into_keys());
         self.stop_waiting(conn);
-        self.history.start_replay(conn, deadline, content)
+        self.history
+            .start_replay(conn, deadline, content.after(prefix))
     }
 
     /// The history, and what was evicted while members wait.
     pub(crate) fn known_entries(&self) -> impl Iterator<Item = &Record> {
-        let evicted = self.evicted_meanwhile.values().map(|(_, record)| record);
-        self.history.iter().chain(evicted)
+        self.history.iter().chain(self.evicted_entries())
+    }
+
+    /// The same without announcements, in no particular order.
+    pub(crate) fn known_messages(&self) -> impl Iterator<Item = &Record> {
+        let is_message = |it: &&Record| !header::announces(&it.frame, &it.uid, &self.name);
+        self.history
+            .messages()
+            .chain(self.evicted_entries().filter(is_message))
+    }
+
+    fn evicted_entries(&self) -> impl Iterator<Item = &Record> {
+        let evicted = self.evicted_meanwhile.values();
+        evicted.filter_map(|(_, record)| record.as_ref())
     }
 
     /// Ends the wait of a member.
@@ -232,12 +290,16 @@ impl Channel {
         let correct = |ts: &mut u64| *ts = correction.apply(*ts);
         correct(&mut self.last_ts);
         correct(&mut self.own_ts);
+        if self.known_from != u64::MAX {
+            correct(&mut self.known_from);
+        }
         self.versions.dates().for_each(correct);
+        self.history.losses.dates().for_each(correct);
         self.history.correct_dates(&correction);
-        let evicted = core::mem::take(&mut self.evicted_meanwhile).into_values();
-        let evicted = evicted.map(|(before, mut record)| {
-            correct(&mut record.entry.ts);
-            (record.order(), (before, record))
+        let evicted = core::mem::take(&mut self.evicted_meanwhile).into_iter();
+        let evicted = evicted.map(|((ts, origin, seq), (before, mut record))| {
+            record.iter_mut().for_each(|it| correct(&mut it.entry.ts));
+            ((correction.apply(ts), origin, seq), (before, record))
         });
         self.evicted_meanwhile = evicted.collect();
         correction

@@ -1,8 +1,12 @@
 //! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
 //! nothing of each other.
 
-use crate::api::{Config, Instant, NodeId, Now, Seed};
+use alloc::sync::Arc;
+
+use crate::api::{Config, GroupId, Instant, NodeId, Now, Output, Seed};
 use crate::channel::channels::Channels;
+use crate::history::log::DeletionLog;
+use crate::history::{self, Retention, Retentions};
 
 mod conn_event;
 mod expiry;
@@ -27,6 +31,9 @@ pub(crate) struct Context {
     pub(crate) node_id: NodeId,
     pub(crate) shutting_down: bool,
     pub(crate) channels: Channels,
+    pub(crate) deletions: DeletionLog,
+    /// `None` until the runtime enables [`history`].
+    pub(crate) retentions: Option<Arc<Retentions>>,
     /// When the expiry timer is due, if it is armed.
     pub(crate) expiry_at: Option<Instant>,
     pub(crate) out: Sink,
@@ -37,13 +44,28 @@ impl Context {
         Self {
             now: Now::default(),
             wall_clock: WallClock::default(),
+            channels: Channels::new(config.history_bytes),
             config,
             seed: *seed,
             node_id: NodeId::of(seed),
             shutting_down: false,
-            channels: Channels::default(),
+            deletions: DeletionLog::default(),
+            retentions: None,
             expiry_at: None,
             out: Sink::default(),
+        }
+    }
+
+    /// The retention of a channel, if it is kept.
+    pub(crate) fn retention(&self, group: GroupId) -> Option<Retention> {
+        let retentions = self.retentions.as_ref().filter(|it| !it.keeps_nothing())?;
+        retentions.kept(&self.channels.get(group)?.name)
+    }
+
+    /// Emits an output of [`history`], if the runtime has enabled those.
+    pub(crate) fn emit_history(&mut self, output: history::Output) {
+        if self.retentions.is_some() {
+            self.out.emit(Output::History(output));
         }
     }
 }

@@ -39,7 +39,9 @@ pub(crate) mod log;
 mod retention;
 
 pub use crate::wire::history_frame as wire;
+pub use crate::wire::replay::GAP_NOTICE;
 pub use deletion::{Deletion, IdRange};
+pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub};
 pub use retention::{Retention, Retentions};
 
@@ -80,7 +82,12 @@ pub enum Output {
     /// Remove these messages from the store and the archive, and store the deletion itself.
     Deleted(Box<Deletion>),
     /// Messages of another server will never arrive. Store that, and log it (V5.3).
-    Hole(Box<Loss>),
+    Hole {
+        /// The newest of the missing messages.
+        loss: Box<Loss>,
+        /// False if the messages are from before this node had the channel, which is no failure.
+        was_followed: bool,
+    },
     /// Read from the archive, and answer once with [`Input::Fetched`].
     Fetch(Box<Fetch>),
     /// The answer to [`Input::Delete`]. It comes in the same step, after [`Deleted`](Self::Deleted).

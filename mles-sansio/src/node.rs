@@ -16,6 +16,8 @@ use crate::peering::Peering;
 use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
 
+mod archive;
+mod deletion;
 mod effects;
 pub(crate) mod history;
 mod invariants;
@@ -37,6 +39,9 @@ pub struct Node {
     peering: Peering,
     bridges: Bridges,
     subscribers: Subscribers,
+    deletion_rates: deletion::DeletionRates,
+    /// The node reports no eviction before this time.
+    quiet_until: Instant,
     /// Used only by the older forms of [`step`](Self::step).
     sorted: released::SortedOutputs,
     /// How often the node id changed (S1.4).
@@ -56,6 +61,8 @@ impl Node {
             bridges: Bridges::new(seed, &config.bridges),
             subscribers: Subscribers::default(),
             cx: Context::new(config, seed),
+            deletion_rates: deletion::DeletionRates::default(),
+            quiet_until: Instant::default(),
             sorted: released::SortedOutputs::default(),
             node_id_changes: 0,
             #[cfg(debug_assertions)]
@@ -107,6 +114,7 @@ impl Node {
                 self.cx.out.emit(Output::Published(result));
             }
             Input::Push(input) => self.subscribers.handle(&mut self.cx, input),
+            Input::History(input) => self.handle_history(input),
         }
         self.finish_step(now);
     }
@@ -150,6 +158,7 @@ impl Node {
         });
         links.detach_stale_channels(cx);
         self.sessions.start_released_replays(cx);
+        self.sessions.start_fetches(cx);
         self.peering.write(cx);
         self.settle();
         if !self.subscribers.outputs.is_empty() {
@@ -276,6 +285,9 @@ impl Node {
             Timer::KeepAlive(conn) if peering.owns(conn) => peering.keep_alive(cx, conn),
             Timer::KeepAlive(conn) => return sessions.keep_alive(cx, conn),
             Timer::Probe(conn) => return sessions.incumbent_timed_out(cx, conn),
+            Timer::History(conn) if sessions.is_catching_up(conn) => {
+                sessions.abandon_fetches(cx, conn); // V4.3
+            }
             Timer::History(conn) => sessions.end_wait(cx, conn), // W1.1
             Timer::Replay(conn) => sessions.mark_lagging(cx, conn, LagCause::ReplayTimeout), // L3.7
             Timer::Turn(conn) => peering.close_for_violation(cx, conn, Violation::TurnTimeout),

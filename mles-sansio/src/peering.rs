@@ -18,6 +18,7 @@ use crate::api::{
 };
 use crate::channel::accept::Accepted;
 use crate::context::{ConnEvent, Context};
+use crate::history::wire::HistoryFrame;
 
 mod dialer;
 mod handshake;
@@ -124,7 +125,15 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return Ok(());
         };
-        let (parsed, sent) = wire::parse_with_sent(frame).ok_or(Violation::LinkFrame)?; // F1.4
+        let Some((parsed, sent)) = wire::parse_with_sent(frame) else {
+            let parsed = HistoryFrame::parse(frame).filter(|_| link.deletions.is_some()); // V5.1
+            let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
+            if sender != link.node_id {
+                return Err(Violation::LinkUid);
+            }
+            self.links.handle_history_frame(cx, conn, parsed);
+            return Ok(());
+        };
         let sender = match &parsed {
             LinkFrame::Message(_) => link.node_id,
             LinkFrame::Handshake(handshake) => handshake.uid,

@@ -45,6 +45,10 @@ pub struct Identity {
     pub key: Option<Key>,
     /// Of the rule that admits it, if the node has rules.
     pub who: Option<Name>,
+    /// Whether it may delete the messages of others (V3.2).
+    pub may_moderate: bool,
+    /// It may not read older messages (V4.5).
+    pub from: u64,
 }
 
 /// An accepted message.
@@ -55,7 +59,7 @@ pub struct Published {
     pub id: EntryId,
     /// The time of its entry, in microseconds since 1970.
     pub ts: u64,
-    /// Whether the history has it. It may be too large for that (M3.8).
+    /// Whether the window has it. It may be too large for that (M3.7, M3.8).
     pub is_kept: bool,
     /// Who has sent it.
     pub sender: Identity,
@@ -99,6 +103,8 @@ impl Caller {
             uid: name.cloned().unwrap_or_else(|| DEFAULT_UID.into()), // Q2.3
             key: shared.cloned(),
             who: None,
+            may_moderate: false,
+            from: 0,
         })
     }
 
@@ -137,8 +143,13 @@ impl Caller {
             (Rights::Read, Rights::Write | Rights::ReadWrite) => Denial::ReadOnly,
             (Rights::Write, Rights::Read | Rights::ReadWrite) => Denial::WriteOnly,
             (Rights::Read | Rights::Write | Rights::ReadWrite, _) => {
-                let (key, who) = (key.cloned(), Some(grant.who));
-                return Ok(Identity { uid, key, who });
+                return Ok(Identity {
+                    uid,
+                    key: key.cloned(),
+                    who: Some(grant.who),
+                    may_moderate: grant.may_moderate,
+                    from: grant.from,
+                });
             }
         };
         // Q2.1: the channel may be open for the other right, which says nothing about this one.

@@ -10,22 +10,29 @@ use crate::api::{
     CloseReason, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output,
     Source, Timer, Violation,
 };
+use crate::channel::ENTRY_COST;
 use crate::channel::accept::NewMessage;
 use crate::context::{ConnEvent, Context};
 use crate::wire::header::Extensions;
 
 mod access;
+mod catch_up;
 mod duplicate;
 mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
+mod notices;
+mod plan;
 mod receipts;
 mod replay;
+mod slowdown;
 mod watch;
 
 use access::{Access, AwaitCheck, Permit};
+use catch_up::{CatchUp, CatchUps};
 use receipts::{EndedSenders, Numbering};
+use slowdown::Slowdown;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sessions {
@@ -40,6 +47,8 @@ pub(crate) struct Sessions {
     ended: Vec<ConnId>,
     ended_senders: EndedSenders,
     access: Access,
+    catch_ups: CatchUps,
+    slowdown: Slowdown,
 }
 
 /// What a session asks of the node.
@@ -109,9 +118,10 @@ impl Sessions {
                 return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
             }
             (ConnEvent::Frame(frame), Conn::Joined(session)) => {
-                if let Some(Err(who)) = session.permit.as_mut().map(|it| it.use_write()) {
-                    return self.deny(cx, conn, Denial::ReadOnly, Some(who)); // A5.1
-                }
+                let who = match session.permit.as_mut().map(|it| it.use_write()).transpose() {
+                    Ok(who) => who,
+                    Err(who) => return self.deny(cx, conn, Denial::ReadOnly, Some(who)), // A5.1
+                };
                 session.record_activity(cx.now.mono);
                 let (group, uid) = (session.group, session.uid.clone());
                 let numbering = session.numbering.as_mut();
@@ -121,7 +131,14 @@ impl Sessions {
                 if let Some(newcomer) = session.newcomer {
                     self.incumbent_heard(cx, newcomer, false);
                 }
-                let message = NewMessage { uid, frame, sent };
+                let cost = (frame.payload.len() + uid.len()) as u64 + ENTRY_COST;
+                self.slowdown.count(cx, conn, group, cost);
+                let message = NewMessage {
+                    uid,
+                    frame,
+                    sent,
+                    who,
+                };
                 return Some(Effect::Message {
                     conn,
                     group,
@@ -133,6 +150,9 @@ impl Sessions {
                 if let Some(newcomer) = session.newcomer {
                     self.incumbent_heard(cx, newcomer, matches!(sign, ConnEvent::Pong)); // J1.3
                 }
+            }
+            (ConnEvent::Replayed, Conn::Joined(session)) if session.catch_up().is_some() => {
+                self.continue_catch_up(cx, conn);
             }
             (ConnEvent::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
             (ConnEvent::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
@@ -271,6 +291,8 @@ struct Session {
 enum DeliveryState {
     /// Nothing yet: it waits for the upstream's history (W1.1).
     AwaitHistory(Box<HistoryWait>),
+    /// Archived messages, before its replay (V4.3).
+    CatchingUp(Box<CatchUp>),
     /// Its replay, until the deadline (L3.7). `id` is that of the replay in the history.
     Replaying { id: u64, deadline: Instant },
     /// Live messages.

@@ -7,3 +7,4 @@ pub mod history_frame;
 pub(crate) mod json;
 pub mod link_frame;
 pub(crate) mod push;
+pub(crate) mod replay;

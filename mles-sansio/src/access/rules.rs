@@ -151,6 +151,12 @@ impl Rules {
         Err(Refusal { denial, who })
     }
 
+    /// Whether a uid belongs to a name that this key is bound to (A4.3).
+    pub(crate) fn owns(&self, key: &Key, uid: &str) -> bool {
+        let owner = self.names.owner(uid);
+        owner.is_some() && self.of_key(key).iter().any(|it| it.name.as_ref() == owner)
+    }
+
     /// Finds a key that a client has sent as it is.
     pub(crate) fn known_key(&self, key: &Key) -> Option<&Key> {
         self.key_by_digest(&key.digest())

@@ -157,6 +157,7 @@ impl TryFrom<Output> for Action {
             | Output::CorrectDates(_)
             | Output::Decision(_)
             | Output::Push(_)
+            | Output::History(_)
             | Output::Identified(_)
             | Output::Published(_) => return Err(output),
         })

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use crate::access::{Rights, Rules};
 use crate::api::{Event, Frame, Name, Record};
 use crate::publish::Caller;
-use crate::push;
+use crate::{history, push};
 
 /// One thing that the node has to know. A runtime without optional features needs only
 /// [`Event`](Self::Event).
@@ -47,6 +47,14 @@ pub enum Input {
     },
     /// Enable notifications, or report the answer of a push service.
     Push(push::Input),
+    /// Delete messages, or report what the archive has read.
+    History(history::Input),
+}
+
+impl From<history::Input> for Input {
+    fn from(input: history::Input) -> Self {
+        Self::History(input)
+    }
 }
 
 impl From<Event> for Input {

@@ -10,7 +10,7 @@ use crate::api::{
 };
 use crate::channel::DateCorrection;
 use crate::publish::{Identity, Published, Rejection};
-use crate::push;
+use crate::{history, push};
 
 /// One thing for the runtime to do.
 ///
@@ -124,6 +124,8 @@ pub enum Output {
         channel: Name,
         /// The message.
         record: Record,
+        /// The name of the rule that has admitted the sender, if the sender is a client of this node.
+        who: Option<Name>,
     },
     /// Correct the dates of stored messages, because the clock was wrong when they arrived (S2.5).
     CorrectDates(DateCorrection),
@@ -132,6 +134,8 @@ pub enum Output {
     Decision(Decision),
     /// Send a notification, or update a stored subscription.
     Push(push::Output),
+    /// Store a deletion or a loss, read from the archive, or pause a session.
+    History(history::Output),
     /// The answer to [`Input::Identify`](crate::Input::Identify), in the same step.
     Identified(Result<Identity, Rejection>),
     /// The answer to [`Input::Publish`](crate::Input::Publish). It comes in the same step, after the

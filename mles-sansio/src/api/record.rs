@@ -41,7 +41,9 @@ pub struct EntryId {
 }
 
 impl EntryId {
-    pub(crate) fn new(origin: super::NodeId, number: u64) -> Self {
+    /// The id of the message to which `origin` has given this number.
+    #[must_use]
+    pub fn new(origin: super::NodeId, number: u64) -> Self {
         let server = (origin.0 >> 80) as u64;
         Self { server, number }
     }

@@ -86,7 +86,11 @@ impl Bridges {
             ClientNotice::CaughtUp { .. } => {
                 let frames = self.channel_mut(key).map(BridgedChannel::end_catch_up);
                 for frame in frames.into_iter().flatten() {
-                    self.queue_frame(cx, key, frame);
+                    let channel = cx.channels.get(key.1).map_or("", |it| &it.name);
+                    // V3.5
+                    if !cx.deletions.has_payload(channel, &frame) {
+                        self.queue_frame(cx, key, frame);
+                    }
                 }
             }
             ClientNotice::Ended(end) => {
@@ -157,8 +161,9 @@ impl Bridges {
         };
         cx.out.stats.bridge_messages += 1;
         let digest = digest(&digest_key, &frame);
+        let is_deleted = delivery.age != Age::Live && cx.deletions.has_payload(channel, &frame); // V3.5
         // B1.6: what both histories had at the first connection is not new.
-        if bridged.is_in_both_histories(digest) || bridged.is_own(&uid) {
+        if bridged.is_in_both_histories(digest) || bridged.is_own(&uid) || is_deleted {
             cx.out.stats.bridge_known += 1;
             return;
         }

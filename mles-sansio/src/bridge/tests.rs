@@ -47,6 +47,7 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
                 uid,
                 frame,
                 sent: None,
+                who: None,
             };
             it.accept_own(cx.now, cx.node_id, message, &cx.config)
         });
@@ -89,7 +90,12 @@ fn the_first_comparison_sends_nothing_back_that_came_from_the_server() {
             it.accept_own(
                 cx.now,
                 cx.node_id,
-                NewMessage { uid, frame, sent },
+                NewMessage {
+                    uid,
+                    frame,
+                    sent,
+                    who: None,
+                },
                 &cx.config,
             )
         });

@@ -1,6 +1,6 @@
 //! Accepting messages: numbers, time stamps and duplicates (spec: M1, M3, S1).
 
-use super::{Channel, Dropped};
+use super::{Arrival, Channel, Dropped, Noticed};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Output, Record, Sent};
 
@@ -10,6 +10,8 @@ pub(crate) struct NewMessage {
     pub(crate) uid: Name,
     pub(crate) frame: Frame,
     pub(crate) sent: Option<Sent>,
+    /// The name of the rule that has admitted the sender.
+    pub(crate) who: Option<Name>,
 }
 
 /// An accepted message with all that its distribution needs.
@@ -21,6 +23,8 @@ pub(crate) struct Accepted {
     pub(crate) stored: Option<Output>,
     /// A copy for links, bridges, subscriptions and members with a token, if the channel has any.
     pub(crate) record: Option<Record>,
+    /// Whether some member may not read it (V4.5).
+    pub(crate) is_restricted: bool,
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
     pub(crate) waiting_costs_too_much: bool,
@@ -43,7 +47,12 @@ impl Channel {
         self.seq += 1; // M3.11
         self.last_ts = next_timestamp(now, self.last_timestamp(now));
         self.own_ts = self.last_ts;
-        let NewMessage { uid, frame, sent } = message;
+        let NewMessage {
+            uid,
+            frame,
+            sent,
+            who,
+        } = message;
         let entry = Entry {
             origin,
             seq: self.seq,
@@ -51,7 +60,7 @@ impl Channel {
             uid,
             frame,
         };
-        Ok(self.accept(Record { entry, sent }, config))
+        Ok(self.accept(Record { entry, sent }, who, config))
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
@@ -63,10 +72,15 @@ impl Channel {
         origins: usize,
         config: &Config,
     ) -> Option<Accepted> {
-        let entry = &mut record.entry;
-        if self.has_accepted(own, entry) {
+        if self.has_accepted(own, &record) {
             return None;
         }
+        self.count_as_accepted(own, &mut record.entry, origins);
+        Some(self.accept(record, None, config))
+    }
+
+    /// Records the number and the time of a message from a link.
+    pub(crate) fn count_as_accepted(&mut self, own: NodeId, entry: &mut Entry, origins: usize) {
         let (origin, seq, ts) = (entry.origin, entry.seq, entry.ts);
         if origin == own {
             self.seq = seq; // S1.4
@@ -76,28 +90,41 @@ impl Channel {
             entry.ts = self.versions.record(origin, seq, ts, origins);
         }
         self.last_ts = self.last_ts.max(entry.ts);
-        Some(self.accept(record, config))
     }
 
     /// Stores a new message in the history.
-    fn accept(&mut self, record: Record, config: &Config) -> Accepted {
+    fn accept(&mut self, record: Record, who: Option<Name>, config: &Config) -> Accepted {
+        if self.known_from == u64::MAX {
+            self.known_from = record.ts;
+        }
         let stored = config.store_history.then(|| Output::Store {
             channel: self.name.clone(),
             record: record.clone(), // E3.6
+            who: who.clone(),
         });
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
             Some(_) | None => frame.into(),
         };
+        let is_restricted = record.ts < self.hidden_before;
         let is_needed = !self.links.is_empty() || self.bridges > 0 || self.members_with_token > 0;
+        let noticed = Noticed::After(self.seq);
         Accepted {
             frames,
             members: self.members.len() - self.members_with_token,
             members_with_token: self.members_with_token,
             stored,
-            record: (is_needed || self.has_subscriptions).then(|| record.clone()),
-            dropped: self.store(record, config),
+            record: (is_needed || self.has_subscriptions || is_restricted).then(|| record.clone()),
+            is_restricted,
+            dropped: self.store(
+                Arrival {
+                    record,
+                    who,
+                    noticed,
+                },
+                config,
+            ),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
         }
     }

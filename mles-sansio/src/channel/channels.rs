@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
-use crate::channel::{Channel, DateCorrection};
+use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
+use crate::channel::{Channel, DateCorrection, Noticed, Refill};
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
 /// (S2.4).
@@ -19,9 +20,8 @@ pub(crate) struct Channels {
     by_id: BTreeMap<GroupId, Box<Channel>>,
     by_name: BTreeMap<Name, GroupId>,
     next_id: u64,
-    /// Channels with evictable history, by last activity. The key may be older than the activity,
-    /// but never newer. Channels in `pinned` are not in this index.
-    evictable: BTreeSet<(u64, GroupId)>,
+    /// Channels in `pinned` are not candidates in this index.
+    evictable: EvictionIndex,
     /// Channels without members, links and bridges, by last activity.
     idle: BTreeSet<(u64, GroupId)>,
     /// Channels with replays that pin evicted entries, by the deadline of the first such replay.
@@ -41,15 +41,22 @@ pub(crate) struct Channels {
 /// The result of one step towards the byte budget.
 pub(crate) enum Eviction {
     /// An entry of a channel was evicted (M3.7). `None`: only the index was updated.
-    Progress(Option<(GroupId, Record)>),
-    /// No more history can be evicted, and the replay of this connection pins evicted entries
-    /// (L3.9).
+    Progress(Option<(GroupId, Name, Record)>),
+    /// The replay of this connection pins evicted entries, and has to end (L3.9).
     PinnedBy(ConnId),
     /// Nothing is left to evict.
     NothingLeft,
 }
 
 impl Channels {
+    /// `budget` is the limit on the cost of all channels, in bytes.
+    pub(crate) fn new(budget: u64) -> Self {
+        Self {
+            evictable: EvictionIndex::new(budget),
+            ..Self::default()
+        }
+    }
+
     /// The id of a channel, which is created if it does not exist.
     pub(crate) fn get_or_create(&mut self, name: &Name) -> GroupId {
         if let Some(&id) = self.by_name.get(name) {
@@ -61,9 +68,14 @@ impl Channels {
             name: name.clone(),
             seq: self.seq_floor,
             own_ts: self.ts_floor,
+            seq_at_creation: self.seq_floor,
+            known_from: u64::MAX,
+            name_group: NameGroup::of(name),
             ..Channel::default()
         };
         self.cost += channel.cost();
+        let weights = [Weight::default(), channel.weight()];
+        self.evictable.reweigh(id, channel.name_group, weights);
         self.idle.insert((0, id));
         self.by_name.insert(name.clone(), id);
         self.by_id.insert(id, Box::new(channel));
@@ -90,7 +102,7 @@ impl Channels {
         change: impl FnOnce(&mut Channel) -> R,
     ) -> Option<R> {
         let channel = self.by_id.get_mut(&id)?;
-        let (cost, idle) = (channel.cost(), channel.is_idle());
+        let (weight, idle) = (channel.weight(), channel.is_idle());
         let versions_cost = channel.versions.cost();
         let (last_ts, pinned_until) = (channel.last_ts, channel.history.pinned_until());
         let waited = !channel.awaiting_history.is_empty();
@@ -100,7 +112,11 @@ impl Channels {
             (true, false) => _ = self.awaiting_history.remove(&id),
             _ => {}
         }
-        self.cost = self.cost - cost + channel.cost();
+        let weights = [weight, channel.weight()];
+        if weights[0] != weights[1] {
+            self.cost = self.cost - weights[0].cost + weights[1].cost;
+            self.evictable.reweigh(id, channel.name_group, weights);
+        }
         self.versions_cost = self.versions_cost - versions_cost + channel.versions.cost();
         if idle {
             self.idle.remove(&(last_ts, id));
@@ -118,16 +134,13 @@ impl Channels {
             pinned_until.map(|until| self.pinned.remove(&(until, id)));
             pinned_until_now.map(|until| self.pinned.insert((until, id)));
         }
-        match channel.indexed_activity {
-            None if !empty && pinned_until_now.is_none() => {
-                channel.indexed_activity = Some(channel.last_ts);
-                self.evictable.insert((channel.last_ts, id));
-            }
-            Some(indexed) if pinned_until_now.is_some() => {
-                channel.indexed_activity = None;
-                self.evictable.remove(&(indexed, id));
-            }
-            Some(_) | None => {}
+        match (
+            channel.indexed_activity,
+            !empty && pinned_until_now.is_none(),
+        ) {
+            (None, true) => self.evictable.insert(id, channel),
+            (Some(_), false) => self.evictable.remove(id, channel),
+            (None, false) | (Some(_), true) => {}
         }
         Some(result)
     }
@@ -171,34 +184,66 @@ impl Channels {
         self.by_id.len()
     }
 
-    /// Makes one step towards the budget. History of the channel that was idle longest is evicted
-    /// first (M3.7); replays are ended only when no other history is left (L3.9).
-    pub(crate) fn evict_one(&mut self) -> Eviction {
-        let Some((indexed, id)) = self.evictable.pop_first() else {
-            let pinned_channel = self.pinned.first().and_then(|(_, id)| self.by_id.get(id));
-            let pinned_by = pinned_channel.and_then(|channel| channel.history.pinned_by());
+    /// Makes one step towards the budget (M3.7, L3.9). A replay for which `is_new` holds ends only
+    /// if nothing else is left.
+    pub(crate) fn evict_one(&mut self, is_new: impl Fn(ConnId) -> bool) -> Eviction {
+        let holder = |id: GroupId| self.get(id)?.history.pinned_by();
+        let mut holders = self.pinned.iter().map(|(_, id)| *id);
+        let mut victim = None;
+        for choice in self.evictable.choices(|id| holder(id).is_some()) {
+            let held = match choice {
+                Choice::Bulk(id) if holder(id).is_some() => Some(id),
+                Choice::HeldGroup(group) => holders
+                    .clone()
+                    .find(|id| self.by_id[id].name_group == Some(group)),
+                Choice::Bulk(id) => {
+                    victim = Some((id, None));
+                    break;
+                }
+                Choice::Idlest(activity, id) => {
+                    victim = Some((id, Some(activity)));
+                    break;
+                }
+            };
+            // L3.9
+            if let Some(conn) = held.and_then(holder).filter(|conn| !is_new(*conn)) {
+                return Eviction::PinnedBy(conn);
+            }
+        }
+        let Some((id, activity)) = victim else {
+            let pinned_by = holders.next().and_then(holder);
             return pinned_by.map_or(Eviction::NothingLeft, Eviction::PinnedBy);
         };
-        // `update` adds the channel to the index again, with its current activity.
-        let dropped = self.update(id, |channel| {
-            channel.indexed_activity = None;
-            if channel.last_ts != indexed {
-                return None;
-            }
-            let dropped = channel.history.evict()?;
+        let name = self.by_id[&id].name.clone();
+        Eviction::Progress(
+            self.evict_from(id, activity)
+                .map(|dropped| (id, name, dropped)),
+        )
+    }
+
+    /// Evicts an entry, unless the channel was chosen for an activity that is not its last one.
+    fn evict_from(&mut self, id: GroupId, activity: Option<u64>) -> Option<Record> {
+        let channel = self.by_id.get_mut(&id)?;
+        if activity.is_some_and(|activity| activity != channel.last_ts) {
+            self.evictable.remove(id, channel);
+            self.evictable.insert(id, channel);
+            return None;
+        }
+        self.update(id, |channel| {
+            let dropped = channel.history.evict(Noticed::After(channel.seq))?;
             channel.handle_dropped([&dropped].into_iter());
-            Some((id, dropped))
-        });
-        Eviction::Progress(dropped.flatten())
+            if channel.refill == Refill::Done {
+                channel.refill = Refill::Due; // V4.4
+            }
+            Some(dropped)
+        })?
     }
 
     /// Moves dates of a channel that are too far ahead of the clock back to it (S2.5).
     pub(crate) fn correct_dates(&mut self, id: GroupId, now: Now) -> Option<DateCorrection> {
         let channel = self.by_id.get_mut(&id)?;
         // `update` adds the channel to the index again, with its new activity.
-        if let Some(indexed) = channel.indexed_activity.take() {
-            self.evictable.remove(&(indexed, id));
-        }
+        self.evictable.remove(id, channel);
         self.update(id, |channel| channel.correct_dates(now))
     }
 
@@ -232,21 +277,23 @@ impl Channels {
             self.update(id, |channel| {
                 if channel.seq > 0 {
                     let (seq, ts) = (channel.seq, channel.own_ts);
+                    let first = seq.min(channel.seq_at_creation + 1);
+                    channel.versions.record(former, first, ts, origins);
                     channel.versions.record(former, seq, ts, origins);
                 }
-                channel.seq = 0;
+                (channel.seq, channel.seq_at_creation) = (0, 0);
             });
         }
         self.seq_floor = 0;
     }
 
     pub(crate) fn forget(&mut self, id: GroupId) -> Option<Name> {
-        let channel = self.by_id.remove(&id)?;
+        let mut channel = self.by_id.remove(&id)?;
         self.by_name.remove(&channel.name);
         self.idle.remove(&(channel.last_ts, id));
-        if let Some(indexed) = channel.indexed_activity {
-            self.evictable.remove(&(indexed, id));
-        }
+        self.evictable.remove(id, &mut channel);
+        let weights = [channel.weight(), Weight::default()];
+        self.evictable.reweigh(id, channel.name_group, weights);
         if let Some(until) = channel.history.pinned_until() {
             self.pinned.remove(&(until, id));
         }
@@ -268,6 +315,8 @@ impl Channels {
             (&channel.history, &channel.versions).hash(state);
             (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
             (&channel.evicted_meanwhile, &channel.left_out).hash(state);
+            (channel.seq_at_creation, channel.known_from).hash(state);
+            (channel.hidden_before, channel.refill).hash(state);
         }
         (self.next_id, self.seq_floor, self.ts_floor).hash(state);
     }

@@ -5,22 +5,22 @@
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
-use core::ops::Bound;
 
 use super::dates::DateCorrection;
-use crate::api::{ConnId, Entry, Frame, Instant, Name, NodeId, Record};
+use super::{Losses, Mark, Noticed};
+use crate::api::{Entry, Frame, Name, NodeId, Record};
+use crate::history::IdRange;
 
 mod replay_content;
+mod replays;
 
 pub(crate) use replay_content::{Form, ReplayContent};
+use replays::{Pinned, Replay};
 
 /// Overhead of a stored entry, in bytes, besides its payload and uid (M3.5).
-const ENTRY_COST: u64 = 64;
-/// Overhead of an unfinished replay per frame, in bytes: its list of frames (L3.9).
-const REPLAY_COST: u64 = 48;
+pub(crate) const ENTRY_COST: u64 = 64;
 
 /// How the uid of a message that came over a bridge begins: it is the address of a server (B1.5).
 const BRIDGED: &str = "wss://";
@@ -46,6 +46,16 @@ impl Bounds {
     fn share(&self) -> u64 {
         self.bytes / (self.limit as u64).saturating_mul(2)
     }
+}
+
+/// An entry to insert.
+#[derive(Debug)]
+pub(crate) struct Arrival {
+    pub(crate) record: Record,
+    /// The name of the rule that has admitted the sender.
+    pub(crate) who: Option<Name>,
+    /// For the losses that the entry causes.
+    pub(crate) noticed: Noticed,
 }
 
 /// Entries that were evicted or not stored. Mostly there is just one, which needs no allocation.
@@ -99,6 +109,9 @@ pub(crate) struct History {
     lists: [VecDeque<Stored>; 4],
     /// Cost of the stored entries, in bytes.
     stored_cost: u64,
+    /// The part of it that large entries take.
+    large_cost: u64,
+    pub(crate) losses: Losses,
     /// Number of changes so far. It serves as a logical clock that orders insertions, evictions and
     /// replays.
     changes: u64,
@@ -120,37 +133,28 @@ const LARGE: Pair = [1, 3];
 #[derive(Clone, Debug)]
 struct Stored {
     record: Record,
+    who: Option<Name>,
     /// The frame with its envelope, once a replay has needed it. The payload is a part of it.
     enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
 }
 
-#[derive(Clone, Debug)]
-struct Replay {
-    conn: ConnId,
-    deadline: Instant,
-    /// Cost of its list, in bytes.
-    cost: u64,
-    /// Evicted entries that this is the first replay to contain. The list is never longer than the
-    /// replay itself, which bounds the work at its end.
-    pinned: Vec<Pinned>,
-}
-
-#[derive(Clone, Debug)]
-struct Pinned {
-    /// The value of `changes` at the eviction. Later replays do not contain the entry.
-    removed_at: u64,
-    cost: u64,
-}
-
 impl History {
     /// Inserts an entry in history order and evicts what exceeds the limits. `announces` says
     /// whether the entry announces its sender. Returns evicted entries, and `entry` itself if it is
     /// not stored.
-    pub(crate) fn insert(&mut self, entry: Record, announces: bool, bounds: Bounds) -> Dropped {
+    pub(crate) fn insert(&mut self, entry: Arrival, announces: bool, bounds: Bounds) -> Dropped {
+        let Arrival {
+            record: entry,
+            who,
+            noticed,
+        } = entry;
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
+            if !announces {
+                self.losses.record(Mark::of_entry(&entry, noticed)); // V2.1
+            }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
         }
@@ -162,7 +166,7 @@ impl History {
                     return entry.into();
                 }
                 if let Some(old) = self.lists[list].remove(at) {
-                    dropped.push(self.remove(old));
+                    dropped.push(self.remove(list, old));
                 }
             }
             ANNOUNCEMENTS
@@ -184,6 +188,9 @@ impl History {
             Some(_) | None => list.len(),
         };
         self.stored_cost += entry.cost();
+        if is_large {
+            self.large_cost += entry.cost();
+        }
         let inserted_at = self.changes;
         if list.is_empty() {
             list.reserve_exact(1); // Many channels never have more.
@@ -192,16 +199,17 @@ impl History {
             at,
             Stored {
                 record: entry,
+                who,
                 enveloped: None,
                 inserted_at,
             },
         );
         let exceeds = self.count(alike) > bounds.limit; // M3.3
-        if exceeds && let Some(oldest) = self.evict_oldest(alike) {
+        if exceeds && let Some(oldest) = self.evict_oldest(alike, noticed) {
             dropped.push(oldest);
         }
         while self.stored_cost > bounds.bytes {
-            let Some(evicted) = self.evict() else {
+            let Some(evicted) = self.evict(noticed) else {
                 break; // M3.6
             };
             dropped.push(evicted);
@@ -210,12 +218,12 @@ impl History {
     }
 
     /// Evicts the oldest large entry, or the oldest of all if none is large (M3.12).
-    pub(crate) fn evict(&mut self) -> Option<Record> {
-        self.evict_oldest(LARGE)
-            .or_else(|| self.evict_oldest(SMALL))
+    pub(crate) fn evict(&mut self, noticed: Noticed) -> Option<Record> {
+        self.evict_oldest(LARGE, noticed)
+            .or_else(|| self.evict_oldest(SMALL, noticed))
     }
 
-    fn evict_oldest(&mut self, [one, other]: Pair) -> Option<Record> {
+    fn evict_oldest(&mut self, [one, other]: Pair, noticed: Noticed) -> Option<Record> {
         let first = |list: usize| self.lists[list].front().map(|it| it.record.order());
         let from = match (first(one), first(other)) {
             (Some(first), Some(second)) if second < first => other,
@@ -224,7 +232,29 @@ impl History {
         };
         let oldest = self.lists[from].pop_front()?;
         self.changes += 1;
-        Some(self.remove(oldest))
+        if MESSAGES.contains(&from) {
+            self.losses.record(Mark::of_entry(&oldest.record, noticed)); // V2.1
+        }
+        Some(self.remove(from, oldest))
+    }
+
+    /// Removes the entries of a range, and returns them.
+    pub(crate) fn delete(&mut self, range: IdRange) -> Vec<Record> {
+        let mut removed = Vec::new();
+        for list in 0..self.lists.len() {
+            let matches = |it: &Stored| range.contains(it.record.id());
+            if !self.lists[list].iter().any(matches) {
+                continue;
+            }
+            self.changes += 1;
+            for stored in core::mem::take(&mut self.lists[list]) {
+                match matches(&stored) {
+                    true => removed.push(self.remove(list, stored)),
+                    false => self.lists[list].push_back(stored),
+                }
+            }
+        }
+        removed
     }
 
     fn count(&self, [one, other]: Pair) -> usize {
@@ -278,67 +308,15 @@ impl History {
         obsolete
     }
 
-    /// Starts a replay to `conn`. Returns its id for `end_replay` and its frames; `None` if there
-    /// are none.
-    pub(crate) fn start_replay(
-        &mut self,
-        conn: ConnId,
-        deadline: Instant,
-        content: ReplayContent,
-    ) -> Option<(u64, Arc<[Frame]>)> {
-        if content.frames.is_empty() {
-            return None;
-        }
-        self.changes += 1;
-        let cost = content.frames.len() as u64 * REPLAY_COST + content.receipts_cost;
-        self.pinned_cost += cost + content.evicted_cost;
-        let mut pinned = Vec::new();
-        if content.evicted_cost > 0 {
-            // No other replay contains these entries.
-            self.pinning.insert(self.changes);
-            let (removed_at, cost) = (self.changes, content.evicted_cost);
-            pinned.push(Pinned { removed_at, cost });
-        }
-        let replay = Replay {
-            conn,
-            deadline,
-            cost,
-            pinned,
-        };
-        self.replays.insert(self.changes, replay);
-        Some((self.changes, content.frames.into()))
-    }
-
-    /// Ends a replay and unpins what no other replay contains.
-    pub(crate) fn end_replay(&mut self, started_at: u64) {
-        let Some(replay) = self.replays.remove(&started_at) else {
-            return;
-        };
-        self.pinning.remove(&started_at);
-        self.pinned_cost -= replay.cost;
-        for pinned in replay.pinned {
-            self.pinned_cost -= pinned.cost;
-            self.pin(started_at, pinned);
-        }
-    }
-
-    /// The connection of the first replay that pins evicted entries.
-    pub(crate) fn pinned_by(&self) -> Option<ConnId> {
-        self.first_pinning().map(|replay| replay.conn)
-    }
-
-    /// The deadline of that replay.
-    pub(crate) fn pinned_until(&self) -> Option<Instant> {
-        self.first_pinning().map(|replay| replay.deadline)
-    }
-
-    fn first_pinning(&self) -> Option<&Replay> {
-        self.replays.get(self.pinning.first()?)
-    }
-
     /// All entries in history order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Record> {
         self.iter_from((0, NodeId(0), 0))
+    }
+
+    /// The entries that are not announcements, in no particular order.
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &Record> {
+        let lists = MESSAGES.into_iter().flat_map(|list| &self.lists[list]);
+        lists.map(|stored| &stored.record)
     }
 
     pub(crate) fn has_announcement(&self, uid: &str) -> bool {
@@ -354,10 +332,27 @@ impl History {
         self.stored_cost + self.pinned_cost
     }
 
+    /// The cost of large entries, and of all that replays hold if they hold evicted entries (M3.7).
+    pub(crate) fn bulk(&self) -> u64 {
+        match self.pinning.is_empty() {
+            true => self.large_cost,
+            false => self.large_cost + self.pinned_cost,
+        }
+    }
+
     pub(crate) fn get(&self, order: Position) -> Option<&Record> {
+        Some(&self.find(order)?.record)
+    }
+
+    /// The name of the rule that has admitted an entry's sender.
+    pub(crate) fn who(&self, order: Position) -> Option<&Name> {
+        self.find(order)?.who.as_ref()
+    }
+
+    fn find(&self, order: Position) -> Option<&Stored> {
         self.lists.iter().find_map(|list| {
             let found = list.binary_search_by(|s| s.record.order().cmp(&order));
-            Some(&list[found.ok()?].record)
+            Some(&list[found.ok()?])
         })
     }
 
@@ -391,22 +386,15 @@ impl History {
     }
 
     /// Accounts for an entry that leaves the history, and pins it if a replay contains it.
-    fn remove(&mut self, old: Stored) -> Record {
+    fn remove(&mut self, list: usize, old: Stored) -> Record {
         let cost = old.record.cost();
         self.stored_cost -= cost;
+        if LARGE.contains(&list) {
+            self.large_cost -= cost;
+        }
         let removed_at = self.changes;
         self.pin(old.inserted_at, Pinned { removed_at, cost });
         old.record
-    }
-
-    /// Pins an evicted entry to the first replay that contains it: the first one after `since`.
-    fn pin(&mut self, since: u64, pinned: Pinned) {
-        let holders = (Bound::Excluded(since), Bound::Included(pinned.removed_at));
-        if let Some((&started_at, replay)) = self.replays.range_mut(holders).next() {
-            self.pinned_cost += pinned.cost;
-            self.pinning.insert(started_at);
-            replay.pinned.push(pinned);
-        }
     }
 }
 
@@ -441,7 +429,7 @@ impl Hash for History {
                 rank(stored.inserted_at).hash(state);
             }
         }
-        self.replays.len().hash(state);
+        (&self.losses, self.replays.len()).hash(state);
         for replay in self.replays.values() {
             (replay.conn, replay.cost, replay.pinned.len()).hash(state);
             for pinned in &replay.pinned {

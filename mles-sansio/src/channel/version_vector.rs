@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use crate::api::NodeId;
+use crate::api::{EntryId, NodeId};
 
 /// Cost of a remembered origin in the budget, in bytes (M3.5).
 const ORIGIN_COST: u64 = 64;
@@ -15,8 +15,10 @@ pub(crate) struct VersionVector {
     floor: u64,
 }
 
-#[derive(Clone, Copy, Debug, Default, Hash)]
+#[derive(Clone, Copy, Debug, Hash)]
 struct Latest {
+    /// The lowest number that was recorded.
+    first: u64,
     seq: u64,
     ts: u64,
 }
@@ -33,7 +35,12 @@ impl VersionVector {
     /// Records an accepted message. With more than `most` origins, it forgets the one that was idle
     /// longest. Returns the latest time stamp of the origin.
     pub(crate) fn record(&mut self, origin: NodeId, seq: u64, ts: u64, most: usize) -> u64 {
-        let newest = self.latest.entry(origin).or_default();
+        let newest = self.latest.entry(origin).or_insert(Latest {
+            first: seq,
+            seq,
+            ts,
+        });
+        newest.first = newest.first.min(seq);
         newest.seq = newest.seq.max(seq);
         newest.ts = newest.ts.max(ts);
         let latest = newest.ts;
@@ -50,6 +57,20 @@ impl VersionVector {
     /// The highest accepted sequence number of an origin, if it is remembered.
     pub(crate) fn highest(&self, origin: NodeId) -> Option<u64> {
         self.latest.get(&origin).map(|newest| newest.seq)
+    }
+
+    /// The lowest and the highest recorded number of the origin whose ids have this server.
+    pub(crate) fn numbers_of(&self, server: u64) -> Option<(u64, u64)> {
+        let (origin, numbers) = self
+            .latest
+            .range(NodeId(u128::from(server) << 80)..)
+            .next()?;
+        (EntryId::new(*origin, 0).server == server).then_some((numbers.first, numbers.seq))
+    }
+
+    /// The lowest recorded number of each origin.
+    pub(crate) fn firsts(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        self.latest.iter().map(|(origin, it)| (*origin, it.first))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, u64)> {

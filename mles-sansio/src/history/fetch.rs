@@ -38,6 +38,12 @@ pub struct Fetch {
     pub last: Option<u64>,
     /// Larger payloads are replaced by a [`Stub`].
     pub stubs: Option<u64>,
+    /// Whether this is the first request for this client. Only then does a hole before the client's
+    /// position mark the first message.
+    pub is_first: bool,
+    /// An id of the client that the window has never seen. If the archive has not seen it either,
+    /// that counts as a hole (V2.3).
+    pub unknown_id: Option<EntryId>,
 }
 
 impl Fetch {

@@ -7,7 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::{Deletion, IdRange};
-use crate::api::{ConnId, EntryId, Name};
+use crate::api::{ConnId, EntryId, Frame, Name};
 
 /// Limit on the cost of the log, in bytes (V3.7).
 const LOG_BYTES: u64 = 4 << 20;
@@ -106,6 +106,13 @@ impl DeletionLog {
         let channel = self.channels.get(channel).into_iter();
         let numbers = channel.flat_map(|it| it.ranges.values());
         numbers.map(|number| &self.records[number].0)
+    }
+
+    /// Whether a deleted message of the channel had this payload (V3.5).
+    pub(crate) fn has_payload(&self, channel: &str, frame: &Frame) -> bool {
+        let mut hashes = self.of(channel).flat_map(|it| &it.hashes).peekable();
+        let hash = hashes.peek().map(|_| Deletion::hash_of(frame));
+        hashes.any(|it| Some(*it) == hash)
     }
 
     /// The records from a number of arrival on, each with that number and its link.

@@ -3,8 +3,10 @@
 use alloc::collections::BTreeSet;
 
 use super::Node;
+use super::deletion::Cause;
 use crate::api::limits::BATCH;
 use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output};
+use crate::channel::Refill;
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::context::ConnEvent;
 use crate::session::Joiner;
@@ -31,6 +33,7 @@ impl Node {
         }
         if self.peering.owns(conn) {
             if let Some((group, accepted)) = self.peering.handle(&mut self.cx, conn, input) {
+                self.settle(); // A gap notice precedes the message.
                 self.distribute(group, accepted, Sender::Link(conn)); // S1.2
             }
         } else if self.bridges.owns(conn) {
@@ -70,7 +73,12 @@ impl Node {
         while let Some(message) = self.bridges.next_message(&mut self.cx) {
             let (bridge, group) = message.from;
             let (uid, frame, sent) = (message.uid, message.frame, None);
-            let message = NewMessage { uid, frame, sent };
+            let message = NewMessage {
+                uid,
+                frame,
+                sent,
+                who: None,
+            };
             self.accept(group, message, Sender::Bridge(bridge));
         }
         while let Some(effect) = self.peering.next_effect() {
@@ -78,8 +86,13 @@ impl Node {
                 peering::Effect::UseChanged(group) => self.bridges.recheck(group),
                 peering::Effect::Synced(group) => {
                     self.bridges.recheck(group);
-                    self.sessions.end_waiting(&mut self.cx, &[group]); // W1.2
+                    let channel = self.cx.channels.get(group);
+                    if channel.is_none_or(|it| it.refill != Refill::Requested) {
+                        self.sessions.end_waiting(&mut self.cx, &[group]); // W1.2
+                    }
                 }
+                peering::Effect::Deletion(conn, it) => self.delete(*it, Cause::Link(conn)), // V5.2
+                peering::Effect::Hole(conn, group, loss) => self.record_hole(conn, group, *loss),
                 peering::Effect::UpstreamLost => {
                     self.bridges.recheck_all();
                     // With more channels, the timers of their members end the other waits.
@@ -95,8 +108,9 @@ impl Node {
     fn join(&mut self, mut joiner: Joiner) {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let group = self.cx.channels.get_or_create(&channel);
-        let waits = !self.peering.links.is_synced(group); // W1.1
-        let is_watcher = joiner.is_watcher();
+        let is_refilling = joiner.wants_history() && self.refill(group); // V4.4
+        let waits = is_refilling || !self.peering.links.is_synced(group); // W1.1
+        let (is_watcher, who) = (joiner.is_watcher(), joiner.who());
         let push = joiner.take_push(&self.cx);
         self.sessions.join(&mut self.cx, group, joiner, waits);
         let tag = push.and_then(|(request, key)| {
@@ -110,6 +124,7 @@ impl Node {
                 uid: uid.clone(),
                 frame: header::announcement(&uid, &channel),
                 sent: tag.map(Into::into), // N4.2
+                who,
             };
             self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
         }
@@ -142,7 +157,15 @@ impl Node {
             Sender::Bridge(bridge) => (None, None, Some(bridge)),
             Sender::Caller => (None, None, None),
         };
-        if let Some(record) = &accepted.record
+        if let Some(record) = accepted.record.as_ref().filter(|_| accepted.is_restricted) {
+            let author = self.sessions.author_with_token(cx, group, member, record);
+            let (except, bare) = (member.or(author), &accepted.frames);
+            self.sessions
+                .send_to_permitted(cx, (group, except), record, bare); // V4.5
+            if let Some(author) = author.filter(|_| !matches!(sender, Sender::Joiner(_))) {
+                self.sessions.send_receipt(cx, author, record);
+            }
+        } else if let Some(record) = &accepted.record
             && accepted.members_with_token > 0
         {
             let author = self.sessions.author_with_token(cx, group, member, record);
@@ -161,7 +184,7 @@ impl Node {
                 }
             }
         }
-        if accepted.members > usize::from(member.is_some()) {
+        if accepted.members > usize::from(member.is_some()) && !accepted.is_restricted {
             cx.out.emit(Output::Broadcast {
                 group,
                 except: member, // M1.2

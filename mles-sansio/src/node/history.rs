@@ -1,9 +1,17 @@
 //! History of all channels: restored from a store, evicted over budget (spec: M3, L3).
 
+use core::time::Duration;
+
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
 use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record, Timer};
 use crate::channel::channels::Eviction;
+use crate::channel::{Arrival, Noticed};
+use crate::history::Output;
 use crate::node::Node;
+use crate::wire::header::announces;
+
+/// Time between two reports that the budget has evicted a message.
+const REPORT_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// The place of an entry among those of all channels, for [`Node::stored_after`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +50,13 @@ impl Node {
         entries.filter(move |(at, ..)| Some(*at) != last)
     }
 
+    /// The name of the rule that has admitted the sender of an entry, if this run has accepted the
+    /// entry from a client.
+    #[must_use]
+    pub fn who(&self, at: StoredAt) -> Option<&Name> {
+        self.cx.channels.get(at.group)?.history.who(at.order)
+    }
+
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
     pub(super) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Record) {
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
@@ -55,6 +70,7 @@ impl Node {
         let is_wrong = entry.ts > now.unix.saturating_add(AHEAD_MAX)
             && self.cx.wall_clock.trusted_in(now) == 0;
         let (config, uid) = (&self.cx.config, self.cx.node_id);
+        let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some();
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
         let restored = self.cx.channels.update(group, |channel| {
@@ -62,15 +78,32 @@ impl Node {
                 return None; // S2.5: the node has corrected its date, or evicted it.
             }
             channel.last_ts = channel.last_ts.max(entry.ts);
+            channel.known_from = channel.known_from.min(entry.ts);
             if entry.origin == uid {
+                channel.seq_at_creation = channel.seq_at_creation.min(entry.seq - 1);
                 channel.seq = channel.seq.max(entry.seq);
             } else {
                 channel
                     .versions
                     .record(entry.origin, entry.seq, entry.ts, most);
             }
+            // V3.1
+            if is_deleted {
+                return None;
+            }
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
-            Some((for_links, channel.store(entry, config)))
+            let (record, who, noticed) = (entry, None, Noticed::Earlier);
+            Some((
+                for_links,
+                channel.store(
+                    Arrival {
+                        record,
+                        who,
+                        noticed,
+                    },
+                    config,
+                ),
+            ))
         });
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);
@@ -86,9 +119,15 @@ impl Node {
             if self.cx.channels.cost() <= self.cx.config.history_bytes {
                 return;
             }
-            match self.cx.channels.evict_one() {
+            let is_new = |conn| self.sessions.is_replay_new(conn);
+            match self.cx.channels.evict_one(is_new) {
                 Eviction::Progress(None) => {}
-                Eviction::Progress(Some((group, dropped))) => {
+                Eviction::Progress(Some((group, channel, dropped))) => {
+                    let is_due = self.quiet_until <= now.mono;
+                    if is_due && !announces(&dropped.frame, &dropped.uid, &channel) {
+                        self.quiet_until = now.mono + REPORT_INTERVAL;
+                        self.cx.emit_history(Output::Evicted(channel));
+                    }
                     self.peering
                         .links
                         .retain(&mut self.cx, group, &dropped.into())

@@ -39,6 +39,7 @@ impl Node {
         self.bridges.hash(&mut hasher);
         self.subscribers.hash(now.mono, &mut hasher);
         self.cx.channels.hash(now.mono, &mut hasher);
+        self.cx.deletions.hash(&mut hasher);
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
         expiry.hash(&mut hasher);

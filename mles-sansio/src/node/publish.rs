@@ -4,6 +4,7 @@ use super::Node;
 use super::effects::Sender;
 use crate::access::Rights;
 use crate::api::{EntryId, Frame, Name, Now};
+use crate::channel::Position;
 use crate::channel::accept::NewMessage;
 use crate::publish::{Caller, Identity, Published, Rejection};
 use crate::wire::header;
@@ -44,13 +45,16 @@ impl Node {
                     // Its replay would leave the message out as its own (W1.4).
                     self.sessions.end_wait(&mut self.cx, member); // Q3.2
                 } else if caller.name.is_some() && !is_announced {
-                    self.accept_published(name, uid, header::announcement(uid, name)); // Q3.3
+                    self.accept_published(name, &sender, header::announcement(uid, name)); // Q3.3
                 }
                 self.cx.out.stats.messages += 1;
                 self.cx.out.stats.message_bytes += frame.payload.len() as u64;
-                let (id, ts, is_kept) = self.accept_published(name, uid, frame);
+                let (ts, origin, seq) = self.accept_published(name, &sender, frame);
+                self.enforce_budget(self.cx.now);
+                let channel = self.cx.channels.by_name(name);
+                let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
                 Published {
-                    id,
+                    id: EntryId::new(origin, seq),
                     ts,
                     is_kept,
                     sender,
@@ -58,31 +62,34 @@ impl Node {
             })
     }
 
-    /// Returns id and time of the entry, and whether the history has it. The channel may exist only
-    /// for this moment.
-    fn accept_published(&mut self, name: &Name, uid: &Name, frame: Frame) -> (EntryId, u64, bool) {
+    /// Returns the position of the entry. The channel may exist only for this moment.
+    fn accept_published(&mut self, name: &Name, sender: &Identity, frame: Frame) -> Position {
         let cx = &mut self.cx;
         let group = cx.channels.get_or_create(name);
         self.peering.links.join_upstream(cx, group); // Q3.4
         self.bridges.want_once(group); // Q3.4
-        let (uid, sent) = (uid.clone(), None);
-        let message = NewMessage { uid, frame, sent };
+        let (uid, sent, who) = (sender.uid.clone(), None, sender.who.clone());
+        let message = NewMessage {
+            uid,
+            frame,
+            sent,
+            who,
+        };
         let accepted = cx.channels.update(group, |channel| {
             let accepted = channel.accept_own(cx.now, cx.node_id, message, &cx.config)?;
             Ok((accepted, channel.seq, channel.last_ts))
         });
         match accepted {
             Some(Ok((accepted, seq, ts))) => {
-                let id = EntryId::new(cx.node_id, seq);
-                let is_kept = accepted.dropped.iter().all(|it| it.id() != id);
+                let position = (ts, cx.node_id, seq);
                 self.distribute(group, accepted, Sender::Caller);
                 self.peering.links.check_interest(&mut self.cx, group);
                 self.cx.arm_expiry();
-                (id, ts, is_kept)
+                position
             }
-            Some(Err(NewMessage { uid, frame, .. })) => {
+            Some(Err(NewMessage { frame, .. })) => {
                 self.take_new_node_id();
-                self.accept_published(name, &uid, frame)
+                self.accept_published(name, sender, frame)
             }
             None => panic!("a channel exists when it was just created"),
         }

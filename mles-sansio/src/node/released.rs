@@ -34,7 +34,10 @@ impl SortedOutputs {
             Ok(action) => return self.actions.push_back(action),
             Err(other) => other,
         };
-        if let Output::Store { channel, record } = other {
+        if let Output::Store {
+            channel, record, ..
+        } = other
+        {
             let Record { entry, sent } = record;
             self.sent = sent.map(|sent| (entry.id(), sent)).or(self.sent);
             self.actions

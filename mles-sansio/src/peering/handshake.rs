@@ -3,12 +3,14 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use super::links::history::DeletionSync;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
 use super::{Dialed, PATH_MAX, Peering};
 use crate::api::{
     Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,
 };
 use crate::context::Context;
+use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
 use crate::wire::link_frame::{self, Handshake, LinkFrame};
 
@@ -41,7 +43,7 @@ impl Peering {
         for stale in stale {
             self.close_for_violation(cx, stale, Violation::LinkReplaced); // O1.6
         }
-        self.open_link(cx, conn, &handshake, None, source);
+        self.open_link(cx, conn, (&handshake, frame), None, source);
     }
 
     fn check_opening(
@@ -111,7 +113,11 @@ impl Peering {
             max: cx.config.peering.max_payload,
             probe,
         };
-        let frames = LinkFrame::Handshake(handshake).compose().into();
+        let frame = LinkFrame::Handshake(handshake).compose();
+        let frames = match offers_history(cx) {
+            true => with_history(&frame).into(),
+            false => frame.into(),
+        };
         cx.out.emit(Output::Send { conn, frames });
     }
 
@@ -184,7 +190,7 @@ impl Peering {
         }
         self.end_handshake(cx, conn);
         self.dialer.dial_succeeded(&mut self.situation(cx), peer);
-        self.open_link(cx, conn, &handshake, Some(peer), dialed.source);
+        self.open_link(cx, conn, (&handshake, frame), Some(peer), dialed.source);
         if end == Some(LinkEnd::Upper) {
             self.turn_link(cx, conn); // G2.2
             return self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
@@ -197,7 +203,7 @@ impl Peering {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        handshake: &Handshake,
+        (handshake, frame): (&Handshake, &Frame),
         peer: Option<PeerId>,
         source: Source,
     ) {
@@ -231,7 +237,11 @@ impl Peering {
             scan: None,
             writing: false,
             retained_bytes: 0,
+            deletions: (offers_history(cx) && has_history(frame)).then(|| DeletionSync::new(cx)),
         };
+        if link.has_work() {
+            self.links.pending.insert(conn);
+        }
         self.links.by_conn.insert(conn, link);
         cx.out.stats.links_opened += 1;
         let link = true;
@@ -244,4 +254,9 @@ impl Peering {
             source,
         });
     }
+}
+
+/// Whether this node exchanges deletions and losses with its peers.
+fn offers_history(cx: &Context) -> bool {
+    cx.retentions.is_some() && !cx.config.peering.open // V5.1
 }

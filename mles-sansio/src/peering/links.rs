@@ -3,14 +3,17 @@
 //! This layer does not open, turn or close links. If the other end breaks a rule, it returns an
 //! error.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{ConnId, GroupId, Instant, NodeId};
 use crate::context::Context;
+use crate::history::{Deletion, Loss};
 
 mod channel_sync;
+pub(super) mod history;
 mod incoming;
 mod interest;
 mod join;
@@ -39,7 +42,7 @@ pub(crate) struct Links {
 }
 
 /// What the other parts of the node have to know.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Effect {
     /// The channel may have got its first user, here or below, or lost its last one.
     UseChanged(GroupId),
@@ -47,6 +50,10 @@ pub(crate) enum Effect {
     Synced(GroupId),
     /// No channel can get history from an upstream any more.
     UpstreamLost,
+    /// A deletion has arrived on this link.
+    Deletion(ConnId, Box<Deletion>),
+    /// This link cannot supply messages of a channel.
+    Hole(ConnId, GroupId, Box<Loss>),
 }
 
 impl Links {

@@ -44,7 +44,12 @@ impl End {
             it.accept_own(
                 cx.now,
                 cx.node_id,
-                NewMessage { uid, frame, sent },
+                NewMessage {
+                    uid,
+                    frame,
+                    sent,
+                    who: None,
+                },
                 &cx.config,
             )
         });

@@ -5,7 +5,8 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use super::Preview;
-use crate::api::{Entry, Kind, Name};
+use crate::api::{Entry, EntryId, Kind, Name};
+use crate::history::IdRange;
 
 #[derive(Clone, Default, Hash)]
 pub(super) struct Audience {
@@ -18,7 +19,14 @@ pub(super) struct Audience {
     /// Endpoints that the next message notifies at once.
     pub(super) idle: BTreeSet<Name>,
     /// The latest message, and the latest one of another person.
-    latest: [Option<Arc<Preview>>; 2],
+    latest: [Option<Latest>; 2],
+}
+
+#[derive(Clone, Hash)]
+struct Latest {
+    preview: Arc<Preview>,
+    id: EntryId,
+    ts: u64,
 }
 
 impl Audience {
@@ -31,18 +39,38 @@ impl Audience {
 
     pub(super) fn add_message(&mut self, entry: &Entry) {
         self.messages += 1;
+        self.set_latest(entry);
+    }
+
+    /// Replaces the latest messages, which are given oldest first.
+    pub(super) fn reset_latest<'a>(&mut self, entries: impl Iterator<Item = &'a Entry>) {
+        self.latest = [None, None];
+        entries.for_each(|entry| self.set_latest(entry));
+    }
+
+    fn set_latest(&mut self, entry: &Entry) {
         let text = (entry.frame.kind == Kind::Text).then(|| start(&entry.frame.payload));
         let uid = entry.uid.clone();
-        let former = self.latest[0].replace(Arc::new(Preview { uid, text }));
-        if let Some(former) = former.filter(|it| person(&it.uid) != person(&entry.uid)) {
+        let former = self.latest[0].replace(Latest {
+            preview: Arc::new(Preview { uid, text }),
+            id: entry.id(),
+            ts: entry.ts,
+        });
+        if let Some(former) = former.filter(|it| person(&it.preview.uid) != person(&entry.uid)) {
             self.latest[1] = Some(former);
         }
     }
 
-    /// The latest message that this uid's person did not write.
-    pub(super) fn latest_for(&self, uid: &str) -> Option<&Arc<Preview>> {
+    /// The latest message that this uid's person did not write, unless it is older than `from`.
+    pub(super) fn latest_for(&self, uid: &str, from: u64) -> Option<&Arc<Preview>> {
         let mut latest = self.latest.iter().flatten();
-        latest.find(|it| person(&it.uid) != person(uid))
+        let latest = latest.find(|it| person(&it.preview.uid) != person(uid))?;
+        (latest.ts >= from).then_some(&latest.preview) // V4.5
+    }
+
+    /// Whether a notification could show a message of this range.
+    pub(super) fn may_show(&self, range: IdRange) -> bool {
+        self.latest.iter().flatten().any(|it| range.contains(it.id))
     }
 
     /// The endpoints of this uid's person.

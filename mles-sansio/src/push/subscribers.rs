@@ -23,6 +23,7 @@ use crate::context::Context;
 use crate::wire::header;
 use crate::wire::push::{Request, SERVER_ID_MAX, Tag, device_hash};
 
+mod deletion;
 mod lifetime;
 
 /// The endpoint and the channel.
@@ -272,7 +273,11 @@ impl Subscribers {
             panic!("a device that is due has a subscription");
         };
         let count = audience.messages - device.seen;
-        let latest = audience.latest_for(&device.stored.subscription.uid);
+        let Subscription { uid, channel, .. } = &*device.stored.subscription;
+        let decide =
+            |rules: &Arc<Rules>| rules.decide(device.key.as_ref(), uid, channel, cx.now.unix);
+        let grant = self.rules.as_ref().map(decide).and_then(Result::ok);
+        let latest = audience.latest_for(uid, grant.map_or(0, |grant| grant.from));
         let Some(latest) = latest.filter(|_| count > device.notified).cloned() else {
             audience.idle.insert(id.0);
             return;

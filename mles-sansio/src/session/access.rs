@@ -159,12 +159,17 @@ impl Sessions {
             ),
             None => (cx.config.key.clone(), Rights::ReadWrite, None, is_member),
         };
+        let from = permit.as_ref().map_or(0, |it| it.grant.from);
         let denial = match rules.decide(key.as_ref(), &uid, channel, cx.now.unix) {
             Err(refusal) => refusal.denial, // A6.1
             Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
             Ok(grant) if has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
             // A6.2
             Ok(grant) if is_member && had != grant.rights && had != Rights::ReadWrite => {
+                return self.close(cx, conn, Closing::Restarting);
+            }
+            // V4.5
+            Ok(grant) if is_member && from != grant.from => {
                 return self.close(cx, conn, Closing::Restarting);
             }
             Ok(grant) => {
@@ -219,13 +224,38 @@ impl Permit {
         }
     }
 
-    /// Notes a message of the session. Fails with the rule's `who` if it may not write (A5.1).
-    pub(super) fn use_write(&mut self) -> Result<(), Name> {
+    /// Notes a message of the session. Returns the rule's `who`, as an error if it may not write
+    /// (A5.1).
+    pub(super) fn use_write(&mut self) -> Result<Name, Name> {
         self.has_sent = true;
         match self.grant.rights.may_write() {
-            true => Ok(()),
+            true => Ok(self.grant.who.clone()),
             false => Err(self.grant.who.clone()),
         }
+    }
+}
+
+impl Joiner {
+    /// Whether its replay may contain a message.
+    pub(crate) fn wants_history(&self) -> bool {
+        let may_read = self
+            .permit
+            .as_ref()
+            .is_none_or(|it| it.grant.rights.may_read());
+        may_read
+            && self
+                .extensions
+                .replay
+                .as_ref()
+                .is_none_or(|it| it.last != Some(0))
+    }
+
+    pub(crate) fn who(&self) -> Option<Name> {
+        Some(self.permit.as_ref()?.grant.who.clone())
+    }
+
+    pub(super) fn hidden_before(&self) -> u64 {
+        self.permit.as_ref().map_or(0, |it| it.grant.from)
     }
 }
 
@@ -233,6 +263,15 @@ impl Session {
     pub(super) fn rights(&self) -> Rights {
         let permit = self.permit.as_ref();
         permit.map_or(Rights::ReadWrite, |it| it.grant.rights)
+    }
+
+    /// It may not read older messages (V4.5).
+    pub(super) fn hidden_before(&self) -> u64 {
+        self.permit.as_ref().map_or(0, |it| it.grant.from)
+    }
+
+    pub(super) fn may_moderate(&self) -> bool {
+        self.permit.as_ref().is_some_and(|it| it.grant.may_moderate)
     }
 }
 

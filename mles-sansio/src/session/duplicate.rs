@@ -57,7 +57,8 @@ impl Sessions {
         let Conn::AwaitIncumbent(waiting) = self.conns.get(&newcomer)? else {
             return None;
         };
-        match waiting.incumbent_alive {
+        let is_alive = waiting.incumbent_alive || self.slowdown.is_paused(waiting.incumbent); // V4.7
+        match is_alive {
             true => self.close_for_violation(cx, newcomer, Violation::Duplicate),
             false => self.close_for_violation(cx, waiting.incumbent, Violation::NoAnswer),
         }

@@ -2,6 +2,7 @@
 
 use core::hash::{Hash, Hasher};
 
+use super::catch_up::Stage;
 use super::{Conn, DeliveryState, Sessions};
 use crate::api::Instant;
 
@@ -16,6 +17,7 @@ impl Sessions {
         let access = &self.access;
         let busy = access.busy_until.micros_since(now);
         (&access.rules, &access.queue, busy).hash(state);
+        (&self.catch_ups, &self.slowdown).hash(state);
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
@@ -44,6 +46,7 @@ impl Sessions {
                         DeliveryState::Replaying { deadline, .. } => {
                             (2, deadline.micros_since(now)).hash(state);
                         }
+                        DeliveryState::CatchingUp(catch_up) => (4, catch_up).hash(state),
                         DeliveryState::AwaitHistory(wait) => {
                             let left = wait.deadline.micros_since(now);
                             (3, left, wait.seq_at_join, &wait.extensions).hash(state);
@@ -78,6 +81,8 @@ impl Sessions {
                         session.delivery,
                         DeliveryState::Replaying { .. } | DeliveryState::AwaitHistory(_)
                     ));
+                    let stage = session.catch_up().map(|it| &it.stage);
+                    timers += usize::from(!matches!(stage, None | Some(Stage::Queued)));
                     let channel = cx.channels.get(session.group);
                     let member = channel.and_then(|c| c.members.get(&session.uid));
                     let own = member == Some(&conn);

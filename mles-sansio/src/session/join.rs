@@ -56,14 +56,16 @@ impl Sessions {
         self.claim_uid(cx, joiner)
     }
 
-    /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream's history.
+    /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream or the archive.
     pub(crate) fn join(&mut self, cx: &mut Context, group: GroupId, joiner: Joiner, waits: bool) {
         let (uid, is_watcher) = (joiner.member_key(), joiner.is_watcher());
+        let hidden_before = joiner.hidden_before();
         let (conn, extensions) = (joiner.conn, joiner.extensions);
         let numbering = extensions.entries.as_ref().map(Numbering::new);
         let seq_at_join = cx.channels.update(group, |channel| {
             channel.members.insert(uid.clone(), conn);
             channel.members_with_token += usize::from(numbering.is_some());
+            channel.hidden_before = channel.hidden_before.max(hidden_before);
             if waits {
                 channel.start_waiting(conn);
             }
@@ -119,6 +121,8 @@ impl Sessions {
         self.ended.push(conn);
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
+        self.catch_ups.release(cx, conn, &mut session);
+        self.slowdown.forget(conn);
         cx.out
             .timers
             .disarm(session.keep_alive_at, Timer::KeepAlive(conn));
@@ -127,6 +131,9 @@ impl Sessions {
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.uid);
             channel.members_with_token -= usize::from(session.numbering.is_some());
+            if channel.members.is_empty() {
+                channel.hidden_before = 0;
+            }
             channel.name.clone()
         });
         let Some(channel) = left else {

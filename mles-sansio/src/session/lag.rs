@@ -7,6 +7,7 @@ use crate::context::Context;
 impl Sessions {
     /// Marks a session as lagging. It gets nothing more (L2.4).
     pub(crate) fn mark_lagging(&mut self, cx: &mut Context, conn: ConnId, cause: LagCause) {
+        self.end_catch_up(cx, conn);
         let Some(session) = self.session_mut(conn).filter(|it| !it.is_lagging()) else {
             return;
         };

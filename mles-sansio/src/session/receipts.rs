@@ -22,6 +22,8 @@ pub(super) struct Numbering {
     count: u64,
     /// The sequence numbers of those that it sent while it waits for history.
     pub(super) during_wait: Vec<u64>,
+    /// If the session gets notices, the time from which losses concern it (V2.4).
+    pub(super) notices_from: Option<u64>,
 }
 
 impl Numbering {
@@ -32,6 +34,7 @@ impl Numbering {
             is_base_final: false,
             count: 0,
             during_wait: Vec::new(),
+            notices_from: None,
         }
     }
 
@@ -105,9 +108,19 @@ impl Sessions {
                 let frames = envelope::receipt(record, number).into();
                 cx.out.emit(Output::Send { conn, frames });
             }
-            DeliveryState::AwaitHistory(_) => numbering.during_wait.push(record.seq),
+            DeliveryState::AwaitHistory(_) | DeliveryState::CatchingUp(_) => {
+                if numbering.sender.is_none() {
+                    numbering.during_wait.push(record.seq);
+                }
+            }
             DeliveryState::Lagging => {}
         }
+    }
+
+    /// Keeps the number of a message that the history no longer has, for K (V3.4).
+    pub(crate) fn remember_sent(&mut self, cx: &Context, channel: &str, sent: Sent) {
+        self.ended_senders
+            .raise(cx, channel, sent.sender, sent.number.get());
     }
 }
 
@@ -121,9 +134,12 @@ pub(super) struct EndedSenders {
 
 impl EndedSenders {
     pub(super) fn remember(&mut self, cx: &Context, channel: &str, numbering: &Numbering) {
-        let Some(sender) = numbering.sender.filter(|_| numbering.count > 0) else {
-            return;
-        };
+        if let Some(sender) = numbering.sender.filter(|_| numbering.count > 0) {
+            self.raise(cx, channel, sender, numbering.base + numbering.count);
+        }
+    }
+
+    fn raise(&mut self, cx: &Context, channel: &str, sender: u64, number: u64) {
         if self.recent.len() == ENDED_SENDERS {
             self.older = core::mem::take(&mut self.recent);
         }
@@ -131,7 +147,7 @@ impl EndedSenders {
             .recent
             .entry(cx.seed.block(channel, sender))
             .or_default();
-        *last = (numbering.base + numbering.count).max(*last);
+        *last = number.max(*last);
     }
 
     fn last_number(&self, seed: &Seed, channel: &str, sender: u64) -> Option<u64> {

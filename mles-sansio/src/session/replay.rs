@@ -3,13 +3,13 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
+use super::plan::{Outlook, Plan};
 use super::{Conn, DeliveryState, Session, Sessions, watch};
 use crate::api::limits::REPLAY_BATCH;
 use crate::api::{ConnId, Frame, GroupId, Output, Record, Timer};
 use crate::channel::Form;
 use crate::context::Context;
-use crate::wire::envelope;
-use crate::wire::header::{Extensions, announces};
+use crate::wire::header::Extensions;
 
 impl Sessions {
     /// Ends the wait of a session for the upstream's history, if it waits.
@@ -32,60 +32,50 @@ impl Sessions {
         seq_at_join: u64,
         extensions: Extensions,
     ) {
+        let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
+            return;
+        };
+        let (mut plan, token) = Plan::new(cx, session, seq_at_join, extensions);
+        if let Some(token) = token {
+            let frames = Frame::text(token).into();
+            cx.out.emit(Output::Send { conn, frames }); // E1.1
+        }
+        let channel = plan.has_outlook().then(|| cx.channels.get(session.group));
+        let outlook = channel.flatten().map(|it| plan.outlook(cx, it, session));
+        let outlook: Outlook = outlook.unwrap_or_default();
+        // V4.3
+        if outlook.needs_archive {
+            return self.begin_catch_up(cx, conn, (plan, outlook));
+        }
+        let notices = plan.greet(cx, (conn, session), &self.ended_senders, &outlook);
+        self.replay_window(cx, conn, plan, notices);
+    }
+
+    /// Sends `prefix` and the window, and makes the session receive live messages.
+    pub(super) fn replay_window(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        plan: Plan,
+        prefix: Vec<Frame>,
+    ) {
         let deadline = cx.now.mono + cx.config.replay_timeout;
         let (node, limit) = (cx.node_id, cx.config.history_limit);
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
-        let (group, uid, rights) = (session.group, &session.uid, session.rights());
-        // W1.4: a joiner does not get its own announcement.
-        let its_own = |it: &Record| it.origin == node && it.seq > seq_at_join && it.uid == *uid;
-        let mut since = None;
-        if let (Some(request), Some(numbering)) = (extensions.entries, &mut session.numbering) {
-            since = request.since;
-            let mut send = |frame: Frame| {
-                cx.out.emit(Output::Send {
-                    conn,
-                    frames: frame.into(),
-                })
-            };
-            send(Frame::text(request.token)); // E1.1
-            if request.sent.is_some()
-                && let Some(channel) = cx.channels.get(group)
-            {
-                let has_gap = since
-                    .as_ref()
-                    .filter(|_| rights.may_read())
-                    .is_some_and(|since| {
-                        let mut earlier = channel.known_entries().filter(|it| !its_own(it));
-                        let was_member = earlier
-                            .any(|it| it.uid == *uid && announces(&it.frame, uid, &channel.name));
-                        !channel.history.reaches_back(since, limit, was_member)
-                    });
-                let accepted = numbering.base(&cx.seed, channel, &self.ended_senders);
-                send(envelope::answer(accepted, has_gap, rights)); // E3.2
-            }
-        }
-        let numbering = session.numbering.as_deref();
-        let watched = extensions.watch.zip(cx.channels.get(group));
-        let start = watched.and_then(|(last, it)| watch::replay_start(it, last, since.as_ref()));
-        let form = |it: &Record| {
-            if start.is_some_and(|start| it.order() <= start) {
-                return Form::Omitted;
-            }
-            // E2.1
-            if since.as_ref().is_some_and(|since| since.covers(it.id())) {
-                return Form::Omitted;
-            }
-            match numbering.and_then(|numbering| numbering.number_of(it, node)) {
-                Some(number) => Form::Receipt(number),       // E3.4
-                None if !rights.may_read() => Form::Omitted, // A5.2
-                None if its_own(it) => Form::Omitted,
-                None => Form::Entry,
-            }
+        let (group, may_read) = (session.group, session.rights().may_read());
+        let watched = plan.watch.zip(cx.channels.get(group));
+        let since = plan.since.as_ref();
+        let start = watched.and_then(|(last, it)| watch::replay_start(it, last, since));
+        let form = |it: &Record| match plan.form(it, session, node) {
+            _ if start.is_some_and(|start| it.order() <= start) => Form::Omitted,
+            Form::Entry | Form::Stub(_) if !may_read => Form::Omitted, // A5.2
+            form @ (Form::Omitted | Form::Entry | Form::Receipt(_) | Form::Stub(_)) => form,
         };
+        let has_token = session.numbering.is_some();
         let replay = cx.channels.update(group, |channel| {
-            channel.start_replay(conn, deadline, limit, numbering.is_some(), form)
+            channel.start_replay(conn, (deadline, limit), prefix, has_token, form)
         });
         if let Some(numbering) = &mut session.numbering {
             numbering.during_wait = Vec::new();
@@ -100,7 +90,7 @@ impl Sessions {
             }
             None => DeliveryState::Live,
         };
-        if let Some(mark) = extensions.mark {
+        if let Some(mark) = plan.mark {
             let frames = mark.into();
             cx.out.emit(Output::Send { conn, frames }); // J2.7
         }

@@ -137,16 +137,22 @@ pub fn sender(token: &str) -> u64 {
 
 /// An entry with its envelope (E1.3).
 pub(crate) fn entry(record: &Record) -> Frame {
-    let mut line = start(record, record.frame.payload.len());
-    // N4.2: a tag is only for servers.
-    if let Some(sent) = record.sent.filter(|_| Tag::of(record).is_none()) {
-        _ = write!(line, r#","sent":"{sent}""#); // E3.3
-    }
+    let mut line = entry_fields(record, record.frame.payload.len());
     line.push_str("}\n");
     let mut bytes = line.into_bytes();
     bytes.extend_from_slice(&record.frame.payload);
     let (kind, payload) = (record.frame.kind, bytes.into());
     Frame { kind, payload }
+}
+
+/// An entry's envelope without its closing brace, in a buffer with room for the payload.
+pub(crate) fn entry_fields(record: &Record, payload: usize) -> String {
+    let mut line = start(record, payload);
+    // N4.2: a tag is only for servers.
+    if let Some(sent) = record.sent.filter(|_| Tag::of(record).is_none()) {
+        _ = write!(line, r#","sent":"{sent}""#); // E3.3
+    }
+    line
 }
 
 /// The receipt for an entry that is message number `accepted` of its sender (E3.1).
@@ -156,8 +162,8 @@ pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
     Frame::text(line)
 }
 
-/// The answer to `sent` in a header (E3.2, E2.2).
-pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights) -> Frame {
+/// The answer to `sent` in a header (E3.2, E2.2). `more` has further fields, each after a comma.
+pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights, more: &str) -> Frame {
     let mut line = format!(r#"{{"accepted":{accepted}"#);
     if gap {
         line.push_str(r#","gap":true"#);
@@ -165,7 +171,7 @@ pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights) -> Frame {
     if rights != Rights::ReadWrite {
         _ = write!(line, r#","rights":"{rights}""#); // A5.3
     }
-    Frame::text(line + "}\n")
+    Frame::text(line + more + "}\n")
 }
 
 /// The members that all envelopes of entries have, in a buffer with room for the payload (E1.4).
@@ -206,22 +212,43 @@ impl Request {
 
 /// The highest number that a client has of each server (E2.1).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Since(BTreeMap<u64, u64>);
+pub(crate) struct Since {
+    highest: BTreeMap<u64, u64>,
+    /// The server of the first id, which is the client's latest (V1.5).
+    first: Option<u64>,
+}
 
 impl Since {
     fn parse(text: &[u8]) -> Self {
         let words = text.split(|byte| *byte == b' ');
-        let mut highest = BTreeMap::new();
+        let mut since = Self::default();
         for id in words.filter_map(|word| EntryId::parse(core::str::from_utf8(word).ok()?)) {
-            let number = highest.entry(id.server).or_default();
-            *number = id.number.max(*number);
+            since.first.get_or_insert(id.server);
+            since.add(id);
         }
-        Self(highest)
+        since
+    }
+
+    pub(crate) fn add(&mut self, id: EntryId) {
+        let number = self.highest.entry(id.server).or_default();
+        *number = id.number.max(*number);
+    }
+
+    pub(crate) fn highest(&self, server: u64) -> Option<u64> {
+        self.highest.get(&server).copied()
+    }
+
+    pub(crate) fn first(&self) -> Option<EntryId> {
+        self.iter().find(|id| Some(id.server) == self.first)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = EntryId> {
+        let pairs = self.highest.iter();
+        pairs.map(|(&server, &number)| EntryId { server, number })
     }
 
     /// Whether the client has this entry.
     pub(crate) fn covers(&self, id: EntryId) -> bool {
-        let highest = self.0.get(&id.server);
-        highest.is_some_and(|highest| id.number <= *highest)
+        self.highest(id.server) >= Some(id.number)
     }
 }

@@ -8,7 +8,7 @@ use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
-use crate::wire::{auth, json, push};
+use crate::wire::{auth, json, push, replay};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
 pub const HEADER_MAX: usize = 4096;
@@ -45,6 +45,7 @@ pub(crate) struct Extensions {
     /// It makes the session a watcher, whose replay has at most this many messages (Q4.1).
     pub(crate) watch: Option<u64>,
     pub(crate) push: Option<Box<push::Request>>,
+    pub(crate) replay: Option<Box<replay::Request>>,
 }
 
 /// Also returns the optional members.
@@ -59,8 +60,10 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     // Unknown and reserved members are ignored (H1.6, H4.1).
     let names = [
         "uid", "channel", "auth", "peer", "live", "watch", "push", "entries", "since", "sent",
+        "last", "start", "stubs", "notices",
     ];
-    let [uid, channel, auth, peer, live, watch, push, entries @ ..] = json::members(text, names)?;
+    let [uid, channel, auth, peer, live, watch, push, rest @ ..] = json::members(text, names)?;
+    let [token, since, sent, replay @ ..] = rest;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -77,9 +80,11 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
         auth: auth.map(|auth| Auth(auth.into_string().unwrap_or_default())),
         peer,
     };
+    let entries = Request::parse([token, since, sent]);
     let extensions = Extensions {
+        replay: replay::Request::parse(replay, entries.is_some()),
         mark: live.and_then(Value::into_string).map(Frame::text),
-        entries: Request::parse(entries),
+        entries,
         watch: watch.and_then(Value::into_number),
         push: push.and_then(push::Request::parse),
     };
@@ -139,8 +144,9 @@ pub fn compose_watcher(
 /// The frame that ends the replay after [`compose_watcher`].
 pub const WATCHER_MARK: &str = "live";
 
-/// Adds members to a header. `None` if it would be too long.
-pub(crate) fn with_members(header: &Frame, members: &str) -> Option<Frame> {
+/// Adds fields, which are JSON without braces, to a header. `None` if it would be too long.
+#[must_use]
+pub fn with_members(header: &Frame, members: &str) -> Option<Frame> {
     let start = header.payload.strip_suffix(b"}")?;
     let text = [start, b",", members.as_bytes(), b"}"].concat();
     (text.len() <= HEADER_MAX).then(|| Frame::text(text))

@@ -28,7 +28,9 @@ fn check_stored_first(step: &Step, config: &Config) {
     let mut stored = Vec::new();
     let mut is_answered = false;
     for output in &step.outputs {
-        if let Output::Store { channel, record } = output
+        if let Output::Store {
+            channel, record, ..
+        } = output
             && record.frame == *frame
         {
             assert!(!is_answered, "the answer comes after the `Store`");

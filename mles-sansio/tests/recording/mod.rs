@@ -65,7 +65,10 @@ impl Recorder {
         answers::check(&step, self.node.config());
         self.permissions.check(&step);
         for output in &outputs {
-            if let Output::Store { channel, record } = output {
+            if let Output::Store {
+                channel, record, ..
+            } = output
+            {
                 self.records.push((channel.clone(), record.clone()));
             } else if let Output::Push(output) = output {
                 self.store_subscription(output);

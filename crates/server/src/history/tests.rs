@@ -77,7 +77,7 @@ impl Host {
         let mono = HOUR + self.start.elapsed().as_micros() as u64;
         let (mono, unix) = (mles_sansio::Instant::from_micros(mono), unix as u64);
         for output in self.node.step(Now { mono, unix }, input) {
-            if let Output::Store { channel, record } = output {
+            if let Output::Store { channel, record, .. } = output {
                 self.recorder.store(channel, record);
             }
         }

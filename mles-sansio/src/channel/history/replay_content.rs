@@ -3,16 +3,30 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::{ANNOUNCEMENTS, History, MESSAGES, Position, Stored};
+use super::{History, Position, Stored};
 use crate::api::{Frame, Record};
-use crate::wire::envelope::{self, Since};
+use crate::history::Stub;
+use crate::wire::{envelope, replay};
 
 /// The frames of a replay, and the memory that only this replay holds, in bytes.
 #[derive(Debug, Default)]
 pub(crate) struct ReplayContent {
     pub(super) frames: Vec<Frame>,
     pub(super) evicted_cost: u64,
-    pub(super) receipts_cost: u64,
+    /// Receipts, stubs and the frames before the window.
+    pub(super) own_cost: u64,
+}
+
+impl ReplayContent {
+    /// Puts frames before those of the window.
+    pub(crate) fn after(mut self, mut prefix: Vec<Frame>) -> Self {
+        if !prefix.is_empty() {
+            self.own_cost += prefix.iter().map(|it| it.payload.len() as u64).sum::<u64>();
+            prefix.append(&mut self.frames);
+            self.frames = prefix;
+        }
+        self
+    }
 }
 
 /// How an entry appears in a replay with envelopes.
@@ -21,6 +35,8 @@ pub(crate) enum Form {
     Entry,
     /// As the receipt of the joiner's message with this number.
     Receipt(u64),
+    /// Without its payload.
+    Stub(Stub),
 }
 
 impl History {
@@ -59,16 +75,16 @@ impl History {
     ) -> ReplayContent {
         let mut content = ReplayContent::default();
         let mut frames = Vec::new();
-        let mut receipt = |record: &Record, number| {
-            let frame = envelope::receipt(record, number);
-            content.receipts_cost += frame.payload.len() as u64;
+        let mut own = |frame: Frame| {
+            content.own_cost += frame.payload.len() as u64;
             frame
         };
         for stored in self.lists.iter_mut().flatten() {
             let frame = match form(&stored.record) {
                 Form::Omitted => continue,
                 Form::Entry => stored.enveloped(),
-                Form::Receipt(number) => receipt(&stored.record, number),
+                Form::Receipt(number) => own(envelope::receipt(&stored.record, number)),
+                Form::Stub(stub) => own(replay::stub(&stored.record, stub)),
             };
             frames.push((stored.record.order(), frame));
         }
@@ -79,7 +95,8 @@ impl History {
                     content.evicted_cost += record.cost();
                     envelope::entry(record)
                 }
-                Form::Receipt(number) => receipt(record, number),
+                Form::Receipt(number) => own(envelope::receipt(record, number)),
+                Form::Stub(stub) => own(replay::stub(record, stub)),
             };
             frames.push((record.order(), frame));
         }
@@ -87,18 +104,6 @@ impl History {
         frames.sort_unstable_by_key(|(position, _)| *position);
         content.frames = frames.into_iter().map(|(_, frame)| frame).collect();
         content
-    }
-
-    /// Whether no message can be missing between what a client has and this history, whose limit is
-    /// `limit`. `was_member` says whether an earlier announcement of the client is known (E2.2).
-    pub(crate) fn reaches_back(&self, since: &Since, limit: usize, was_member: bool) -> bool {
-        let covers = |lists: [usize; 2]| {
-            let mut entries = lists.into_iter().flat_map(|list| &self.lists[list]);
-            entries.any(|stored| since.covers(stored.record.id()))
-        };
-        let messages = self.count(MESSAGES);
-        let has_room = messages < limit; // E2.2
-        covers(MESSAGES) || has_room && (covers(ANNOUNCEMENTS) || was_member && messages == 0)
     }
 }
 

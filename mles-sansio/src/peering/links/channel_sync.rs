@@ -1,10 +1,12 @@
 //! Synchronisation of one channel over one link (spec: C1, S1).
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{Instant, NodeId, Record};
-use crate::channel::{DateCorrection, History, Position, VersionVector};
+use crate::channel::{DateCorrection, History, Mark, Position, VersionVector};
+use crate::history::IdRange;
 
 /// The state of a channel on a link.
 #[derive(Clone, Debug)]
@@ -22,6 +24,9 @@ pub(crate) struct ChannelSync {
     retained: BTreeMap<Position, Record>,
     /// Cost of `retained`, in bytes.
     retained_cost: u64,
+    /// Losses that the other end has not been told of. The flag marks those that matter only if it
+    /// has earlier messages of the origin (V5.3).
+    losses: BTreeMap<NodeId, (Mark, bool)>,
     /// The channel's key in the link's queue.
     pub(crate) queue_position: Option<u64>,
 }
@@ -62,6 +67,7 @@ impl ChannelSync {
             late: BTreeSet::new(),
             retained: BTreeMap::new(),
             retained_cost: 0,
+            losses: BTreeMap::new(),
             queue_position: None,
         }
     }
@@ -160,6 +166,40 @@ impl ChannelSync {
         }
     }
 
+    /// Drops the retained entries of a range. Returns their cost.
+    pub(crate) fn drop_retained(&mut self, range: IdRange) -> u64 {
+        let before = self.retained_cost;
+        let deleted = self.retained.values().filter(|it| range.contains(it.id()));
+        for order in deleted.map(|it| it.order()).collect::<Vec<_>>() {
+            self.release(order);
+        }
+        before - self.retained_cost
+    }
+
+    /// Notes messages that this node cannot send.
+    pub(crate) fn add_loss(&mut self, mark: Mark, is_guess: bool) {
+        let known = self.losses.entry(mark.origin).or_insert((mark, is_guess));
+        if known.1 || known.0.seq < mark.seq {
+            *known = (mark, is_guess);
+        }
+    }
+
+    /// The noted losses that the other end lacks.
+    pub(crate) fn take_losses(&mut self) -> Vec<Mark> {
+        if self.losses.is_empty() {
+            return Vec::new();
+        }
+        let losses = core::mem::take(&mut self.losses).into_values();
+        let lacking =
+            losses.filter(
+                |(mark, is_guess)| match self.peer_versions.get(&mark.origin) {
+                    Some(highest) => mark.seq > *highest, // V5.3
+                    None => !is_guess,
+                },
+            );
+        lacking.map(|(mark, _)| mark).collect()
+    }
+
     fn release(&mut self, order: Position) {
         if let Some(entry) = self.retained.remove(&order) {
             self.retained_cost -= entry.cost();
@@ -215,7 +255,7 @@ impl ChannelSync {
             }
         }
         (&self.peer_versions, self.scanned_to).hash(state);
-        (&self.late, &self.retained).hash(state);
+        (&self.late, &self.retained, &self.losses).hash(state);
     }
 
     /// Panics if an invariant is violated. `origins` is the limit on those of a channel. Returns

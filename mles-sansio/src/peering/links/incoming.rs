@@ -3,9 +3,10 @@
 use super::Links;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
-use crate::channel::Dropped;
 use crate::channel::accept::Accepted;
+use crate::channel::{Dropped, Mark, Noticed};
 use crate::context::Context;
+use crate::wire::header::announces;
 use crate::wire::link_frame::Label;
 
 impl Links {
@@ -55,14 +56,26 @@ impl Links {
             sync.record_peer_version(label.origin, label.seq); // S1.5
             link.received += 1;
         }
-        let entry = Entry {
+        let reports_losses = link.deletions.is_some();
+        let mut entry = Entry {
             origin: label.origin,
             seq: label.seq,
             ts: label.ts,
             uid: label.uid,
             frame,
         };
+        if !reports_losses {
+            self.check_skip(cx, (conn, group), entry.order()); // V5.4
+        }
+        let is_deleted = cx.deletions.find(&label.channel, entry.id()).is_some();
         let accepted = cx.channels.update(group, |channel| {
+            // V3.1
+            if is_deleted {
+                if !channel.has_accepted(own, &entry) {
+                    channel.count_as_accepted(own, &mut entry, most);
+                }
+                return None;
+            }
             channel.accept_numbered(own, Record { entry, sent }, most, &cx.config)
         });
         let Some(accepted) = accepted.flatten() else {
@@ -107,6 +120,9 @@ impl Links {
                 // S1.6: the bytes retained for a link are limited.
                 if link.retained_bytes > 0 && link.retained_bytes + entry.cost() > bound {
                     cx.out.stats.link_dropped += 1;
+                    if !announces(&entry.frame, &entry.uid, &channel.name) {
+                        sync.add_loss(Mark::of_entry(entry, Noticed::Earlier), false); // V5.3
+                    }
                 } else {
                     link.retained_bytes += entry.cost();
                     sync.retain(entry.clone());

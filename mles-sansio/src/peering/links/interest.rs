@@ -48,7 +48,10 @@ impl Links {
                     SyncState::Joined { done, leaving } => *leaving = *done && !wanted, // C1.7
                     SyncState::Refused { .. } if !wanted => self.leave_link(cx, conn, group),
                     SyncState::Refused { retry } if *retry <= cx.now.mono => {
-                        sync.state = SyncState::JoinPending
+                        sync.state = SyncState::JoinPending;
+                        if let Some(link) = self.by_conn.get_mut(&conn) {
+                            link.note_losses(cx, group);
+                        }
                     }
                     SyncState::Refused { .. }
                     | SyncState::JoinPending

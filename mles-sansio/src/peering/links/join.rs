@@ -17,6 +17,7 @@ impl Links {
                     .wanted_until
                     .is_some_and(|until| until > cx.now.mono)
                 || self.is_wanted_below(group, channel)
+                || !channel.history.is_empty() && cx.retention(group).is_some() // V5.5
         })
     }
 
@@ -43,6 +44,7 @@ impl Links {
             None => {
                 link.channels
                     .insert(group, ChannelSync::new(SyncState::JoinPending)); // C1.1
+                link.note_losses(cx, group);
                 link.queue_channel(group);
                 self.pending.insert(conn);
                 add_link(cx, conn, group);
@@ -109,6 +111,9 @@ impl Links {
         }
         add_link(cx, conn, group);
         set_peer_versions(cx, group, sync, have);
+        if !joined {
+            link.note_losses(cx, group);
+        }
         link.queue_channel(group);
         self.pending.insert(conn);
         self.join_upstream(cx, group);

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use super::channel_sync::ChannelSync;
+use super::history::DeletionSync;
 use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
 use crate::wire::link_frame::Label;
 
@@ -54,6 +55,8 @@ pub(crate) struct Link {
     pub(crate) writing: bool,
     /// Cost of the entries that channels retain, in bytes.
     pub(crate) retained_bytes: u64,
+    /// Present if the link carries deletions and losses (V5.1).
+    pub(crate) deletions: Option<DeletionSync>,
 }
 
 /// This node's end of a link.
@@ -170,7 +173,11 @@ impl Link {
     }
 
     pub(crate) fn has_work(&self) -> bool {
-        !self.control_queue.is_empty() || !self.ready_channels.is_empty() || self.scan.is_some()
+        let has_deletions = self.deletions.is_some_and(|sync| sync.is_due);
+        has_deletions
+            || !self.control_queue.is_empty()
+            || !self.ready_channels.is_empty()
+            || self.scan.is_some()
     }
 
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
@@ -181,7 +188,7 @@ impl Link {
         (ago(self.opened_at).min(LINK_AGE_MAX), ago(self.last_heard)).hash(state);
         (left(self.keep_alive_at), self.turn_deadline.map(left)).hash(state);
         let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
-        (suspected, &self.awaited_payload).hash(state);
+        (suspected, &self.awaited_payload, self.deletions).hash(state);
         for (group, sync) in &self.channels {
             group.hash(state);
             sync.hash(now, state);

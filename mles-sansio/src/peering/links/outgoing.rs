@@ -5,10 +5,11 @@ use alloc::vec::Vec;
 
 use super::Links;
 use super::channel_sync::SyncState;
+use super::history::lost_frame;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, Frame, GroupId, NodeId, Output, Record, Timer};
-use crate::channel::Channel;
+use crate::channel::{Channel, Mark, Noticed};
 use crate::context::Context;
 use crate::wire::link_frame::{Label, LinkFrame};
 
@@ -52,6 +53,16 @@ impl Links {
                 Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
             };
             batch.put(frame.compose());
+        }
+        let link = self.by_conn.get_mut(&conn);
+        if let Some(sync) = link.and_then(|link| link.deletions.as_mut()) {
+            // V5.2: no frame of a channel overtakes these, because they fill the batch.
+            while sync.is_due
+                && !batch.is_full()
+                && let Some(frame) = sync.next_frame(cx, conn)
+            {
+                batch.put(frame);
+            }
         }
         for _ in 0..BATCH_FRAMES {
             if batch.is_full() || !self.scan_channels(cx, conn) {
@@ -134,6 +145,11 @@ impl Links {
             }
             SyncState::Joined { .. } => {}
         }
+        let losses = sync.take_losses();
+        let reports_losses = link.deletions.is_some();
+        if reports_losses && let Some(frame) = lost_frame(cx, group, losses) {
+            batch.put(frame); // V5.3
+        }
         let share = batch.frames.len() + BATCH_FRAMES / 2;
         let before = sync.retained();
         let (mut more, mut ahead) = (false, false);
@@ -150,6 +166,10 @@ impl Links {
             sync.mark_handled(&entry, fits);
             if !fits {
                 cx.out.stats.link_too_big += 1; // F1.5
+                let lost = [Mark::of_entry(&entry, Noticed::Earlier)].into();
+                if reports_losses && let Some(frame) = lost_frame(cx, group, lost) {
+                    batch.put(frame); // V5.3
+                }
                 continue;
             }
             let Record { entry, sent } = entry;

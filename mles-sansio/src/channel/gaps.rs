@@ -1,0 +1,156 @@
+//! Whether a window lacks messages that a client asks for (spec: V2.2, V2.3, V4.3).
+
+use alloc::vec::Vec;
+
+use super::{Channel, Mark, Noticed};
+use crate::api::{EntryId, NodeId};
+use crate::history::log::DeletionLog;
+use crate::wire::envelope::Since;
+
+/// A client's request, compared with the window of its channel.
+pub(crate) struct Comparison<'a> {
+    pub(crate) channel: &'a Channel,
+    pub(crate) deletions: &'a DeletionLog,
+    /// This node.
+    pub(crate) own: NodeId,
+    pub(crate) since: Option<&'a Since>,
+    /// The client wants no older message, or may not read one.
+    pub(crate) floor: u64,
+    /// Whether the client wants all messages from `floor` on. Otherwise it wants those that have
+    /// arrived since its last connection.
+    pub(crate) has_start: bool,
+    /// Older messages have expired.
+    pub(crate) expired_before: u64,
+    /// The time of the client's previous announcement.
+    pub(crate) joined_before: Option<u64>,
+}
+
+impl Comparison<'_> {
+    /// Whether the client must be told that messages may be missing.
+    pub(crate) fn has_gap(&self) -> bool {
+        if self.since.is_none() && !self.has_start {
+            return false;
+        }
+        let left_at = self.left_at();
+        let named = |server| self.since.and_then(|since| since.highest(server));
+        let latest_own = named(EntryId::new(self.own, 0).server);
+        let counts = |mark: &Mark| {
+            let is_recent = mark.ts >= left_at;
+            let is_wanted = self.has_start || is_recent || named(mark.id().server).is_some(); // V2.2
+            let is_news = match mark.noticed {
+                Noticed::After(seq) => latest_own.is_none_or(|latest| latest <= seq), // V2.2
+                Noticed::Earlier => is_recent,
+            };
+            is_wanted && is_news
+        };
+        let expired = self.channel.known_messages();
+        let mut expired = expired.filter(|it| it.ts < self.expired_before);
+        let has_expired = expired.any(|it| it.ts >= left_at && self.lacks(it.id(), it.ts));
+        self.losses().any(counts) || has_expired || self.is_unplaced() // V2.2, V2.3
+    }
+
+    /// Whether the archive may have messages for the client that the window lacks.
+    pub(crate) fn needs_archive(&self) -> bool {
+        let is_before_window = self.floor.max(self.left_at()) < self.channel.known_from;
+        is_before_window || self.losses().next().is_some() || self.is_unplaced() // V4.3
+    }
+
+    /// The losses that the client lacks.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = &Mark> {
+        let marks = self.channel.history.losses.iter();
+        marks.filter(|mark| self.lacks(mark.id(), mark.ts))
+    }
+
+    fn lacks(&self, id: EntryId, ts: u64) -> bool {
+        ts >= self.floor && !self.covers(id)
+    }
+
+    fn covers(&self, id: EntryId) -> bool {
+        self.since.is_some_and(|since| since.covers(id))
+    }
+
+    /// A time at which the client was still up to date, as far as the window shows; 0 if it does not.
+    pub(crate) fn left_at(&self) -> u64 {
+        let entries = self.channel.known_entries().map(|it| (it.id(), it.ts));
+        let losses = self
+            .channel
+            .history
+            .losses
+            .iter()
+            .map(|it| (it.id(), it.ts));
+        let covered = entries.chain(losses).filter(|(id, _)| self.covers(*id));
+        let latest = covered.map(|(_, ts)| ts).max();
+        let joined = self.joined_before.filter(|_| self.since.is_some());
+        latest.or(joined).unwrap_or(0)
+    }
+
+    /// The first id of `since`, if this window has never seen it.
+    pub(crate) fn unknown_id(&self) -> Option<EntryId> {
+        let (channel, id) = (self.channel, self.since?.first()?);
+        let seen = channel.numbers_seen(self.own, id.server);
+        let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number));
+        let deletion = self.deletions.find(&channel.name, id);
+        let is_deleted = deletion.is_some_and(|it| it.newest >= channel.known_from);
+        (!is_seen && !is_deleted).then_some(id) // V2.3
+    }
+
+    /// Whether the window cannot tell what the client has missed.
+    fn is_unplaced(&self) -> bool {
+        let Some(since) = self.since else {
+            return false;
+        };
+        let starts_earlier = self.floor < self.channel.known_from;
+        if since.first().is_none() {
+            return self.joined_before.is_none() && starts_earlier; // V2.3
+        }
+        let skips = |id: EntryId| {
+            let seen = self.channel.numbers_seen(self.own, id.server);
+            seen.is_some_and(|(low, _)| id.number + 1 < low)
+        };
+        self.unknown_id().is_some() || starts_earlier && since.iter().any(skips) // V2.3
+    }
+
+    /// The times of the window's messages from `floor` on, oldest first.
+    pub(crate) fn message_times(&self) -> Vec<u64> {
+        let floor = self.floor.max(self.expired_before);
+        let times = self.channel.known_messages().map(|it| it.ts);
+        let mut times: Vec<u64> = times.filter(|ts| *ts >= floor).collect();
+        times.sort_unstable();
+        times
+    }
+}
+
+impl Channel {
+    /// The lowest and the highest number of a server that the channel accounts for.
+    pub(crate) fn numbers_seen(&self, own: NodeId, server: u64) -> Option<(u64, u64)> {
+        let accepted = match server == EntryId::new(own, 0).server {
+            true => Some((self.seq_at_creation + 1, self.seq)),
+            false => self.versions.numbers_of(server),
+        };
+        let mut losses = self.history.losses.iter();
+        match losses.find(|mark| mark.id().server == server) {
+            // A loss stands for all earlier messages too.
+            Some(lost) => Some((1, accepted.map_or(0, |(_, high)| high).max(lost.seq))),
+            None => accepted,
+        }
+    }
+
+    /// What a link must be told if its other end lacks it: the losses, and the numbers before the
+    /// first one that the channel has seen of an origin. The flag marks the second kind (V5.3).
+    pub(crate) fn losses_for_link(&self, own: NodeId) -> impl Iterator<Item = (Mark, bool)> {
+        let firsts = self
+            .versions
+            .firsts()
+            .chain([(own, self.seq_at_creation + 1)]);
+        let unknown = firsts
+            .filter(|(_, first)| *first > 1)
+            .map(|(origin, first)| Mark {
+                origin,
+                seq: first - 1,
+                ts: self.known_from.max(1),
+                noticed: Noticed::Earlier,
+            });
+        let losses = self.history.losses.iter().map(|mark| (*mark, false));
+        unknown.map(|mark| (mark, true)).chain(losses)
+    }
+}

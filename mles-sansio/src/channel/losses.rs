@@ -1,0 +1,84 @@
+//! The newest message of each origin that a channel has lost (spec: V2.1).
+
+use alloc::vec::Vec;
+
+use crate::api::{Entry, EntryId, NodeId};
+use crate::history::Loss;
+
+/// Limit on the origins with a loss. It matches the default limit on a version vector.
+const ORIGINS_MAX: usize = 257;
+
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Losses(Vec<Mark>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Mark {
+    pub(crate) origin: NodeId,
+    pub(crate) seq: u64,
+    pub(crate) ts: u64,
+    pub(crate) noticed: Noticed,
+}
+
+/// When this node learned of a loss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Noticed {
+    /// After it had given this sequence number on the channel.
+    After(u64),
+    /// In an earlier run.
+    Earlier,
+}
+
+impl Mark {
+    pub(crate) fn of(loss: &Loss, noticed: Noticed) -> Self {
+        Self {
+            origin: loss.origin,
+            seq: loss.seq,
+            ts: loss.ts,
+            noticed,
+        }
+    }
+
+    pub(crate) fn of_entry(entry: &Entry, noticed: Noticed) -> Self {
+        Self {
+            origin: entry.origin,
+            seq: entry.seq,
+            ts: entry.ts,
+            noticed,
+        }
+    }
+
+    pub(crate) fn id(&self) -> EntryId {
+        EntryId::new(self.origin, self.seq)
+    }
+}
+
+impl Losses {
+    /// Records a loss. Returns false if a later one of its origin is known.
+    #[inline]
+    pub(crate) fn record(&mut self, mark: Mark) -> bool {
+        match self.0.iter_mut().rfind(|it| it.origin == mark.origin) {
+            Some(known) if known.seq >= mark.seq => return false,
+            Some(known) => *known = mark,
+            None => self.add_origin(mark),
+        }
+        true
+    }
+
+    #[cold]
+    fn add_origin(&mut self, mark: Mark) {
+        let oldest = (0..self.0.len()).min_by_key(|at| self.0[*at].ts);
+        if let Some(oldest) = oldest.filter(|_| self.0.len() == ORIGINS_MAX) {
+            self.0.remove(oldest);
+        }
+        self.0.reserve_exact(1); // Most channels have one origin.
+        self.0.push(mark);
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Mark> + Clone {
+        self.0.iter()
+    }
+
+    pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
+        self.0.iter_mut().map(|mark| &mut mark.ts)
+    }
+}

@@ -1,0 +1,174 @@
+//! The node's side of the archive, and the losses of its windows (spec: V2, V4, V5.3).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::Node;
+use super::deletion::Cause;
+use crate::access::Rights;
+use crate::api::{ConnId, EntryId, GroupId, Now, Output, Record};
+use crate::channel::{Channel, Mark, Noticed, Refill};
+use crate::history::{self, Deletion, Fetch, FetchId, Fetched, Input, Loss, Purpose, Window};
+use crate::publish::{Caller, Rejection};
+
+/// A refilled window gets no larger message, except for the newest. In bytes.
+const REFILL_PAYLOAD_MAX: u64 = 16 << 10;
+
+impl Node {
+    pub(super) fn handle_history(&mut self, input: Input) {
+        match input {
+            Input::Enable(retentions) => self.cx.retentions = Some(retentions),
+            Input::RestoreDeletion(deletion) => self.delete(deletion, Cause::Restored),
+            Input::RestoreLoss(loss) => self.restore_loss(&loss),
+            Input::Delete {
+                caller,
+                message,
+                token,
+            } => {
+                let result = self.delete_for(&caller, &message, token.as_deref());
+                let answer = history::Output::Answer(result);
+                self.cx.out.emit(Output::History(answer));
+            }
+            Input::Erase(deletion) => self.delete(deletion, Cause::Local),
+            Input::Fetched(fetched) => match fetched.id.0 {
+                Purpose::CatchUp(conn) => {
+                    self.sessions.handle_fetched(&mut self.cx, conn, *fetched);
+                }
+                Purpose::Refill(group) => self.finish_refill(group, *fetched),
+            },
+            Input::Backlog(backlog) => self.sessions.set_backlog(&mut self.cx, backlog),
+        }
+    }
+
+    fn restore_loss(&mut self, loss: &Loss) {
+        if let Some(group) = self.cx.channels.id(&loss.channel) {
+            let mark = Mark::of(loss, Noticed::Earlier);
+            let record = |channel: &mut Channel| channel.history.losses.record(mark);
+            self.cx.channels.update(group, record);
+        }
+    }
+
+    /// Messages of another node will never arrive over this link.
+    pub(super) fn record_hole(&mut self, link: ConnId, group: GroupId, loss: Loss) {
+        let cx = &mut self.cx;
+        let recorded = cx.channels.update(group, |channel| {
+            let mark = Mark::of(&loss, Noticed::After(channel.seq));
+            let was_followed = channel.known_from <= loss.ts;
+            channel
+                .history
+                .losses
+                .record(mark)
+                .then_some((mark, was_followed))
+        });
+        if let Some((mark, was_followed)) = recorded.flatten() {
+            self.sessions.report_gap(cx, group, mark.ts); // V2.4
+            self.peering.links.report_loss(cx, group, link, mark); // V5.3
+            let loss = Box::new(loss);
+            cx.emit_history(history::Output::Hole { loss, was_followed }); // V4.6
+        }
+    }
+
+    /// Asks the archive for the window of a kept channel, if that may be missing. Returns whether a
+    /// joiner has to wait for the answer.
+    pub(super) fn refill(&mut self, group: GroupId) -> bool {
+        let cx = &mut self.cx;
+        let (Some(keep), Some(channel)) = (cx.retention(group), cx.channels.get(group)) else {
+            return false;
+        };
+        let limit = cx.config.history_limit;
+        if channel.refill != Refill::Due || channel.history.messages().count() >= limit {
+            return channel.refill == Refill::Requested;
+        }
+        let fetch = Fetch {
+            id: FetchId(Purpose::Refill(group)),
+            channel: channel.name.clone(),
+            start: 0,
+            expired_before: keep.expired_before(cx.now.unix),
+            since: Vec::new(),
+            last: Some(limit as u64),
+            stubs: Some(REFILL_PAYLOAD_MAX),
+            is_first: true,
+            unknown_id: None,
+        };
+        cx.channels
+            .update(group, |it| it.refill = Refill::Requested);
+        cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
+        true
+    }
+
+    fn finish_refill(&mut self, group: GroupId, fetched: Fetched) {
+        let Some(channel) = self.cx.channels.get(group).map(|it| it.name.clone()) else {
+            return;
+        };
+        for message in fetched.messages {
+            let record = message.record;
+            let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
+            match message.stub {
+                None => self.restore_entry(self.cx.now, &channel, record),
+                Some(_) if self.holds(&channel, &record) => {}
+                Some(_) => self.restore_loss(&loss),
+            }
+        }
+        let next = match fetched.progress {
+            history::Progress::Failed => Refill::Due,
+            history::Progress::More | history::Progress::End | history::Progress::Behind => {
+                Refill::Done
+            }
+        };
+        self.cx.channels.update(group, |it| it.refill = next);
+        if self.peering.links.is_synced(group) {
+            self.sessions.end_waiting(&mut self.cx, &[group]);
+        }
+    }
+
+    /// Whether a channel's window has this entry.
+    #[must_use]
+    pub fn holds(&self, channel: &str, record: &Record) -> bool {
+        let channel = self.cx.channels.by_name(channel);
+        channel.is_some_and(|it| it.history.get(record.order()).is_some())
+    }
+
+    /// What the windows of all channels have lost. A store that drops evicted messages keeps this
+    /// instead, for [`Input::RestoreLoss`].
+    pub fn losses(&self) -> impl Iterator<Item = Loss> {
+        let channels = self.cx.channels.iter_from(GroupId(0));
+        channels.flat_map(|(_, channel)| channel.losses())
+    }
+
+    /// What a caller may read of its channel's window.
+    ///
+    /// # Errors
+    ///
+    /// Why the caller may not read the channel.
+    pub fn window(&self, now: Now, caller: &Caller) -> Result<Window, Rejection> {
+        let from = self.identify(now, caller, Rights::Read)?.from;
+        let retentions = self.cx.retentions.as_ref();
+        let keep = retentions.and_then(|it| it.kept(&caller.channel));
+        let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));
+        let channel = self.cx.channels.by_name(&caller.channel).into_iter();
+        let messages = channel.clone().flat_map(|it| it.history.messages());
+        let visible = messages.filter(|it| it.ts >= from.max(expired_before)); // V4.2, V4.5
+        let mut messages: Vec<Record> = visible.cloned().collect();
+        messages.sort_unstable_by_key(|it| it.order());
+        let losses = channel.flat_map(Channel::losses);
+        Ok(Window {
+            messages,
+            losses: losses.filter(|loss| loss.ts >= from).collect(), // V4.5
+            from,
+            expired_before,
+        })
+    }
+
+    /// The record of the deletion that has removed a message, if the log still has it.
+    #[must_use]
+    pub fn deletion_of(&self, channel: &str, id: EntryId) -> Option<&Deletion> {
+        self.cx.deletions.find(channel, id)
+    }
+}
+
+impl Channel {
+    fn losses(&self) -> impl Iterator<Item = Loss> {
+        let marks = self.history.losses.iter();
+        marks.map(|it| Loss::new(self.name.clone(), it.origin, it.seq, it.ts))
+    }
+}

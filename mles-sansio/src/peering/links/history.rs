@@ -1,0 +1,157 @@
+//! Deletions and losses on links (spec: V5).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::channel_sync::ChannelSync;
+use super::link::Link;
+use super::{Effect, Links};
+use crate::api::{ConnId, EntryId, Frame, GroupId, NodeId};
+use crate::channel::Mark;
+use crate::context::Context;
+use crate::history::wire::HistoryFrame;
+use crate::history::{IdRange, Loss};
+
+/// The progress of the deletion log on a link whose ends both have `"history":1`.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) struct DeletionSync {
+    /// The digest of this node's log when the link opened.
+    digest: u64,
+    is_digest_sent: bool,
+    /// The number of the next record to send.
+    next: u64,
+    /// Whether anything may be left to send.
+    pub(super) is_due: bool,
+}
+
+impl DeletionSync {
+    pub(crate) fn new(cx: &Context) -> Self {
+        Self {
+            digest: cx.deletions.digest(),
+            is_digest_sent: false,
+            next: cx.deletions.next_number(),
+            is_due: true,
+        }
+    }
+
+    /// The next frame for this link.
+    pub(super) fn next_frame(&mut self, cx: &Context, conn: ConnId) -> Option<Frame> {
+        if !core::mem::replace(&mut self.is_digest_sent, true) {
+            return Some(HistoryFrame::Digest(self.digest).compose(cx.node_id));
+        }
+        let mut records = cx.deletions.since(self.next);
+        let Some((number, deletion, _)) = records.find(|(.., from)| *from != Some(conn)) else {
+            (self.next, self.is_due) = (cx.deletions.next_number(), false);
+            return None;
+        };
+        self.next = number + 1;
+        Some(HistoryFrame::Deletion(deletion.clone()).compose(cx.node_id))
+    }
+}
+
+impl Link {
+    /// Prepares a new channel's list of what this node cannot supply.
+    pub(super) fn note_losses(&mut self, cx: &Context, group: GroupId) {
+        if self.deletions.is_some()
+            && let Some((sync, channel)) = self.channels.get_mut(&group).zip(cx.channels.get(group))
+        {
+            let losses = channel.losses_for_link(cx.node_id);
+            losses.for_each(|(mark, is_guess)| sync.add_loss(mark, is_guess));
+        }
+    }
+}
+
+impl Links {
+    pub(crate) fn handle_history_frame(&mut self, cx: &Context, conn: ConnId, frame: HistoryFrame) {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
+            return;
+        };
+        match frame {
+            HistoryFrame::Digest(digest) => {
+                let sync = link.deletions.as_mut();
+                // V5.2
+                if let Some(sync) = sync.filter(|sync| sync.digest != digest) {
+                    (sync.next, sync.is_due) = (0, true);
+                    self.pending.insert(conn);
+                }
+            }
+            HistoryFrame::Deletion(deletion) => {
+                let effect = Effect::Deletion(conn, Box::new(deletion));
+                self.effects.push_back(effect);
+            }
+            HistoryFrame::Lost(_) if link.is_turning() => {}
+            HistoryFrame::Lost(losses) => {
+                for loss in losses {
+                    self.handle_loss(cx, conn, loss);
+                }
+            }
+        }
+    }
+
+    /// Reports a hole to the node, unless it has the message.
+    pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, loss: Loss) -> Option<()> {
+        let group = cx.channels.id(&loss.channel)?;
+        self.channel_mut(conn, group)
+            .filter(|sync| sync.accepts_messages())?;
+        let highest = cx.channels.get(group)?.versions.highest(loss.origin);
+        let is_accepted = loss.origin == cx.node_id || highest >= Some(loss.seq); // V5.3
+        if !is_accepted {
+            let effect = Effect::Hole(conn, group, Box::new(loss));
+            self.effects.push_back(effect);
+        }
+        Some(())
+    }
+
+    /// Without `"history":1`, only a skipped number shows that messages may be missing (V5.4).
+    pub(super) fn check_skip(
+        &mut self,
+        cx: &Context,
+        (conn, group): (ConnId, GroupId),
+        (ts, origin, seq): (u64, NodeId, u64),
+    ) -> Option<()> {
+        let channel = cx.channels.get(group)?;
+        let next = channel.versions.highest(origin)? + 1;
+        let deletion = || cx.deletions.find(&channel.name, EntryId::new(origin, next));
+        // V5.4
+        if seq <= next || deletion().is_some_and(|it| it.range.high + 1 >= seq) {
+            return None;
+        }
+        let loss = Loss::new(channel.name.clone(), origin, seq - 1, (ts - 1).max(1));
+        self.handle_loss(cx, conn, loss)
+    }
+
+    /// Passes a hole on to the other links of its channel.
+    pub(crate) fn report_loss(&mut self, cx: &Context, group: GroupId, from: ConnId, mark: Mark) {
+        let add = |sync: &mut ChannelSync| sync.add_loss(mark, false);
+        self.queue_on_links(cx, group, Some(from), add);
+    }
+
+    /// The log has a new record.
+    pub(crate) fn queue_deletions(&mut self) {
+        for (conn, link) in &mut self.by_conn {
+            if let Some(sync) = &mut link.deletions {
+                sync.is_due = true;
+                self.pending.insert(*conn);
+            }
+        }
+    }
+
+    /// Drops deleted messages that links were still to send.
+    pub(crate) fn drop_retained(&mut self, cx: &Context, group: GroupId, range: IdRange) {
+        for conn in cx.channels.get(group).map_or(&[][..], |it| &it.links) {
+            if let Some(link) = self.by_conn.get_mut(conn)
+                && let Some(sync) = link.channels.get_mut(&group)
+            {
+                link.retained_bytes -= sync.drop_retained(range);
+            }
+        }
+    }
+}
+
+/// The frame that reports losses, if there are any and the link carries them.
+pub(super) fn lost_frame(cx: &Context, group: GroupId, marks: Vec<Mark>) -> Option<Frame> {
+    let channel = &cx.channels.get(group).filter(|_| !marks.is_empty())?.name;
+    let loss = |it: Mark| Loss::new(channel.clone(), it.origin, it.seq, it.ts);
+    let frame = HistoryFrame::Lost(marks.into_iter().map(loss).collect());
+    Some(frame.compose(cx.node_id))
+}

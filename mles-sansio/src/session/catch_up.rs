@@ -1,0 +1,303 @@
+//! The part of a replay that comes from the archive (spec: V4.3).
+//!
+//! A session waits for its turn, fetches a batch, and waits until its socket has taken the batch.
+//! It repeats this until the window has everything else. Then the ordinary replay follows.
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::plan::{Outlook, Plan};
+use super::{DeliveryState, Session, Sessions};
+use crate::api::{ConnId, EntryId, Frame, Instant, Output, Timer};
+use crate::channel::Form;
+use crate::context::Context;
+use crate::history::{self, Archived, Fetch, FetchId, Fetched, Progress, Purpose};
+use crate::wire::envelope;
+use crate::wire::replay::{self, GAP_NOTICE};
+
+/// Time for the archive to make progress.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Limit on unanswered requests. Each answer may be as large as a message.
+const FETCHES_MAX: usize = 2;
+
+/// No batch is fetched while sockets have yet to take this many bytes.
+const UNSENT_MAX: u64 = 32 << 20;
+
+/// What all catch-ups of a node share.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct CatchUps {
+    /// Sessions that wait for their turn. Some may have ended.
+    queue: VecDeque<ConnId>,
+    fetches: usize,
+    unsent: u64,
+}
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct CatchUp {
+    pub(super) plan: Plan,
+    /// Present until the first batch has arrived, and the client has its answer.
+    outlook: Option<Outlook>,
+    /// Whether the client has been told of a gap.
+    has_gap: bool,
+    /// When the archive last made progress.
+    progress_at: Instant,
+    pub(super) stage: Stage,
+}
+
+#[derive(Clone, Debug, Hash)]
+pub(super) enum Stage {
+    Queued,
+    /// `losses` are those that the window had at the time of the request.
+    Fetching {
+        deadline: Instant,
+        losses: Vec<EntryId>,
+    },
+    Sending {
+        deadline: Instant,
+        bytes: u64,
+    },
+}
+
+impl Sessions {
+    pub(super) fn begin_catch_up(&mut self, cx: &mut Context, conn: ConnId, it: (Plan, Outlook)) {
+        let Some(session) = self.session_mut(conn) else {
+            return;
+        };
+        cx.channels
+            .update(session.group, |it| it.stop_waiting(conn));
+        session.delivery = DeliveryState::CatchingUp(Box::new(CatchUp {
+            plan: it.0,
+            outlook: Some(it.1),
+            has_gap: false,
+            progress_at: cx.now.mono,
+            stage: Stage::Queued,
+        }));
+        self.catch_ups.queue.push_back(conn);
+    }
+
+    /// Starts the fetches of waiting sessions, as far as the limits allow.
+    #[inline]
+    pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
+        while !self.catch_ups.queue.is_empty()
+            && self.catch_ups.fetches < FETCHES_MAX
+            && self.catch_ups.unsent < UNSENT_MAX
+            && let Some(conn) = self.catch_ups.queue.pop_front()
+        {
+            self.start_fetch(cx, conn);
+        }
+    }
+
+    fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
+        let session = self.session_mut(conn)?;
+        let (catch_up, channel) = (session.catch_up()?, cx.channels.get(session.group)?);
+        let (plan, first) = (&catch_up.plan, catch_up.outlook);
+        let window = plan.compare(cx, channel, session);
+        let losses = window.losses().map(|mark| mark.id()).collect();
+        let fetch = Fetch {
+            id: FetchId(Purpose::CatchUp(conn)),
+            channel: channel.name.clone(),
+            start: plan.floor,
+            expired_before: plan.expired_before,
+            since: plan.since.iter().flat_map(|since| since.iter()).collect(),
+            last: plan.last().filter(|_| first.is_some()),
+            stubs: plan.stubs(),
+            is_first: first.is_some(),
+            unknown_id: first.and_then(|outlook| outlook.unknown_id),
+        };
+        let deadline = cx.now.mono + FETCH_TIMEOUT;
+        session.catch_up_mut()?.stage = Stage::Fetching { deadline, losses };
+        self.catch_ups.fetches += 1;
+        cx.out.timers.arm(deadline, Timer::History(conn));
+        cx.emit_history(history::Output::Fetch(Box::new(fetch)));
+        Some(())
+    }
+
+    /// Sends a batch. An answer that comes too late is ignored.
+    pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, fetched: Fetched) {
+        let stage = self.session(conn).and_then(Session::catch_up);
+        if let Some(Stage::Fetching { losses, .. }) = stage.map(|it| &it.stage) {
+            let losses = losses.clone();
+            self.send_batch(cx, conn, fetched, &losses);
+        }
+    }
+
+    pub(crate) fn is_catching_up(&self, conn: ConnId) -> bool {
+        self.session(conn).and_then(Session::catch_up).is_some()
+    }
+
+    /// The archive has not answered in time. No session waits for it any longer.
+    pub(crate) fn abandon_fetches(&mut self, cx: &mut Context, conn: ConnId) {
+        let queued = core::mem::take(&mut self.catch_ups.queue);
+        for conn in [conn].into_iter().chain(queued) {
+            let fetched = Fetched {
+                id: FetchId(Purpose::CatchUp(conn)),
+                start: 0,
+                messages: Vec::new(),
+                has_hole: true,
+                progress: Progress::Failed,
+            };
+            self.send_batch(cx, conn, fetched, &[]); // V4.3
+        }
+    }
+
+    /// `known_losses` are those that the window had when the batch was requested.
+    fn send_batch(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        fetched: Fetched,
+        known_losses: &[EntryId],
+    ) -> Option<()> {
+        let mut catch_up = self.end_catch_up(cx, conn)?;
+        let super::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
+            return None;
+        };
+        catch_up.plan.floor = catch_up.plan.floor.max(fetched.start); // V1.1
+        if !fetched.messages.is_empty() {
+            catch_up.progress_at = cx.now.mono;
+        }
+        let mut frames = Vec::new();
+        if let Some(mut outlook) = catch_up.outlook.take() {
+            let (plan, ended) = (&catch_up.plan, &self.ended_senders);
+            (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
+            outlook.has_gap = fetched.has_hole && plan.has_answer(); // V4.3
+            catch_up.has_gap = outlook.has_gap;
+            frames = plan.greet(cx, (conn, session), ended, &outlook);
+        }
+        for message in &fetched.messages {
+            catch_up.add(cx, session, message, &mut frames);
+        }
+        let channel = cx.channels.get(session.group)?;
+        let window = catch_up.plan.compare(cx, channel, session);
+        let lacking: Vec<_> = window.losses().map(|mark| mark.id()).collect();
+        let is_patient = cx.now.mono < catch_up.progress_at + FETCH_TIMEOUT;
+        let (continues, is_complete) = match fetched.progress {
+            Progress::More => (true, true),
+            Progress::End => (lacking.iter().any(|id| !known_losses.contains(id)), true), // V4.3
+            Progress::Behind if is_patient => (!lacking.is_empty(), true),                // V4.3
+            Progress::Behind | Progress::Failed => (false, lacking.is_empty()),
+        };
+        if !continues {
+            // V2.4
+            if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
+                catch_up.report_gap(session, &mut frames);
+            }
+            // The numbers that `since` covers replace the limit of a watcher.
+            catch_up.plan.watch = None;
+            self.replay_window(cx, conn, catch_up.plan, frames);
+            return Some(());
+        }
+        if frames.is_empty() {
+            catch_up.stage = Stage::Queued;
+            self.catch_ups.queue.push_back(conn);
+        } else {
+            let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
+            let deadline = cx.now.mono + cx.config.replay_timeout;
+            catch_up.stage = Stage::Sending { deadline, bytes };
+            self.catch_ups.unsent += bytes;
+            cx.out.timers.arm(deadline, Timer::Replay(conn)); // V4.3
+            let frames = frames.into();
+            cx.out.emit(Output::Replay { conn, frames });
+        }
+        session.delivery = DeliveryState::CatchingUp(catch_up);
+        Some(())
+    }
+
+    /// The socket has taken a batch.
+    pub(super) fn continue_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
+        let Stage::Sending { .. } = self.session(conn)?.catch_up()?.stage else {
+            return None;
+        };
+        let mut catch_up = self.end_catch_up(cx, conn)?;
+        (catch_up.stage, catch_up.progress_at) = (Stage::Queued, cx.now.mono);
+        self.session_mut(conn)?.delivery = DeliveryState::CatchingUp(catch_up);
+        self.catch_ups.queue.push_back(conn);
+        Some(())
+    }
+
+    pub(super) fn end_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<Box<CatchUp>> {
+        let super::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
+            return None;
+        };
+        self.catch_ups.release(cx, conn, session)
+    }
+}
+
+impl CatchUps {
+    /// Takes a session's catch-up, and frees its timer and its share of the limits.
+    pub(super) fn release(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        session: &mut Session,
+    ) -> Option<Box<CatchUp>> {
+        session.catch_up()?;
+        let DeliveryState::CatchingUp(catch_up) =
+            core::mem::replace(&mut session.delivery, DeliveryState::Live)
+        else {
+            return None;
+        };
+        match catch_up.stage {
+            Stage::Queued => {}
+            Stage::Fetching { deadline, .. } => {
+                self.fetches -= 1;
+                cx.out.timers.disarm(deadline, Timer::History(conn));
+            }
+            Stage::Sending { deadline, bytes } => {
+                self.unsent -= bytes;
+                cx.out.timers.disarm(deadline, Timer::Replay(conn));
+            }
+        }
+        Some(catch_up)
+    }
+}
+
+impl CatchUp {
+    /// Adds the frames for one archived message.
+    fn add(&mut self, cx: &Context, session: &Session, it: &Archived, frames: &mut Vec<Frame>) {
+        let (record, plan) = (&it.record, &mut self.plan);
+        let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
+        let form = match (plan.form(record, session, cx.node_id), it.stub) {
+            _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
+            (Form::Entry, Some(stub)) => Form::Stub(stub),
+            (form, _) => form,
+        };
+        plan.since.get_or_insert_default().add(record.id());
+        let is_unavailable = matches!(form, Form::Stub(_)) && plan.stubs().is_none();
+        // Over HTTP, each line after a hole is marked. Other clients are told once.
+        if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {
+            self.report_gap(session, frames);
+        }
+        frames.extend(match form {
+            Form::Entry if session.numbering.is_none() => Some(record.frame.clone()),
+            Form::Entry => Some(envelope::entry(record)),
+            Form::Receipt(number) => Some(envelope::receipt(record, number)),
+            Form::Stub(stub) if !is_unavailable => Some(replay::stub(record, stub)),
+            Form::Stub(_) | Form::Omitted => None,
+        });
+    }
+
+    fn report_gap(&mut self, session: &Session, frames: &mut Vec<Frame>) {
+        self.has_gap = true;
+        frames.extend(session.notices_from().map(|_| Frame::text(GAP_NOTICE)));
+    }
+}
+
+impl Session {
+    pub(super) fn catch_up(&self) -> Option<&CatchUp> {
+        let DeliveryState::CatchingUp(catch_up) = &self.delivery else {
+            return None;
+        };
+        Some(catch_up)
+    }
+
+    fn catch_up_mut(&mut self) -> Option<&mut CatchUp> {
+        let DeliveryState::CatchingUp(catch_up) = &mut self.delivery else {
+            return None;
+        };
+        Some(catch_up)
+    }
+}

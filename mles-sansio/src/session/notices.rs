@@ -1,0 +1,76 @@
+//! Frames for single members of a channel: notices, and messages that some may not read (spec: V2.4,
+//! V3.3, V4.5).
+
+use super::{DeliveryState, Session, Sessions};
+use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
+use crate::context::Context;
+use crate::history::IdRange;
+use crate::wire::envelope;
+use crate::wire::replay::{self, GAP_NOTICE};
+
+impl Sessions {
+    /// Tells the members that messages up to this time will never arrive.
+    pub(crate) fn report_gap(&self, cx: &mut Context, group: GroupId, ts: u64) {
+        self.send_to_members(cx, group, |_, session| {
+            let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
+            is_concerned.then(|| Frame::text(GAP_NOTICE).into())
+        });
+    }
+
+    pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
+        let channel = cx.channels.get(group).map_or("", |it| &it.name);
+        let state = replay::state(cx.deletions.digest_of(channel));
+        let notice = replay::deletion_notices(&[range], &state).pop();
+        self.send_to_members(cx, group, |_, session| {
+            session.notices_from().filter(|_| !session.is_lagging())?;
+            notice.clone().map(Into::into)
+        });
+    }
+
+    /// Sends a message to the members that may read it, in place of a broadcast. `bare` is its form
+    /// for members without a token.
+    pub(crate) fn send_to_permitted(
+        &self,
+        cx: &mut Context,
+        (group, except): (GroupId, Option<ConnId>),
+        record: &Record,
+        bare: &Frames,
+    ) {
+        let enveloped = envelope::entry(record);
+        self.send_to_members(cx, group, |conn, session| {
+            let may_read = session.rights().may_read() && session.hidden_before() <= record.ts; // V4.5
+            let receives = may_read && session.is_live() && Some(conn) != except;
+            receives.then(|| match session.numbering {
+                Some(_) => enveloped.clone().into(),
+                None => bare.clone(),
+            })
+        });
+    }
+
+    fn send_to_members(
+        &self,
+        cx: &mut Context,
+        group: GroupId,
+        frames_for: impl Fn(ConnId, &Session) -> Option<Frames>,
+    ) {
+        let channel = cx.channels.get(group).into_iter();
+        for &conn in channel.flat_map(|it| it.members.values()) {
+            if let Some(frames) = self.session(conn).and_then(|it| frames_for(conn, it)) {
+                cx.out.emit(Output::Send { conn, frames });
+            }
+        }
+    }
+}
+
+impl Session {
+    /// If the session gets notices, the time from which losses concern it.
+    pub(super) fn notices_from(&self) -> Option<u64> {
+        self.numbering.as_ref()?.notices_from
+    }
+
+    /// Whether it receives new messages.
+    fn is_live(&self) -> bool {
+        use DeliveryState::{Live, Replaying};
+        matches!(self.delivery, Live | Replaying { .. })
+    }
+}

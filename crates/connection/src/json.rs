@@ -1,7 +1,35 @@
 //! Strings and times in the JSON that scripts read.
 
+use std::fmt::Write;
+
 use jiff::Timestamp;
 use mles_common::io::text::is_display_control;
+use mles_sansio::history::Stub;
+use mles_sansio::{EntryId, Kind};
+
+/// Begins the line of a message, up to its field `kind` (Q5.1).
+pub fn begin_message(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
+    let _ = write!(out, r#"{{"id":"{id}","time":"{}","uid":""#, time(ts));
+    escape(uid, out);
+    out.push_str(match kind {
+        Kind::Text => r#"","kind":"text""#,
+        Kind::Binary => r#"","kind":"binary""#,
+    });
+}
+
+/// Appends the fields that replace a payload.
+pub fn write_stub(stub: Stub, out: &mut String) {
+    let _ = write!(out, r#","size":{}"#, stub.size);
+    if stub.is_expired {
+        out.push_str(r#","expired":true"#);
+    }
+}
+
+/// Ends the line of a message.
+pub fn end_message(is_replay: bool, follows_gap: bool, out: &mut String) {
+    out.push_str(if is_replay { r#","replay":true"# } else { r#","replay":false"# });
+    out.push_str(if follows_gap { ",\"gap\":true}\n" } else { "}\n" });
+}
 
 /// Appends the content of a JSON string. It also escapes characters that are valid in JSON but affect terminals and line
 /// readers.

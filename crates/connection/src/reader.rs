@@ -4,12 +4,12 @@
 //! members. Its frames become lines on their way to the socket, piece by piece: a large message needs no more memory than
 //! a small one.
 
-use std::fmt::Write;
 use std::io;
 
 use data_encoding::BASE64;
 use mles_sansio::envelope::{self, ENVELOPE_MAX, Enveloped};
 use mles_sansio::header::{WATCHER_MARK, announces};
+use mles_sansio::history::{GAP_NOTICE, Stub};
 use mles_sansio::{ConnId, Ending, Event, Frame, HEADER_MAX, Kind, Name};
 
 use crate::byte_queue::ByteQueue;
@@ -34,6 +34,8 @@ pub struct Reader {
     payload: Vec<u8>,
     /// Whether the beginning of its line is written.
     has_begun: bool,
+    /// Whether the next line follows a gap.
+    has_gap: bool,
     /// Whether the node waits for a pong.
     was_pinged: bool,
     unsent: ByteQueue,
@@ -70,6 +72,7 @@ impl Reader {
             current: None,
             payload: Vec::new(),
             has_begun: false,
+            has_gap: false,
             was_pinged: false,
             unsent,
         }
@@ -174,17 +177,24 @@ impl Reader {
         };
         self.payload.drain(..done);
         if is_whole {
-            let _ = writeln!(lines, r#"","replay":{}}}"#, self.stage == Stage::Replay);
-            (self.has_begun, self.payload) = (false, Vec::new());
+            lines.push('"');
+            self.end_line(lines);
         }
     }
 
-    /// Writes a line up to the message itself, unless the frame is the token, the mark or a join.
+    fn end_line(&mut self, lines: &mut String) {
+        let follows_gap = std::mem::take(&mut self.has_gap);
+        json::end_message(self.stage == Stage::Replay, follows_gap, lines);
+        (self.has_begun, self.payload) = (false, Vec::new());
+    }
+
+    /// Writes a line up to the message itself, unless the frame is the token, the mark, a notice or a join.
     fn begin_line(&mut self, kind: Kind, lines: &mut String) {
         let payload = std::mem::take(&mut self.payload).into();
-        let frame = Frame { kind, payload };
-        let Some(Enveloped::Entry { envelope, frame }) = envelope::split(&frame) else {
-            if frame.payload == WATCHER_MARK {
+        let whole = Frame { kind, payload };
+        let Some(Enveloped::Entry { envelope, frame }) = envelope::split(&whole) else {
+            self.has_gap |= whole.payload == GAP_NOTICE;
+            if whole.payload == WATCHER_MARK {
                 self.stage = if self.follows {
                     Stage::Live
                 } else {
@@ -196,12 +206,16 @@ impl Reader {
         if announces(&frame, &envelope.uid, &self.channel) {
             return; // Q5.1
         }
-        let (id, time) = (envelope.id, json::time(envelope.ts));
-        let _ = write!(lines, r#"{{"id":"{id}","time":"{time}","uid":""#);
-        json::escape(&envelope.uid, lines);
+        let stub = frame.payload.is_empty().then(|| Stub::parse(&whole)).flatten();
+        let kind = stub.map_or(kind, |(_, kind)| kind);
+        json::begin_message(envelope.id, envelope.ts, &envelope.uid, kind, lines);
+        if let Some((stub, _)) = stub {
+            json::write_stub(stub, lines);
+            return self.end_line(lines);
+        }
         lines.push_str(match kind {
-            Kind::Text => r#"","kind":"text","payload":""#,
-            Kind::Binary => r#"","kind":"binary","base64":""#,
+            Kind::Text => r#","payload":""#,
+            Kind::Binary => r#","base64":""#,
         });
         (self.has_begun, self.payload) = (true, frame.payload.into());
     }

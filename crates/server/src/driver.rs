@@ -1,6 +1,8 @@
 //! Passes inputs to the node, and each output to the part of the server that executes it.
 
 use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
+use mles_sansio::history;
 use mles_sansio::publish::{Identity, Rejection};
 use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
 
@@ -12,6 +14,8 @@ use crate::observe::metrics::Meter;
 use crate::peers::registry::DialTarget;
 use crate::push::Push;
 use crate::web::channels::Call;
+
+mod questions;
 
 /// An output for the threads that dial, or for the log.
 #[derive(Debug)]
@@ -51,7 +55,7 @@ impl<'a> Driver<'a> {
 
     /// Handles an event of a session, or a timeout. `execute` gets the commands for sessions, in order.
     #[inline]
-    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Command)) {
+    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Instruction)) {
         self.step(now, event.into(), &mut execute);
     }
 
@@ -61,20 +65,21 @@ impl<'a> Driver<'a> {
         &mut self,
         now: Now,
         message: Message,
-        mut execute: impl FnMut(Command),
+        mut execute: impl FnMut(Instruction),
     ) -> Option<Box<Arrival>> {
         match message {
             Message::Input(input) => _ = self.step(now, input, &mut execute),
             Message::Call(call) => self.answer(now, call, &mut execute),
             Message::Session(arrival) => return Some(arrival),
             Message::ListHistory => self.history.list(self.node),
+            Message::History(request) => self.answer_question(now, request.0, &mut execute),
             Message::Barrier(_) => {}
         }
         None
     }
 
     /// Sending the answer fails only if the caller has stopped waiting.
-    fn answer(&mut self, now: Now, call: Call, execute: &mut impl FnMut(Command)) {
+    fn answer(&mut self, now: Now, call: Call, execute: &mut impl FnMut(Instruction)) {
         match call {
             Call::Identify(caller, needs, reply) => {
                 let answer = self.step(now, Input::Identify { caller, needs }, execute);
@@ -86,10 +91,14 @@ impl<'a> Driver<'a> {
                 }
             }
             Call::Publish(caller, frame, reply) => {
+                let channel = caller.channel.clone();
                 let answer = self.step(now, Input::Publish { caller, frame }, execute);
                 if let Some(Output::Published(result)) = answer {
                     self.count_use(result.as_ref().map(|it| &it.sender));
-                    let receipt = result.map(|published| (published, self.history.commit()));
+                    let receipt = result.map(|mut published| {
+                        published.is_kept |= self.history.keeps(&channel);
+                        (published, self.history.commit(Some(&channel)))
+                    });
                     let _ = reply.try_send(receipt);
                 }
             }
@@ -110,14 +119,16 @@ impl<'a> Driver<'a> {
         &mut self,
         now: Now,
         input: Input,
-        execute: &mut impl FnMut(Command),
+        execute: &mut impl FnMut(Instruction),
     ) -> Option<Output> {
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let (mut answer, mut for_push) = (None, Vec::new());
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);
         for output in self.node.step(now, input) {
             match output {
-                Output::Store { channel, record } => self.history.store(channel, record),
+                Output::Store { channel, record, who } => self.history.store(channel, record, who),
+                Output::History(history::Output::Answer(_)) => answer = Some(output),
+                Output::History(output) => execute_history(self.history, output, execute),
                 Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
                 Output::Push(output) => for_push.push(output),
                 Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),
@@ -129,7 +140,7 @@ impl<'a> Driver<'a> {
                 Output::Decision(decision) => {
                     meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
                     // The session logs it with the client's address, and keeps the reason for its close frame.
-                    execute(Command::Decision(decision));
+                    execute(Command::Decision(decision).into());
                 }
                 Output::Close { conn, why } => {
                     if let (CloseReason::Denied(_), Closing::Violation(violation)) =
@@ -185,6 +196,24 @@ impl<'a> Driver<'a> {
     /// the node had input.
     pub fn finish_iteration(&mut self) {
         self.meter.update(self.node);
-        self.history.flush();
+        self.history.flush(self.node);
+    }
+}
+
+fn execute_history(recorder: &mut Recorder, output: history::Output, execute: &mut impl FnMut(Instruction)) {
+    match output {
+        history::Output::Deleted(deletion) => recorder.delete(*deletion),
+        history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
+        history::Output::Fetch(fetch) => recorder.fetch(*fetch),
+        history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
+        history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),
+        history::Output::Evicted(channel) => {
+            tracing::warn!(
+                "--history-bytes: the history in memory is full, so channels lose messages early, large ones first; \
+                 raise --history-bytes, or archive important channels with --keep"
+            );
+            tracing::debug!("evicted a message of {channel:?}");
+        }
+        history::Output::Answer(_) | _ => debug_assert!(false, "nothing executes this output"),
     }
 }

@@ -6,8 +6,10 @@
 //!   Inbox ◄── restored entries, requests for the list ──┘
 //! ```
 //!
-//! - **Nothing waits for the disk.** The node's thread moves accepted entries into a bounded `queue`. When it is full,
-//!   or a write fails, entries are counted as missed, and the file is *incomplete*. The writer leaves waiting to the `flusher`.
+//! - **The node never waits for the disk.** Its thread moves accepted entries into the `queue`, which drops those that
+//!   the window has evicted meanwhile. If a write fails, entries are counted as missed, and the file is *incomplete*.
+//! - **Messages of kept channels also enter the `backlog`**, and from there the `archive`. The backlog drops nothing
+//!   silently: it pauses senders, and records a hole when it is full.
 //! - **Whoever opens the file reads it to its end first**, into the node: another server, a backup or a person may have changed it.
 //! - **After that, the node's memory is the original.** `Writer::complete` gets a list of all that the node holds, in parts,
 //!   and compares it with the file: it adds what is missing. If the file is too large, it also finds what the node has
@@ -17,6 +19,11 @@
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
 
 pub mod config;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+mod backlog;
 pub(crate) mod counters;
 pub(crate) mod erase;
 #[cfg_attr(
@@ -25,7 +32,14 @@ pub(crate) mod erase;
 )]
 mod queue;
 mod recorder;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the file's reader is not there")
+)]
+pub(crate) mod shared;
 
+#[cfg(feature = "history")]
+mod archive;
 #[cfg(feature = "history")]
 pub mod contents;
 #[cfg(feature = "history")]
@@ -42,6 +56,7 @@ mod restore;
 mod writer;
 
 pub use recorder::Recorder;
+pub use shared::Request;
 
 #[cfg(test)]
 #[cfg(feature = "history")]

@@ -8,6 +8,7 @@ use mles_common::io::thread::lock;
 use mles_sansio::Input;
 
 use crate::accept::Arrival;
+use crate::history;
 use crate::web::channels::Call;
 
 /// What another thread wants from the node's thread. [`Driver::receive`](crate::Driver::receive) handles it.
@@ -22,6 +23,8 @@ pub enum Message {
     Session(Box<Arrival>),
     /// The writer of the history file needs the next part of the history.
     ListHistory,
+    /// A question about the history, or a deletion. The sender waits for the answer.
+    History(Box<history::Request>),
     /// Dropping this tells the sender that its earlier messages have been handled.
     Barrier(Sender<()>),
 }

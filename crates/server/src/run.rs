@@ -7,11 +7,12 @@ use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use mles_common::io::clock::Clock;
 use mles_common::io::thread::lock;
 use mles_connection::admission::{Acceptor, Admission};
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::AcceptConfig;
-use mles_sansio::Event;
+use mles_sansio::{Event, Now, history};
 
 use crate::Node;
 use crate::accept::AcceptContext;
@@ -42,6 +43,8 @@ pub struct Server {
     pub(crate) ready: Startup,
     pub(crate) keys: Option<KeysWatch>,
     archive: ArchiveSettings,
+    /// Whether the main loop has the [interface of version 0.1](crate::released), which cannot carry deletions.
+    pub(crate) is_released: bool,
     /// The path of the control socket, if the operator has given one.
     control: Option<PathBuf>,
     /// Makes the thread that orders certificates try again.
@@ -95,6 +98,7 @@ impl Server {
             signals: None,
             keys,
             archive,
+            is_released: false,
             control,
             incoming,
             ready,
@@ -142,6 +146,7 @@ impl Server {
         let Self {
             signals,
             mut ready,
+            is_released,
             keys,
             archive,
             control,
@@ -151,9 +156,14 @@ impl Server {
         } = self;
         let AcceptContext { admission, web, .. } = context;
         let closing = CloseOnDrop(inbox.clone());
-        let history = Recorder::start(&mut ready, inbox)?;
+        if !is_released {
+            let enable = history::Input::Enable(archive.retentions.clone());
+            ready.node.step(Now { unix: Clock::new().now().unix, ..Now::default() }, enable).for_each(drop);
+        }
+        let history = Recorder::start(&mut ready, &archive, inbox)?;
+        let shared = (!is_released).then(|| history.share(inbox));
         if let Some(web) = &web {
-            web.start_channels(&ready.config, inbox, incoming.clone());
+            web.start_channels(&ready.config, inbox, incoming.clone(), shared.clone());
         }
         let banner = ready.banner_with(Some(&archive));
         let port = ready.bound.addresses.first().map_or(0, SocketAddr::port);

@@ -21,6 +21,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::Config;
+use crate::history::shared::History;
 use crate::inbox::Inbox;
 use mles_common::io::deadline::DeadlineStream;
 use mles_common::io::thread::SERVICE;
@@ -112,9 +113,10 @@ impl Web {
     }
 
     /// Answers requests for channels from now on.
-    pub(crate) fn start_channels(&self, config: &Config, inbox: &Inbox, budget: IncomingBudget) {
-        self.channels
-            .get_or_init(|| Channels::new(config, inbox.clone(), Some(budget)));
+    pub(crate) fn start_channels(&self, config: &Config, inbox: &Inbox, budget: IncomingBudget, history: Option<History>) {
+        let mut channels = Channels::new(config, inbox.clone(), Some(budget));
+        channels.history = history;
+        self.channels.get_or_init(|| channels);
     }
 
     /// Whether responses are being sent that the end of the process would cut off.

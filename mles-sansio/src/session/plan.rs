@@ -190,7 +190,13 @@ impl Plan {
         }
         let start = match window.has_start {
             true => window.floor,
-            false => floor.max(times.first().copied().unwrap_or(after_all)),
+            // As early as possible, so that late messages of other servers still count.
+            false => {
+                let losses = channel.history.losses.iter().map(|it| it.ts + 1);
+                let complete_from = losses.chain(has_archive.then_some(channel.known_from)).max();
+                let oldest = times.first().copied().unwrap_or(after_all);
+                floor.max(oldest.min(complete_from.unwrap_or(0)))
+            }
         };
         let is_resuming = !window.has_start && self.since.is_some();
         let may_read = session.rights().may_read();

@@ -9,7 +9,7 @@ use core::fmt::Write;
 use crate::api::{Frame, Kind, Record};
 use crate::history::{IdRange, Retention, Stub};
 use crate::wire::envelope;
-use crate::wire::json::Value;
+use crate::wire::json::{self, Value};
 
 /// Limit on the ranges in one notice, which keeps it within the size of an envelope (V3.3).
 const RANGES_MAX: usize = 100;
@@ -62,6 +62,20 @@ pub(crate) fn stub(record: &Record, stub: Stub) -> Frame {
         line.push_str(r#","expired":true"#);
     }
     Frame::text(line + "}\n")
+}
+
+impl Stub {
+    /// The stub in a frame without a payload, and the kind of its message; `None` for other frames.
+    #[must_use]
+    pub fn parse(frame: &Frame) -> Option<(Self, Kind)> {
+        let line = core::str::from_utf8(&frame.payload).ok()?;
+        let [size, kind, expired] = json::members(line, ["size", "kind", "expired"]).ok()?;
+        let kind = match &*kind?.into_string()? {
+            "text" => Kind::Text,
+            _ => Kind::Binary,
+        };
+        Some((Self::new(size?.into_number()?, expired == Some(Value::Bool(true))), kind))
+    }
 }
 
 /// The notice that messages may be missing (V2.4).

@@ -13,9 +13,12 @@ use mles_sansio::Entry;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, OptionalExtension, params};
 
+use crate::history::archive::{self, files};
 use crate::history::database::{Trouble, checkpoint, connect, has_tables};
 use crate::history::lock::Lock;
 use crate::history::read::{entry, open_to_read};
+
+mod archived;
 
 /// A channel in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,7 +62,8 @@ pub fn channels(path: &Path) -> Result<Vec<ChannelSummary>, String> {
                 latest: number(row.get(3)?),
             })
         })?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        let window = rows.collect::<Result<_, _>>()?;
+        archived::add_to_list(&connection, path, window)
     })
 }
 
@@ -73,34 +77,42 @@ pub fn export(
     mut show: impl FnMut(&Entry) -> bool,
 ) -> Result<(), String> {
     let connection = with_path(path, || open_to_read(path))?;
-    let channel = find(&connection, path, channel)?;
+    let id = find(&connection, path, channel)?;
     with_path(path, || {
         let ids = "SELECT id FROM entry WHERE channel = ? ORDER BY ts, origin, seq";
         let mut select = connection.prepare(ids)?;
-        let ids = select.query_map([channel], |row| row.get(0))?;
+        let ids = select.query_map([id], |row| row.get(0))?;
         let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;
         let entries = "SELECT channel, origin, seq, ts, uid, payload FROM entry WHERE id = ?";
         let mut select = connection.prepare(entries)?;
         let mut uids = HashSet::new();
+        let mut older = archived::Export::new(&connection, path, channel)?;
         for id in ids {
             // It may have been deleted. Nothing is being read while it is shown: a pager may wait for hours, and the
             // write-ahead log of the server would grow.
             let found = select.query_row([id], |row| Ok(entry(row, &mut uids)));
-            let entry = found.optional()?.flatten();
-            if entry.is_some_and(|entry| !show(&entry)) {
-                break;
+            if let Some(entry) = found.optional()?.flatten()
+                && !(older.show_before(Some(&entry), &mut show)? && show(&entry))
+            {
+                return Ok(());
             }
         }
-        Ok(())
+        older.show_before(None, &mut show)?;
+        older.finish()
     })
 }
 
-/// Copies all that the file has into a new one, which only this user can read.
+/// Copies all that the file has into a new one, which only this user can read. Payloads that the archive stores apart
+/// are linked or copied into a folder beside it.
 ///
 /// # Errors
 /// The file can't be read, or the copy can't be written, for example because it exists.
 pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
     let connection = with_path(path, || open_to_read(path))?;
+    let folder = archive::folder_of(copy);
+    if folder.exists() {
+        return Err(format!("'{}' exists: give another name", folder.display()));
+    }
     let mut options = File::options();
     let file = options.write(true).create_new(true).mode(0o600).open(copy);
     let file = file.map_err(|error| match error.kind() == ErrorKind::AlreadyExists {
@@ -112,13 +124,14 @@ pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
         let to = std::fs::canonicalize(copy)?;
         let to = ToSqlOutput::Borrowed(ValueRef::Text(to.as_os_str().as_bytes()));
         connection.execute("VACUUM INTO ?", [to])?;
-        Ok(file.sync_all()?)
+        file.sync_all()?;
+        archived::copy_files(path, copy)
     });
     // After an error the copy is not complete.
-    written.inspect_err(|_| _ = std::fs::remove_file(copy))
+    written.inspect_err(|_| _ = (std::fs::remove_file(copy), std::fs::remove_dir_all(&folder)))
 }
 
-/// Deletes a channel, and overwrites its messages in the file.
+/// Deletes a channel, and overwrites its messages in the file. Deletion records keep peers from restoring them.
 ///
 /// # Errors
 /// The file can't be written, or does not have the channel.
@@ -136,6 +149,7 @@ pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
         let latest = "SELECT max(ts) FROM entry WHERE channel = ?";
         let latest: Option<i64> = transaction.query_row(latest, [id], |row| row.get(0))?;
         let now = i64::try_from(Clock::new().now().unix).unwrap_or(i64::MAX);
+        let removed = archived::forget(&transaction, path, channel, now as u64)?;
         let messages = transaction.execute("DELETE FROM entry WHERE channel = ?", [id])?;
         transaction.execute("DELETE FROM channel WHERE id = ?", [id])?;
         if server_runs {
@@ -146,25 +160,29 @@ pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
             )?;
         }
         transaction.commit()?;
+        if let Some(kept) = removed.channel {
+            files::remove_channel(&archive::folder_of(path), kept)?;
+        }
         // Deleted rows stay in the file until their place is used again, and in its write-ahead log.
         connection.execute_batch("VACUUM")?;
         checkpoint(&connection, "TRUNCATE")?;
         Ok(Forgotten {
-            messages: messages as u64,
+            messages: messages as u64 + removed.only_archived,
             server_runs,
         })
     })
 }
 
-/// The id of a channel.
-fn find(connection: &Connection, path: &Path, channel: &str) -> Result<i64, String> {
+/// The id of a channel in the window's table; `None` if only the archive has it.
+fn find(connection: &Connection, path: &Path, channel: &str) -> Result<Option<i64>, String> {
     let select = "SELECT id FROM channel WHERE name = ?";
     let id = connection.query_row(select, [channel], |row| row.get(0));
     let id = with_path(path, || Ok(id.optional()?))?;
+    if id.is_some() || with_path(path, || archived::channel_id(connection, channel))?.is_some() {
+        return Ok(id);
+    }
     let path = path.display();
-    id.ok_or_else(|| {
-        format!("'{path}' has no channel '{channel}': mles history '{path}' lists them")
-    })
+    Err(format!("'{path}' has no channel '{channel}': mles history '{path}' lists them"))
 }
 
 /// Runs `work`, and names the file in its error.

@@ -6,16 +6,27 @@ use std::fs::Metadata;
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::{DateCorrection, Kind, Name, Record};
+use mles_sansio::history::Deletion;
+use mles_sansio::{DateCorrection, Input, Kind, Name};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 
+use crate::history::archive::files::Files;
+use crate::history::archive::readers::{Open, Readers};
+use crate::history::archive::{self, Archive};
+use crate::history::backlog::Turn;
+use crate::history::config::ArchiveSettings;
 use crate::history::flusher::Flusher;
 use crate::history::lock::Lock;
-use crate::history::queue::Stored;
+use crate::history::queue::{Changes, Stored};
+
+pub(crate) mod deletions;
+mod trim;
+mod vacuum;
 
 /// Why a file can't be used.
 #[derive(Debug)]
@@ -59,7 +70,14 @@ impl From<std::io::Error> for Trouble {
 /// An open file. Only one server has it open at a time; other programs may read it, and write to it for moments.
 #[derive(Debug)]
 pub(crate) struct Database {
+    /// Dropped before the connection.
+    readers: Option<Open>,
     pub(crate) flusher: Flusher,
+    archive: Option<Archive>,
+    /// Whether the log may contain deleted messages.
+    has_deleted: bool,
+    /// Whether it replaces a damaged file, and so lacks that one's archive.
+    pub(crate) is_replacement: bool,
     connection: Connection,
     /// Dropped after the connection.
     lock: Lock,
@@ -76,6 +94,8 @@ pub(crate) struct Database {
     pub(crate) dropped: Vec<i64>,
     /// Bytes in use above which the file has too many entries.
     pub(crate) limit: u64,
+    /// The approximate size of the window's table, if the file has an archive.
+    window_bytes: u64,
     hasher: RandomState,
 }
 
@@ -116,13 +136,21 @@ impl Database {
         ))?;
         if !has_tables {
             connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
-        } else if !has_sent(&connection)? {
-            // Earlier versions name the columns that they use, so they can still use the file.
-            connection.execute_batch("ALTER TABLE entry ADD COLUMN sent TEXT")?;
         }
+        // Earlier versions name the columns that they use, so they can still use the file.
+        for column in ["sent", "who"] {
+            if !has_column(&connection, column)? {
+                connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
+            }
+        }
+        deletions::add_tables(&connection)?;
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
+            readers: None,
             flusher: Flusher::new(path)?,
+            archive: None,
+            has_deleted: false,
+            is_replacement: false,
             connection,
             lock,
             path: path.to_owned(),
@@ -132,8 +160,26 @@ impl Database {
             last_id,
             dropped: Vec::new(),
             limit: u64::MAX,
+            window_bytes: 0,
             hasher: RandomState::new(),
         })
+    }
+
+    /// Opens or creates the archive, and lets other threads read.
+    pub(crate) fn open_archive(&mut self, settings: &ArchiveSettings, readers: &Arc<Readers>) -> Result<(), Trouble> {
+        if self.readers.is_none() {
+            let files = Files::new(&self.path, readers.is_short_of_space.clone());
+            let opened = Archive::open(&self.connection, files, settings);
+            self.archive = opened.inspect_err(|_| self.roll_back())?;
+            self.measure_window()?;
+            self.readers = Some(readers.open());
+        }
+        Ok(())
+    }
+
+    /// When the archive has to remove messages, even if no new ones arrive.
+    pub(crate) fn next_upkeep(&self) -> Option<Instant> {
+        self.archive.as_ref().map(Archive::next_upkeep)
     }
 
     /// Whether it has never had an entry.
@@ -168,8 +214,8 @@ impl Database {
         Ok(())
     }
 
-    /// Passes all entries to `restore`, in the order of their arrival.
-    pub(crate) fn read(&self, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {
+    /// Passes deletions, entries and losses to `restore`.
+    pub(crate) fn read(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
         crate::history::read::read(&self.connection, "id", restore)
     }
 
@@ -190,27 +236,26 @@ impl Database {
     }
 
     /// Whether users have deleted the channel after this entry.
-    pub(crate) fn is_forgotten(&self, (channel, entry): &Stored) -> bool {
-        let until = self.forgotten.get(&**channel);
-        until.is_some_and(|until| entry.ts as i64 <= *until)
+    pub(crate) fn is_forgotten(&self, stored: &Stored) -> bool {
+        let until = self.forgotten.get(&*stored.channel);
+        until.is_some_and(|until| stored.record.ts as i64 <= *until)
     }
 
     /// Adds entries, in this order. One statement for many rows costs less than one for each.
     pub(crate) fn insert(&mut self, entries: &[Stored]) -> Result<(), Trouble> {
         let (many, rest) = entries.split_at(entries.len() - entries.len() % ROWS);
         for entries in many.chunks(ROWS).chain(rest.chunks(1)) {
-            let channels = entries.iter().map(|(channel, _)| self.channel(channel));
+            let channels = entries.iter().map(|it| self.channel(&it.channel));
             let channels: Vec<i64> = channels.collect::<Result<_, _>>()?;
-            let insert = "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent) VALUES ";
-            let rows = vec!["(?, ?, ?, ?, ?, ?, ?, ?)"; entries.len()].join(", ");
+            let insert = "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent, who) VALUES ";
+            let rows = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?)"; entries.len()].join(", ");
             let mut insert = self.connection.prepare_cached(&format!("{insert}{rows}"))?;
-            for (row, ((_, entry), channel)) in entries.iter().zip(channels).enumerate() {
+            for (row, (stored, channel)) in entries.iter().zip(channels).enumerate() {
                 self.last_id += 1;
-                let payload = ToSqlOutput::Borrowed(match entry.frame.kind {
-                    Kind::Text => ValueRef::Text(&entry.frame.payload),
-                    Kind::Binary => ValueRef::Blob(&entry.frame.payload),
-                });
-                let values: [&dyn ToSql; 8] = [
+                self.window_bytes += stored.record.cost();
+                let entry = &stored.record;
+                let payload = payload_value(entry.frame.kind, &entry.frame.payload);
+                let values: [&dyn ToSql; 9] = [
                     &self.last_id,
                     &channel,
                     &entry.origin.0.to_be_bytes(),
@@ -219,6 +264,7 @@ impl Database {
                     &&*entry.uid,
                     &payload,
                     &entry.sent.map(|sent| sent.to_string()),
+                    &stored.who.as_deref(),
                 ];
                 for (column, value) in values.iter().enumerate() {
                     insert.raw_bind_parameter(row * values.len() + column + 1, value)?;
@@ -245,8 +291,8 @@ impl Database {
     }
 
     /// Identifies an entry: a hash of the id of its channel, its origin and its sequence number.
-    pub(crate) fn key(&mut self, (channel, entry): &Stored) -> Result<u64, Trouble> {
-        let key = (self.channel(channel)?, entry.origin.0, entry.seq);
+    pub(crate) fn key(&mut self, stored: &Stored) -> Result<u64, Trouble> {
+        let key = (self.channel(&stored.channel)?, stored.record.origin.0, stored.record.seq);
         Ok(self.hasher.hash_one(key))
     }
 
@@ -277,60 +323,83 @@ impl Database {
         Ok(id)
     }
 
-    /// Whether the file has too many entries, and none that is known to be dropped.
-    pub(crate) fn is_large(&self) -> bool {
-        self.dropped.is_empty() && self.used().is_ok_and(|used| used > self.limit)
-    }
-
-    fn free_pages(&self) -> Result<i64, Trouble> {
-        number(&self.connection, "PRAGMA freelist_count")
-    }
-
-    /// Bytes without the free ones.
-    pub(crate) fn used(&self) -> Result<u64, Trouble> {
-        let pages = number(&self.connection, "PRAGMA page_count")? - self.free_pages()?;
-        Ok(pages as u64 * u64::from(PAGE_SIZE))
-    }
-
-    /// Deletes entries that the node has dropped, until new ones fit in their place, and the file has at most its limit.
-    /// What is freed and used again in one transaction is written once, so more is not deleted.
-    pub(crate) fn make_room(&mut self, new: &[Stored]) -> Result<(), Trouble> {
-        if self.dropped.is_empty() {
-            return Ok(());
+    /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
+    pub(crate) fn apply(&mut self, turn: &Turn, changes: &Changes) -> Result<(), Trouble> {
+        let connection = &self.connection;
+        deletions::record_losses(connection, &changes.losses)?;
+        let mut expired = Vec::new();
+        if let Some(archive) = &mut self.archive {
+            archive.add(connection, turn, changes)?;
+            expired = archive.keep_up(connection, UPKEEP_ROWS + turn.messages.len())?;
+            deletions::remove_expired(connection, &expired)?;
         }
-        let cost: u64 = new.iter().map(|(_, entry)| entry.cost()).sum();
-        let pages = i64::try_from(cost / u64::from(PAGE_SIZE)).unwrap_or(i64::MAX);
-        while (self.free_pages()? <= pages || self.used()? > self.limit)
-            && let Some(first) = self.dropped.pop()
-        {
-            // Neighbours together take less time.
-            let mut last = first;
-            while last - first + 1 < DELETED_ROWS
-                && self.dropped.pop_if(|id| *id == last + 1).is_some()
-            {
-                last += 1;
+        if !changes.deletions.is_empty() {
+            self.has_deleted = true;
+            connection.execute_batch("PRAGMA secure_delete = ON")?;
+            deletions::record(connection, &changes.deletions)?;
+            deletions::remove_deleted(connection, &changes.deletions)?;
+            if let Some(archive) = &mut self.archive {
+                archive.delete(connection, &changes.deletions)?;
             }
-            let delete = "DELETE FROM entry WHERE id BETWEEN ? AND ?";
-            let mut delete = self.connection.prepare_cached(delete)?;
-            delete.execute([first, last])?;
+            connection.execute_batch("PRAGMA secure_delete = OFF")?;
         }
-        if self.dropped.is_empty() {
-            let unused = "DELETE FROM channel WHERE id NOT IN (SELECT channel FROM entry)";
-            self.connection.execute(unused, [])?;
-            self.channels.clear();
+        if !changes.deletions.is_empty() || !expired.is_empty() {
+            self.measure_window()?;
         }
         Ok(())
+    }
+
+    /// Adds deletions to the log, whose messages the file does not have.
+    pub(crate) fn record_deletions(&self, log: &[Deletion]) -> Result<(), Trouble> {
+        deletions::record(&self.connection, log)
+    }
+
+    /// Adds the rows of the window's table that the archive has missed. The backlog must be empty.
+    pub(crate) fn fill_holes(&mut self) -> Result<(), Trouble> {
+        let archive = self.archive.as_mut();
+        archive.map_or(Ok(()), |archive| archive.fill_holes(&self.connection))
     }
 
     pub(crate) fn commit(&self) -> Result<(), Trouble> {
         Ok(self.connection.execute_batch("COMMIT")?)
     }
 
+    /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
+    pub(crate) fn tidy(&mut self) -> Result<(), Trouble> {
+        if let Some(archive) = &mut self.archive {
+            archive.files.settle(&self.connection)?;
+        }
+        if self.has_deleted {
+            // A reader may prevent it. It must not hold up new messages, so the next commit tries again.
+            self.connection.busy_timeout(READER_PATIENCE)?;
+            self.has_deleted = vacuum::empty_log(&self.connection).is_err();
+            self.connection.busy_timeout(BUSY_TIMEOUT)?;
+        }
+        Ok(())
+    }
+
+    /// Rewrites the file, so that no copy of a deleted message remains in it.
+    pub(crate) fn vacuum(&mut self) -> Result<(), Trouble> {
+        self.flusher.wait()?;
+        vacuum::vacuum(&self.connection, &self.path)
+    }
+
     /// Ends a transaction without its changes, if there is one.
-    pub(crate) fn roll_back(&self) {
+    pub(crate) fn roll_back(&mut self) {
         // It fails if there is none, or if SQLite has done it already.
         let _ = self.connection.execute_batch("ROLLBACK");
+        if let Some(archive) = &mut self.archive {
+            archive.forget_transaction(&self.connection);
+        }
     }
+}
+
+/// A payload as a value of SQLite, which tells text from binary data.
+pub(crate) fn payload_value(kind: Kind, payload: &[u8]) -> ToSqlOutput<'_> {
+    ToSqlOutput::Borrowed(match kind {
+        Kind::Text => ValueRef::Text(payload),
+        Kind::Binary => ValueRef::Blob(payload),
+    })
 }
 
 /// Device and number of a file.
@@ -354,6 +423,7 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
+    connection.set_prepared_statement_cache_capacity(64);
     Ok(connection)
 }
 
@@ -374,21 +444,25 @@ pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
     }
 }
 
-/// Whether entries have the column `sent`. Files of earlier versions lack it.
-pub(crate) fn has_sent(connection: &Connection) -> Result<bool, Trouble> {
-    let select = "SELECT count(*) FROM pragma_table_info('entry') WHERE name = 'sent'";
-    Ok(number(connection, select)? > 0)
+/// Whether entries have a column. Files of earlier versions lack `sent` and `who`.
+pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Trouble> {
+    let select = "SELECT 1 FROM pragma_table_info('entry') WHERE name = ?";
+    Ok(connection.prepare_cached(select)?.exists([name])?)
 }
 
 /// Renames a damaged file and its write-ahead log to the first free name, and returns that.
 pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
     let first = with_suffix(path, ".damaged");
-    let names = (2..=ASIDE_MAX).map(|number| with_suffix(&first, &format!("-{number}")));
+    let has_archive = |path: &Path| archive::folder_of(path).exists();
+    // An archive may be the only copy of its messages, so it is never replaced.
+    let most = if has_archive(path) || has_archive(&first) { usize::MAX } else { ASIDE_MAX };
+    let names = (2..=most).map(|number| with_suffix(&first, &format!("-{number}")));
     // Without a free name, the first file is replaced: a disk that keeps failing must not be filled.
     let mut names = std::iter::once(first.clone()).chain(names);
-    let to = names.find(|name| !name.exists()).unwrap_or(first);
+    let to = names.find(|name| !name.exists() && !has_archive(name)).unwrap_or(first);
     std::fs::rename(path, &to)?;
-    // Neither needs to be there.
+    // None of these needs to be there.
+    let _ = std::fs::rename(archive::folder_of(path), archive::folder_of(&to));
     let _ = std::fs::rename(with_suffix(path, "-wal"), with_suffix(&to, "-wal"));
     let _ = std::fs::remove_file(with_suffix(path, "-shm"));
     Ok(to)
@@ -397,14 +471,17 @@ pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
 /// `Mles` in ASCII: marks the file as one of this program.
 const APPLICATION: i64 = 0x4d6c_6573;
 
-/// The version of the tables.
-const VERSION: i64 = 1;
+/// The newest version of the tables. A file has version 1 until it gets an archive.
+const VERSION: i64 = 2;
+
+/// Old messages that one transaction removes from the archive, besides as many as it adds.
+const UPKEEP_ROWS: usize = 1000;
+
+/// How long emptying the log waits for readers after a deletion.
+const READER_PATIENCE: Duration = Duration::from_millis(200);
 
 /// Entries that one statement adds.
 const ROWS: usize = 16;
-
-/// The most neighbours that one statement deletes.
-const DELETED_ROWS: i64 = 64;
 
 const SCHEMA: &str = include_str!("schema.sql");
 

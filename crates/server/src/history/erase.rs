@@ -1,6 +1,22 @@
 //! Finds and deletes the messages that the operator selects with `mles erase`.
 
-use mles_sansio::EntryId;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use mles_sansio::history::{Deletion, IdRange};
+use mles_sansio::{EntryId, Name, Record, Sent, header};
+
+use crate::Node;
+use crate::history::shared::{History, Question};
+
+/// Deletions that the node applies at once.
+const PART: usize = 500;
+
+/// How long the history file may take for one commit.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+const STOPPING: &str = "the server is stopping";
+const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow";
 
 /// Selects messages. A message must match every field that is present.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,15 +53,145 @@ pub(crate) struct Erased {
 
 /// Any thread but the node's may use it. Both methods block, and an error is one sentence for the operator.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Eraser {}
+pub(crate) struct Eraser(pub(crate) History);
 
 impl Eraser {
-    pub(crate) fn count(&self, _: &Filter) -> Result<Count, String> {
-        todo!()
+    pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
+        Ok(self.select(filter)?.count())
     }
 
     /// It can take minutes, because it rewrites the history file.
-    pub(crate) fn erase(&self, _: &Filter) -> Result<Erased, String> {
-        todo!()
+    pub(crate) fn erase(&self, filter: &Filter) -> Result<Erased, String> {
+        let selection = self.select(filter)?;
+        let (count, mut stored) = (selection.count(), Ok(()));
+        let deletions = selection.into_deletions(filter);
+        for part in deletions.chunks(PART) {
+            let commit = self.0.ask(|reply| Question::Erase(part.to_vec(), reply));
+            let commit = commit.ok_or(STOPPING)?;
+            if stored.is_ok() && commit.is_some_and(|it| it.recv_timeout(COMMIT_TIMEOUT).is_err()) {
+                stored = Err(NOT_WRITABLE.to_owned());
+            }
+        }
+        let overwritten = match &self.0.file {
+            Some((queue, _)) if stored.is_ok() => queue.vacuum().recv().unwrap_or(Err(STOPPING.to_owned())),
+            Some(_) | None => stored.clone(),
+        };
+        Ok(Erased {
+            count,
+            stored,
+            overwritten,
+        })
+    }
+
+    fn select(&self, filter: &Filter) -> Result<Selection, String> {
+        let selection = self.0.ask(|reply| Question::Select(filter.clone(), reply));
+        let mut selection = selection.ok_or(STOPPING)?;
+        if let Some((queue, reader)) = &self.0.file {
+            // If a commit fails, so does the deletion's, and the operator is told to repeat the command.
+            let _ = queue.commit_all().iter().try_for_each(|it| it.recv_timeout(COMMIT_TIMEOUT));
+            let found = reader.select(filter, &mut |message| selection.add(filter, &message));
+            found.map_err(|why| format!("the server can't read the history file: {why}"))?;
+        }
+        Ok(selection)
+    }
+}
+
+/// A message that a filter may select.
+#[derive(Debug)]
+pub(crate) struct Candidate<'a> {
+    pub(crate) channel: &'a Name,
+    pub(crate) id: EntryId,
+    pub(crate) ts: u64,
+    pub(crate) uid: &'a str,
+    pub(crate) who: Option<&'a str>,
+    pub(crate) sent: Option<Sent>,
+}
+
+impl<'a> Candidate<'a> {
+    pub(crate) fn of(channel: &'a Name, record: &'a Record, who: Option<&'a str>) -> Self {
+        Self {
+            channel,
+            id: record.id(),
+            ts: record.ts,
+            uid: &record.uid,
+            who,
+            sent: record.sent,
+        }
+    }
+}
+
+impl Filter {
+    fn matches(&self, it: &Candidate<'_>) -> bool {
+        self.channel.as_deref().is_none_or(|channel| *channel == **it.channel)
+            && self.who.as_deref().is_none_or(|who| Some(who) == it.who)
+            && self.name.as_deref().is_none_or(|name| name == it.uid)
+            && self.id.is_none_or(|id| id == it.id)
+            && (self.since.unwrap_or(0)..=self.until.unwrap_or(u64::MAX)).contains(&it.ts)
+    }
+
+    /// Whether it selects all messages of a channel up to some time.
+    fn is_whole_channel(&self) -> bool {
+        self.who.is_none() && self.name.is_none() && self.id.is_none() && self.since.is_none()
+    }
+}
+
+/// Selected messages, as runs of consecutive ids. Each message counts once, wherever it was found.
+#[derive(Debug, Default)]
+pub(crate) struct Selection(BTreeMap<Name, BTreeMap<EntryId, Deletion>>);
+
+impl Selection {
+    pub(crate) fn of_window(node: &Node, filter: &Filter) -> Self {
+        let mut selection = Self::default();
+        for (at, channel, record) in node.records_after(None) {
+            let is_wanted = filter.channel.as_deref().is_none_or(|it| *it == **channel);
+            if is_wanted && !header::announces(&record.frame, &record.uid, channel) {
+                let who = filter.who.as_ref().and_then(|_| node.who(at));
+                selection.add(filter, &Candidate::of(channel, record, who.map(|it| &**it)));
+            }
+        }
+        selection
+    }
+
+    fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
+        if !filter.matches(it) {
+            return;
+        }
+        let runs = self.0.entry(it.channel.clone()).or_default();
+        let earlier = runs.range(..=it.id).next_back().map(|(start, run)| (*start, run.range));
+        let touches = |range: &IdRange| range.server == it.id.server && range.high + 1 >= it.id.number;
+        let start = earlier.filter(|(_, range)| touches(range)).map_or(it.id, |(start, _)| start);
+        let new = || Deletion::new(it.channel.clone(), it.id.into(), it.ts);
+        let run = runs.entry(start).or_insert_with(new);
+        run.range.high = run.range.high.max(it.id.number);
+        run.newest = run.newest.max(it.ts);
+        it.sent.into_iter().for_each(|sent| run.add_sent(sent));
+    }
+
+    fn count(&self) -> Count {
+        let runs = || self.0.values().flat_map(BTreeMap::values);
+        Count {
+            messages: runs().map(|run| run.range.high - run.range.low + 1).sum(),
+            channels: self.0.len() as u64,
+            newest: runs().map(|run| run.newest).max().unwrap_or(0),
+        }
+    }
+
+    /// Joins runs that touch. For a whole channel, one range for each server also covers its announcements.
+    fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
+        let (mut deletions, is_whole) = (Vec::<Deletion>::new(), filter.is_whole_channel());
+        for mut run in self.0.into_values().flat_map(BTreeMap::into_values) {
+            let continues = |last: &&mut Deletion| {
+                let touches = is_whole || last.range.high + 1 == run.range.low;
+                last.channel == run.channel && last.range.server == run.range.server && touches
+            };
+            if let Some(last) = deletions.last_mut().filter(continues) {
+                (last.range.high, last.newest) = (run.range.high, run.newest);
+                run.sent.into_iter().for_each(|sent| last.add_sent(sent));
+            } else {
+                run.range.low = if is_whole { 1 } else { run.range.low };
+                deletions.push(run);
+            }
+        }
+        deletions
     }
 }

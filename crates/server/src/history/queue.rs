@@ -1,103 +1,241 @@
 //! The queue from the node's thread to the writer's.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::SyncSender;
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::Node;
 use mles_common::io::thread::lock;
-use mles_sansio::{BATCH, DateCorrection, Name, Record, StoredAt};
+use mles_sansio::history::{Backlog as Level, Deletion, Input, Loss};
+use mles_sansio::{BATCH, DateCorrection, Name, NodeId, Record, StoredAt, header};
+
+use crate::history::backlog::{Backlog, Turn, WriterState};
+use crate::inbox::Inbox;
 
 /// An entry and its channel.
-pub(crate) type Stored = (Name, Record);
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Stored {
+    pub(crate) channel: Name,
+    pub(crate) record: Record,
+    /// The first column of the sender's line in the key file.
+    pub(crate) who: Option<Name>,
+}
+
+impl Stored {
+    pub(crate) fn is_announcement(&self) -> bool {
+        header::announces(&self.record.frame, &self.record.uid, &self.channel)
+    }
+
+    pub(crate) fn is_deleted_by(&self, deletion: &Deletion) -> bool {
+        deletion.range.contains(self.record.id()) && self.channel == deletion.channel
+    }
+}
 
 /// Its mutex is held for moments only: the node never waits for the disk.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
-    waiting: Mutex<Waiting>,
+    state: Mutex<State>,
     /// Signals something for the writer.
     filled: Condvar,
+    /// Signals a new level of the backlog.
+    level_changed: Condvar,
     /// Whether the writer is getting a list of all that the node holds.
     is_listing: AtomicBool,
+    inbox: Inbox,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    waiting: Waiting,
+    /// The cost of the new entries in bytes, and their cost after they were last thinned.
+    cost: u64,
+    thinned_cost: u64,
+    backlog: Backlog,
+    /// The level that the node was last told.
+    level: Level,
+    last_listed: Option<StoredAt>,
+    /// Whether there is something that the writer should not wait with.
+    is_urgent: bool,
+    is_closed: bool,
 }
 
 /// What waits for the writer.
 #[derive(Debug, Default)]
 pub(crate) struct Waiting {
-    /// Accepted entries.
+    /// Accepted entries for the copy of the window.
     pub(crate) new: Vec<Stored>,
     /// When the first of them was queued.
     pub(crate) oldest: Option<Instant>,
-    /// Their cost in bytes.
-    cost: u64,
-    /// Accepted entries that came later and had no room.
-    pub(crate) lost: u64,
-    /// Each gets a signal when the file has all entries so far.
+    pub(crate) changes: Changes,
+    /// Each gets a signal after the next commit.
     pub(crate) waiters: Vec<SyncSender<()>>,
-    /// New dates for entries that the writer has taken before.
-    pub(crate) corrections: Vec<DateCorrection>,
+    /// Each gets the result of rewriting the file.
+    pub(crate) vacuums: Vec<SyncSender<Result<(), String>>>,
     /// A part of the list.
     pub(crate) listed: Vec<Stored>,
     /// Whether the list ends with it.
     pub(crate) ends_list: bool,
-    last_listed: Option<StoredAt>,
-    /// Whether there is something that the writer should not wait with.
-    is_urgent: bool,
+    /// The node's log of deletions, at the end of the list.
+    pub(crate) listed_deletions: Vec<Deletion>,
     /// Whether the node has ended.
     pub(crate) is_closed: bool,
 }
 
-impl Queue {
-    /// Queues new entries for `run` in [`writer`](super::writer), if there is room for all of them. Returns since
-    /// when the oldest waits.
-    pub(crate) fn put(&self, entries: &mut Vec<Stored>) -> Option<Instant> {
-        let cost: u64 = entries.iter().map(|(_, entry)| entry.cost()).sum();
-        let mut waiting = lock(&self.waiting);
-        let was_idle = waiting.new.is_empty();
-        if waiting.lost > 0 || !was_idle && waiting.cost + cost > COST_MAX {
-            waiting.lost += entries.len() as u64;
-            entries.clear();
-        } else {
-            waiting.cost += cost;
-            waiting.new.append(entries);
-            waiting.oldest.get_or_insert_with(Instant::now);
+/// Changes that a list of the window cannot repeat. The writer keeps them until they are committed.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// New dates for entries that the writer has taken before.
+    pub(crate) corrections: Vec<DateCorrection>,
+    pub(crate) deletions: Vec<Deletion>,
+    /// The number and time of the newest message of each channel and origin that the copy of the window lacks.
+    pub(crate) losses: HashMap<(Name, NodeId), (u64, u64)>,
+    /// Messages of other servers that will never reach the archive.
+    pub(crate) holes: Vec<Loss>,
+}
+
+impl Changes {
+    pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
+        let key = (channel, origin);
+        if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {
+            let known = self.losses.entry(key).or_default();
+            *known = newest.max(*known);
         }
-        if was_idle || waiting.is_full() {
+    }
+
+    pub(crate) fn append(&mut self, later: Self) {
+        self.corrections.extend(later.corrections);
+        self.deletions.extend(later.deletions);
+        self.holes.extend(later.holes);
+        for ((channel, origin), newest) in later.losses {
+            self.add_loss(channel, origin, newest);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
+        !has_lists && self.losses.is_empty() && self.holes.is_empty()
+    }
+}
+
+/// What the node has emitted in one iteration of its loop.
+#[derive(Debug, Default)]
+pub(crate) struct Batch {
+    /// For the copy of the window.
+    pub(crate) new: Vec<Stored>,
+    /// For the archive.
+    pub(crate) kept: Vec<Stored>,
+    pub(crate) changes: Changes,
+}
+
+impl Batch {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.new.is_empty() && self.kept.is_empty() && self.changes.is_empty()
+    }
+}
+
+impl Queue {
+    /// `inbox` gets the level of the backlog.
+    pub(crate) fn new(inbox: Inbox) -> Self {
+        Self {
+            inbox,
+            ..Self::default()
+        }
+    }
+
+    /// Queues a batch for the writer. `own` is the node's id. Returns since when the oldest entry waits.
+    pub(crate) fn put(&self, batch: &mut Batch, own: NodeId) -> Option<Instant> {
+        let cost: u64 = batch.new.iter().map(|it| it.record.cost()).sum();
+        let mut state = lock(&self.state);
+        let was_idle = state.is_idle();
+        state.cost += cost;
+        if !batch.new.is_empty() {
+            state.waiting.new.append(&mut batch.new);
+            state.waiting.oldest.get_or_insert_with(Instant::now);
+        }
+        for stored in batch.kept.drain(..) {
+            let is_local = stored.record.origin == own;
+            state.backlog.push(stored, is_local);
+        }
+        if !batch.changes.is_empty() {
+            state.apply(std::mem::take(&mut batch.changes));
+        }
+        if was_idle || state.is_urgent || state.cost >= COST_HIGH || state.backlog.is_due() {
             self.filled.notify_one();
         }
-        waiting.oldest
+        self.announce_level(&mut state);
+        state.waiting.oldest
     }
 
-    /// Makes `run` in [`writer`](super::writer) commit at once, and signal that.
-    pub(crate) fn commit(&self, waiter: SyncSender<()>) {
-        let mut waiting = lock(&self.waiting);
+    /// Drops the entries that the window has evicted meanwhile, if many are waiting. The queue therefore never holds
+    /// much more than the window, and a flood on one channel causes few writes.
+    pub(crate) fn thin(&self, node: &Node) {
+        let state = &mut *lock(&self.state);
+        if state.cost < state.thinned_cost + state.thinned_cost.clamp(THIN_MIN, THIN_MAX) {
+            return;
+        }
+        let Waiting { new, changes, .. } = &mut state.waiting;
+        // Most evicted messages have the same channel and origin as the next one.
+        let mut newest: Option<Stored> = None;
+        let mut note = |it: Stored| {
+            changes.add_loss(it.channel, it.record.origin, (it.record.seq, it.record.ts));
+        };
+        for evicted in new.extract_if(.., |it| !node.holds(&it.channel, &it.record)) {
+            state.cost -= evicted.record.cost();
+            if evicted.is_announcement() {
+                continue;
+            }
+            let source = (evicted.channel.clone(), evicted.record.origin);
+            let former = newest.replace(evicted);
+            let differs = |it: &Stored| (&it.channel, it.record.origin) != (&source.0, source.1);
+            former.filter(differs).into_iter().for_each(&mut note);
+        }
+        newest.into_iter().for_each(note);
+        state.thinned_cost = state.cost;
+    }
+
+    /// Makes the writer commit at once. The receiver gets a signal when the file has all entries so far, and the
+    /// archive has those of `channel`. It is disconnected if the file can't take them now.
+    pub(crate) fn commit(&self, channel: Option<&str>) -> Receiver<()> {
+        let (waiter, signal) = sync_channel(1);
+        let mut state = lock(&self.state);
+        let waiter = match channel {
+            Some(channel) => state.backlog.wait(channel, waiter),
+            None => Some(waiter),
+        };
         // A writer that hangs takes none. Those that are dropped learn it at once.
-        if waiting.waiters.len() < WAITERS_MAX {
-            waiting.waiters.push(waiter);
+        if state.waiting.waiters.len() < WAITERS_MAX && !state.backlog.has_failed() {
+            state.waiting.waiters.extend(waiter);
         }
-        self.hurry(&mut waiting);
+        self.hurry(&mut state);
+        signal
     }
 
-    /// Queues corrections of dates.
-    pub(crate) fn correct(&self, corrections: &[DateCorrection]) {
-        let mut waiting = lock(&self.waiting);
-        let Waiting { new, listed, .. } = &mut *waiting;
-        for (channel, Record { entry, .. }) in new.iter_mut().chain(listed) {
-            let own = corrections.iter().filter(|it| it.channel == *channel);
-            own.for_each(|correction| entry.ts = correction.apply(entry.ts));
+    /// The same for every channel.
+    pub(crate) fn commit_all(&self) -> Vec<Receiver<()>> {
+        let channels: Vec<Name> = lock(&self.state).backlog.channels().cloned().collect();
+        let channels = channels.iter().map(|channel| Some(&**channel));
+        channels.chain([None]).map(|it| self.commit(it)).collect()
+    }
+
+    /// Makes the writer rewrite the file after its next commit.
+    pub(crate) fn vacuum(&self) -> Receiver<Result<(), String>> {
+        let (reply, result) = sync_channel(1);
+        let mut state = lock(&self.state);
+        if !state.is_closed {
+            state.waiting.vacuums.push(reply);
         }
-        waiting.corrections.extend_from_slice(corrections);
-        waiting.last_listed = None; // The order of the history has changed.
-        self.hurry(&mut waiting);
+        self.hurry(&mut state);
+        result
     }
 
     /// Starts a list of all that the node holds. The writer has to request each part.
     pub(crate) fn begin_list(&self) {
-        let mut waiting = lock(&self.waiting);
+        let mut state = lock(&self.state);
         // The last list may have been given up.
-        waiting.listed.clear();
-        (waiting.ends_list, waiting.last_listed) = (false, None);
+        state.waiting.listed.clear();
+        (state.waiting.ends_list, state.last_listed) = (false, None);
         self.is_listing.store(true, Ordering::Relaxed);
     }
 
@@ -106,67 +244,185 @@ impl Queue {
         if !self.is_listing.load(Ordering::Relaxed) {
             return;
         }
-        let mut waiting = lock(&self.waiting);
+        let mut guard = lock(&self.state);
+        let State {
+            waiting,
+            last_listed,
+            ..
+        } = &mut *guard;
         if !waiting.listed.is_empty() {
             return;
         }
-        for (at, channel, entry) in node.records_after(waiting.last_listed).take(BATCH) {
-            waiting.listed.push((channel.clone(), entry.clone()));
-            waiting.last_listed = Some(at);
+        for (at, channel, record) in node.records_after(*last_listed).take(BATCH) {
+            waiting.listed.push(Stored {
+                channel: channel.clone(),
+                record: record.clone(),
+                who: node.who(at).cloned(),
+            });
+            *last_listed = Some(at);
         }
         waiting.ends_list = waiting.listed.len() < BATCH;
+        if waiting.ends_list {
+            // The file is about to drop the rows from which a restart would learn these losses.
+            for it in node.losses() {
+                waiting.changes.add_loss(it.channel, it.origin, (it.seq, it.ts));
+            }
+            waiting.listed_deletions = node.deletions().cloned().collect();
+        }
         self.is_listing.store(!waiting.ends_list, Ordering::Relaxed);
-        self.hurry(&mut waiting);
+        self.hurry(&mut guard);
     }
 
     /// The node has ended: the writer completes the file if it can, and ends.
     pub(crate) fn close(&self) {
-        let mut waiting = lock(&self.waiting);
-        waiting.is_closed = true;
-        self.hurry(&mut waiting);
+        let mut state = lock(&self.state);
+        state.is_closed = true;
+        self.hurry(&mut state);
+        self.level_changed.notify_all();
     }
 
-    fn hurry(&self, waiting: &mut Waiting) {
-        waiting.is_urgent = true;
+    fn hurry(&self, state: &mut State) {
+        state.is_urgent = true;
         self.filled.notify_one();
     }
 
     /// Waits for something and takes it all: new entries not before `not_before`, unless they are many. At `until` it
-    /// returns what there is, if anything.
-    pub(crate) fn take(&self, not_before: Instant, until: Option<Instant>) -> Waiting {
-        let mut waiting = lock(&self.waiting);
+    /// returns what there is, if anything. With `turn`, it also takes a turn of the backlog.
+    pub(crate) fn take(
+        &self,
+        not_before: Instant,
+        until: Option<Instant>,
+        turn: Option<&mut Turn>,
+    ) -> Waiting {
+        let mut state = lock(&self.state);
         loop {
-            let not_before = (!waiting.new.is_empty()).then_some(not_before);
+            let has_backlog = turn.is_some() && !state.backlog.is_empty();
+            let not_before = (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
             let wakes = [not_before, until].into_iter().flatten().min();
             // Without a time to wake at, any long time will do.
             let left = wakes.map_or(HOUR, |at| at.saturating_duration_since(Instant::now()));
             // After the end of the node, only a list can still come.
-            let is_over = waiting.is_closed && !self.is_listing.load(Ordering::Relaxed);
-            if waiting.is_urgent || is_over || waiting.is_full() || left.is_zero() {
+            let is_over = state.is_closed && !self.is_listing.load(Ordering::Relaxed);
+            let is_full = state.cost >= COST_HIGH || has_backlog && state.backlog.is_due();
+            if state.is_urgent || is_over || is_full || left.is_zero() {
                 break;
             }
-            let waited = self.filled.wait_timeout(waiting, left);
-            waiting = waited.unwrap_or_else(PoisonError::into_inner).0;
+            state = wait(&self.filled, state, left);
         }
-        let rest = Waiting {
-            last_listed: waiting.last_listed,
-            is_closed: waiting.is_closed,
-            ..Waiting::default()
-        };
-        std::mem::replace(&mut *waiting, rest)
+        let mut taken = std::mem::take(&mut state.waiting);
+        (state.cost, state.thinned_cost, state.is_urgent) = (0, 0, false);
+        taken.is_closed = state.is_closed;
+        if let Some(turn) = turn {
+            *turn = state.backlog.take_turn(&mut taken.waiters);
+        }
+        taken
+    }
+
+    /// The writer has committed a turn of this cost.
+    pub(crate) fn finish_turn(&self, cost: u64) {
+        let mut state = lock(&self.state);
+        state.backlog.finish_turn(cost);
+        self.announce_level(&mut state);
+    }
+
+    pub(crate) fn set_writer(&self, writer: WriterState) {
+        let mut state = lock(&self.state);
+        state.backlog.set_writer(writer);
+        self.announce_level(&mut state);
+    }
+
+    /// Whether the archive has all messages so far.
+    pub(crate) fn is_saved(&self) -> bool {
+        lock(&self.state).backlog.is_saved()
+    }
+
+    /// Blocks while a sender of this many bytes has to be paused. `None` is an unknown length.
+    pub(crate) fn wait_for_room(&self, bytes: Option<u64>) {
+        let is_small = bytes.is_some_and(|bytes| bytes <= SMALL_BODY);
+        let mut state = lock(&self.state);
+        while !state.is_closed && (state.level == Level::Full || state.level == Level::High && !is_small)
+        {
+            state = wait(&self.level_changed, state, HOUR);
+        }
+    }
+
+    /// Ends the pause of senders if the writer hangs. It runs on a thread of its own until the queue is closed.
+    pub(crate) fn watch(&self) {
+        let mut state = lock(&self.state);
+        while !state.is_closed {
+            let is_low = state.level == Level::Low;
+            let interval = if is_low { HOUR } else { WATCH_INTERVAL };
+            state = wait(&self.level_changed, state, interval);
+            self.announce_level(&mut state);
+        }
+    }
+
+    /// The lock keeps the messages to the node in order.
+    fn announce_level(&self, state: &mut State) {
+        let level = state.backlog.level();
+        if std::mem::replace(&mut state.level, level) != level {
+            self.inbox.send(Input::Backlog(level));
+            self.level_changed.notify_all();
+        }
     }
 }
 
-impl Waiting {
-    fn is_full(&self) -> bool {
-        self.lost > 0 || self.cost >= COST_MAX / 2
+impl State {
+    fn is_idle(&self) -> bool {
+        self.is_idle_but_for_backlog() && self.backlog.is_empty()
+    }
+
+    fn is_idle_but_for_backlog(&self) -> bool {
+        self.waiting.new.is_empty() && self.waiting.changes.is_empty()
+    }
+
+    /// Applies changes to the entries that wait, and queues them for the file.
+    fn apply(&mut self, changes: Changes) {
+        let Waiting { new, listed, .. } = &mut self.waiting;
+        for correction in &changes.corrections {
+            let correct = |it: &mut Stored| {
+                if it.channel == correction.channel {
+                    it.record.entry.ts = correction.apply(it.record.ts);
+                }
+                true
+            };
+            new.retain_mut(correct);
+            listed.retain_mut(correct);
+            self.backlog.retain(&correction.channel, correct);
+            self.last_listed = None; // The order of the history has changed.
+        }
+        for deletion in &changes.deletions {
+            // Otherwise `thin` would take the message for a loss.
+            let new = new.extract_if(.., |it| it.is_deleted_by(deletion));
+            self.cost -= new.map(|it| it.record.cost()).sum::<u64>();
+            self.backlog.retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
+        }
+        self.is_urgent |= !changes.corrections.is_empty() || !changes.deletions.is_empty();
+        self.waiting.changes.append(changes);
     }
 }
 
-/// The most that waits for the writer, in bytes as the history counts them. A single batch may have more.
-pub(crate) const COST_MAX: u64 = 8 << 20;
+fn wait<'a>(on: &Condvar, state: MutexGuard<'a, State>, most: Duration) -> MutexGuard<'a, State> {
+    let waited = on.wait_timeout(state, most);
+    waited.unwrap_or_else(PoisonError::into_inner).0
+}
+
+/// With entries of this cost in bytes, the writer does not wait for the interval between commits.
+pub(crate) const COST_HIGH: u64 = 4 << 20;
+
+/// The queue is thinned when its cost has doubled, or has grown by these limits, in bytes.
+const THIN_MIN: u64 = 256 << 10;
+const THIN_MAX: u64 = 8 << 20;
+
+/// A request with a body of at most this many bytes waits only for a full backlog.
+const SMALL_BODY: u64 = 64 << 10;
 
 const WAITERS_MAX: usize = 4096;
+
+/// Limit on the losses that wait for the file. The windows of the default settings have fewer.
+const LOSSES_MAX: usize = 1 << 18;
+
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 

@@ -4,14 +4,16 @@ use std::collections::{HashMap, HashSet};
 use std::fs::File;
 use std::path::Path;
 
-use mles_sansio::{Entry, Frame, Name, NodeId, Record, Sent};
+use mles_sansio::history::{self, Deletion, Loss};
+use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, OpenFlags, Row};
+use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
-use crate::history::database::{BUSY_TIMEOUT, Trouble, has_sent, has_tables};
+use crate::history::database::{BUSY_TIMEOUT, Trouble, has_column, has_tables};
+use crate::history::queue::Stored;
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
-pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Name, Record)) -> Result<(), Trouble> {
+pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
     let connection = open_to_read(path)?;
     // Backwards, a damaged file has the newest entries: the node takes each only once.
     read(&connection, "id", restore).or_else(|_| read(&connection, "id DESC", restore))
@@ -41,11 +43,56 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     })
 }
 
-/// Passes all entries to `restore`, in this order.
+/// Passes the deletions to `restore`, then all entries in this order, then the losses.
 pub(crate) fn read(
     connection: &Connection,
     order: &str,
-    restore: &mut dyn FnMut(Name, Record),
+    restore: &mut dyn FnMut(Input),
+) -> Result<(), Trouble> {
+    // A damaged log must not cost the entries.
+    let deletions = read_deletions(connection, restore);
+    read_entries(connection, order, restore)?;
+    for loss in read_losses(connection)? {
+        restore(history::Input::RestoreLoss(loss).into());
+    }
+    deletions
+}
+
+fn read_deletions(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+    if !connection.table_exists(None, "deletion")? {
+        return Ok(());
+    }
+    let mut select = connection.prepare("SELECT record FROM deletion ORDER BY rowid")?;
+    let mut rows = select.query([])?;
+    while let Some(row) = rows.next()? {
+        if let Some(deletion) = row.get_ref(0)?.as_str().ok().and_then(Deletion::parse) {
+            restore(history::Input::RestoreDeletion(deletion).into());
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble> {
+    if !connection.table_exists(None, "lost")? {
+        return Ok(Vec::new());
+    }
+    let mut select = connection.prepare("SELECT channel, origin, seq, ts FROM lost")?;
+    let losses = select.query_map([], |row| {
+        let parse = || {
+            let (channel, origin): (String, _) = (row.get(0).ok()?, row.get(1).ok()?);
+            let number = |column| u64::try_from(row.get::<_, i64>(column).ok()?).ok();
+            let origin = NodeId(u128::from_be_bytes(origin));
+            Some(Loss::new(channel.into(), origin, number(2)?, number(3)?))
+        };
+        Ok(parse())
+    })?;
+    Ok(losses.filter_map(Result::transpose).collect::<Result<_, _>>()?)
+}
+
+fn read_entries(
+    connection: &Connection,
+    order: &str,
+    restore: &mut dyn FnMut(Input),
 ) -> Result<(), Trouble> {
     let mut channels: HashMap<i64, Name> = HashMap::new();
     let mut select = connection.prepare("SELECT id, name FROM channel")?;
@@ -56,7 +103,7 @@ pub(crate) fn read(
         }
     }
     let mut uids = HashSet::new();
-    let sent = if has_sent(connection)? {
+    let sent = if has_column(connection, "sent")? {
         "sent"
     } else {
         "NULL"
@@ -71,10 +118,41 @@ pub(crate) fn read(
         // Rows that no server has written are left out.
         if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids)) {
             let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
-            restore(channel.clone(), Record { entry, sent });
+            let (channel, record) = (channel.clone(), Record { entry, sent });
+            restore(Input::Restore { channel, record });
         }
     }
     Ok(())
+}
+
+/// The row of the window's table with this id, in a file that a server has opened.
+pub(crate) fn stored(
+    connection: &Connection,
+    id: i64,
+    channel: &Name,
+    uids: &mut HashSet<Name>,
+) -> Result<Option<Stored>, Trouble> {
+    let select = "SELECT channel, origin, seq, ts, uid, payload, sent, who FROM entry WHERE id = ?";
+    let found = connection.prepare_cached(select)?.query_row([id], |row| {
+        let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
+        let (sent, who) = (text(6)?.and_then(Sent::parse), text(7)?.map(Name::from));
+        Ok(entry(row, uids).map(|entry| Stored {
+            channel: channel.clone(),
+            record: Record { entry, sent },
+            who,
+        }))
+    });
+    Ok(found.optional()?.flatten())
+}
+
+/// The frame of a payload; `None` if no server writes such a value.
+pub(crate) fn frame_of(payload: ValueRef<'_>) -> Option<Frame> {
+    match payload {
+        // What is not UTF-8 would break the connections of those who get it.
+        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => Some(Frame::text(text.to_vec())),
+        ValueRef::Blob(bytes) => Some(Frame::binary(bytes.to_vec())),
+        ValueRef::Text(_) | ValueRef::Null | ValueRef::Integer(_) | ValueRef::Real(_) => None,
+    }
 }
 
 /// The entry of a row: `None` if the row is not one that a server writes. `uids` has those of earlier rows, which share
@@ -87,14 +165,7 @@ pub(crate) fn entry(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Entry> {
         uids.insert(uid.clone());
         uid
     });
-    let frame = match row.get_ref(5).ok()? {
-        // What is not UTF-8 would break the connections of those who get it.
-        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => Frame::text(text.to_vec()),
-        ValueRef::Blob(bytes) => Frame::binary(bytes.to_vec()),
-        ValueRef::Text(_) | ValueRef::Null | ValueRef::Integer(_) | ValueRef::Real(_) => {
-            return None;
-        }
-    };
+    let frame = frame_of(row.get_ref(5).ok()?)?;
     Some(Entry {
         origin: NodeId(u128::from_be_bytes(origin)),
         seq: u64::try_from(row.get::<_, i64>(2).ok()?).ok()?,

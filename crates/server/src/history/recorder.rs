@@ -1,33 +1,55 @@
 //! The side of the node's thread.
 
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, sync_channel};
+use std::sync::mpsc::{Receiver, Sender};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crate::Node;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use mles_sansio::{Config, DateCorrection, Name, Record};
+use mles_common::io::thread::{SERVICE, spawn};
+use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Progress, Retentions};
+use mles_sansio::{Config, DateCorrection, Name, NodeId, Record};
 
-use crate::history::queue::{Queue, Stored};
+use crate::history::config::ArchiveSettings;
+use crate::history::queue::{Batch, Queue, Stored};
+use crate::history::shared::{FileReader, History};
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
 pub struct Recorder {
     /// `None` without `--history-file`.
     pub(crate) writer: Option<WriterHandle>,
+    /// Gets the answer to a fetch if there is no archive to read.
+    inbox: Inbox,
+    /// The log mentions no further hole before this time.
+    quiet_until: Option<Instant>,
 }
 
 #[derive(Debug)]
 pub(crate) struct WriterHandle {
     pub(crate) queue: Arc<Queue>,
     pub(crate) thread: JoinHandle<()>,
-    /// New entries of this iteration of the node's loop.
-    pub(crate) new: Vec<Stored>,
+    pub(crate) reader: Arc<dyn FileReader>,
+    pub(crate) fetches: Sender<Fetch>,
+    /// What the node has emitted in this iteration of its loop.
+    pub(crate) batch: Batch,
+    pub(crate) node_id: NodeId,
+    pub(crate) retentions: Arc<Retentions>,
+    /// The file that marks the archive as incomplete, if a channel is kept.
+    pub(crate) mark: Option<PathBuf>,
     pub(crate) no_warning_before: Option<Instant>,
     /// The node's settings, which decide what the history admits.
     pub(crate) config: Config,
+}
+
+impl WriterHandle {
+    /// Returns since when the oldest entry waits.
+    fn put(&mut self) -> Option<Instant> {
+        self.queue.put(&mut self.batch, self.node_id)
+    }
 }
 
 impl Drop for WriterHandle {
@@ -49,17 +71,18 @@ impl Recorder {
         not(feature = "history"),
         expect(unused_variables, reason = "no writer")
     )]
-    pub(crate) fn start(ready: &mut Startup, inbox: &Inbox) -> Result<Self, String> {
+    pub(crate) fn start(ready: &mut Startup, archive: &ArchiveSettings, inbox: &Inbox) -> Result<Self, String> {
         let Some(path) = ready.config.history_file.clone() else {
             return Ok(Self::default());
         };
         #[cfg(feature = "history")]
         return crate::history::writer::start(
             path,
+            archive,
             &mut ready.node,
             ready.meter.history_file(),
             inbox.clone(),
-        );
+        ).map(|recorder| Self { inbox: inbox.clone(), ..recorder });
         #[cfg(not(feature = "history"))]
         Err(format!(
             "--history-file '{}': this program was built without SQLite; leave the option out, or build it with the \
@@ -68,25 +91,94 @@ impl Recorder {
         ))
     }
 
-    /// Takes an entry that the node has emitted with [`Output::Store`](mles_sansio::Output::Store).
-    /// An entry that the history does not admit never reaches the file (M3.4, M3.8).
-    pub(crate) fn store(&mut self, channel: Name, entry: impl Into<Record>) {
-        let record = entry.into();
-        if let Some(writer) = &mut self.writer
-            && writer.config.history_admits(&channel, &record)
-        {
-            writer.new.push((channel, record));
+    #[cfg(feature = "history")]
+    pub(crate) fn with(writer: WriterHandle) -> Self {
+        Self {
+            writer: Some(writer),
+            ..Self::default()
         }
     }
 
-    /// Asks for all entries so far to be written at once; `None` without a file. The receiver gets a signal when a killed
-    /// server would not lose them, and is disconnected if the file can't take them now.
-    pub(crate) fn commit(&mut self) -> Option<Receiver<()>> {
+    /// The handle for other threads. `inbox` is that of the node.
+    pub(crate) fn share(&self, inbox: &Inbox) -> History {
+        let writer = self.writer.as_ref();
+        History {
+            inbox: inbox.clone(),
+            retentions: writer.map(|it| it.retentions.clone()).unwrap_or_default(),
+            file: writer.map(|it| (it.queue.clone(), it.reader.clone())),
+        }
+    }
+
+    /// Takes an entry that the node has emitted with [`Output::Store`](mles_sansio::Output::Store).
+    /// An entry that the window does not admit reaches only the archive (M3.4, M3.8).
+    pub(crate) fn store(&mut self, channel: Name, record: Record, who: Option<Name>) {
+        let Some(writer) = &mut self.writer else {
+            return;
+        };
+        let stored = Stored { channel, record, who };
+        if writer.retentions.kept(&stored.channel).is_some() && !stored.is_announcement() {
+            writer.batch.kept.push(stored.clone());
+        }
+        if writer.config.history_admits(&stored.channel, &stored.record) {
+            writer.batch.new.push(stored);
+        } else if writer.config.history_limit > 0 && !stored.is_announcement() {
+            let Stored { channel, record, .. } = stored;
+            writer.batch.changes.add_loss(channel, record.origin, (record.seq, record.ts));
+        }
+    }
+
+    /// Whether the archive gets the messages of a channel.
+    pub(crate) fn keeps(&self, channel: &str) -> bool {
+        let writer = self.writer.as_ref();
+        writer.is_some_and(|writer| writer.retentions.kept(channel).is_some())
+    }
+
+    pub(crate) fn delete(&mut self, deletion: Deletion) {
+        if let Some(writer) = &mut self.writer {
+            writer.batch.changes.deletions.push(deletion);
+        }
+    }
+
+    /// Messages of another server will never arrive. `was_followed`: this server had the channel at their time.
+    pub(crate) fn record_hole(&mut self, loss: Loss, was_followed: bool) {
+        let now = Instant::now();
+        if was_followed && self.quiet_until.is_none_or(|until| until <= now) {
+            self.quiet_until = Some(now + HOLE_INTERVAL);
+            tracing::warn!(
+                "messages are missing: another server could not supply all messages of a channel, usually because the \
+                 link was down for longer than its history lasts; a higher --limit on that server bridges longer outages"
+            );
+        }
+        tracing::debug!("messages are missing in {:?}", loss.channel);
+        if let Some(writer) = self.writer.as_mut().filter(|it| it.config.history_limit > 0) {
+            let changes = &mut writer.batch.changes;
+            changes.add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));
+            if writer.retentions.kept(&loss.channel).is_some() {
+                changes.holes.push(loss);
+            }
+        }
+    }
+
+    /// Passes a request of the node to the threads that read the archive.
+    pub(crate) fn fetch(&mut self, fetch: Fetch) {
+        let mut failed = Fetched::new(&fetch, Progress::Failed);
+        failed.has_hole = true;
+        let is_sent = self.writer.as_mut().is_some_and(|writer| {
+            writer.put();
+            writer.fetches.send(fetch).is_ok()
+        });
+        if !is_sent {
+            self.inbox.send(Input::Fetched(Box::new(failed)));
+        }
+    }
+
+    /// Asks for all entries so far to be written at once, and for the archive to get those of `channel`; `None` without
+    /// a file. The receiver gets a signal when a killed server would not lose them, and is disconnected if the file
+    /// can't take them now.
+    pub(crate) fn commit(&mut self, channel: Option<&str>) -> Option<Receiver<()>> {
         let writer = self.writer.as_mut()?;
-        let (waiter, signal) = sync_channel(1);
-        writer.queue.put(&mut writer.new);
-        writer.queue.commit(waiter);
-        Some(signal)
+        writer.put();
+        Some(writer.queue.commit(channel))
     }
 
     /// Corrects dates as the node has done, and warns.
@@ -103,20 +195,22 @@ impl Recorder {
             tracing::debug!("corrected dates in {:?}", correction.channel);
         }
         if let Some(writer) = &mut self.writer {
-            writer.queue.put(&mut writer.new);
-            writer.queue.correct(corrections);
+            writer.batch.changes.corrections.extend_from_slice(corrections);
+            writer.put();
         }
     }
 
     /// Passes the new entries to the writer. Call it at the end of each iteration of the node's loop.
-    pub(crate) fn flush(&mut self) {
+    pub(crate) fn flush(&mut self, node: &Node) {
         // It ends early if the file must not be used.
         self.writer.take_if(|writer| writer.thread.is_finished());
         let Some(writer) = &mut self.writer else {
             return;
         };
-        if !writer.new.is_empty() {
-            let oldest = writer.queue.put(&mut writer.new);
+        if !writer.batch.is_empty() {
+            writer.node_id = node.uid();
+            let oldest = writer.put();
+            writer.queue.thin(node);
             if is_late(oldest, &mut writer.no_warning_before) {
                 tracing::warn!(
                     "--history-file: the disk is slow: messages wait for more than 5 s, and a crash would lose them"
@@ -128,7 +222,7 @@ impl Recorder {
     /// Answers [`Message::ListHistory`](crate::Message::ListHistory).
     pub(crate) fn list(&mut self, node: &Node) {
         // Otherwise the writer would get a new entry again after the list.
-        self.flush();
+        self.flush(node);
         if let Some(writer) = &self.writer {
             writer.queue.list(node);
         }
@@ -138,7 +232,7 @@ impl Recorder {
     /// `Event::Shutdown`: the node accepts no more messages, and the file must not wait for slow clients.
     pub(crate) fn close(&mut self) {
         if let Some(writer) = &mut self.writer {
-            writer.queue.put(&mut writer.new);
+            writer.put();
             writer.queue.close();
         }
     }
@@ -156,7 +250,18 @@ impl Recorder {
             // It may want a last list.
             writer.queue.list(node);
         }
+        if let Some(mark) = writer.mark.clone().filter(|_| !writer.queue.is_saved()) {
+            mark_incomplete(mark);
+        }
     }
+}
+
+/// Makes the next start record a hole. A disk that hangs must not keep the server from ending.
+fn mark_incomplete(mark: PathBuf) {
+    tracing::warn!("--keep: the archive lacks the latest messages, because the disk has failed or is too slow");
+    let (done, created) = std::sync::mpsc::channel();
+    let _ = spawn("mark", SERVICE, move || done.send(std::fs::File::create(mark)));
+    let _ = created.recv_timeout(MARK_TIMEOUT);
 }
 
 /// Whether to warn that a message waits since `oldest`: once an hour.
@@ -175,6 +280,11 @@ pub(crate) const HOUR: u64 = 60 * 60 * 1_000_000;
 
 /// Messages wait for about a second at most if the disk is fast enough.
 const DELAY_MAX: Duration = Duration::from_secs(5);
+
+const MARK_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// Least time between two warnings about missing messages.
+const HOLE_INTERVAL: Duration = Duration::from_secs(60);
 
 const FINISH_POLL_INTERVAL: Duration = Duration::from_millis(1);
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::Node;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::with_suffix;
-use mles_sansio::{Input, Name, Notice, Now, Output, Record};
+use mles_sansio::{Input, Notice, Now, Output};
 
 use crate::history::database::{Database, Trouble, set_aside};
 use crate::history::read::read_only;
@@ -19,7 +19,7 @@ use crate::history::recorder::HOUR;
 pub(crate) fn open(
     path: &Path,
     patience: Duration,
-    restore: &mut dyn FnMut(Name, Record),
+    restore: &mut dyn FnMut(Input),
 ) -> Result<Database, Trouble> {
     let opened = Database::open(path, patience).and_then(|database| {
         database.read(restore)?;
@@ -67,11 +67,13 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
     let mono = mles_sansio::Instant::default();
     let unix = Clock::new().now().unix;
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
-    let mut restore = |channel, record: Record| {
+    let mut restore = |input: Input| {
         start.get_or_insert_with(Instant::now);
-        entries += 1;
-        newest = newest.max(record.ts);
-        for output in node.step(Now { mono, unix }, Input::Restore { channel, record }) {
+        if let Input::Restore { record, .. } = &input {
+            entries += 1;
+            newest = newest.max(record.ts);
+        }
+        for output in node.step(Now { mono, unix }, input) {
             let is_skipped = matches!(output, Output::Notice(Notice::NotRestored { .. }));
             skipped += u64::from(is_skipped);
         }
@@ -116,7 +118,9 @@ pub(crate) fn replace(path: &Path, why: &str) -> Result<Database, Trouble> {
     tracing::warn!(
         "--history-file: '{shown}' is damaged ({why}): renamed it to '{aside}', and started a new one"
     );
-    Database::open(path, Duration::ZERO)
+    let mut database = Database::open(path, Duration::ZERO)?;
+    database.is_replacement = true;
+    Ok(database)
 }
 
 /// Time to wait for a server that is ending, so that the first members here get its last messages.

@@ -2,54 +2,78 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::SyncSender;
+use std::sync::mpsc::{SyncSender, channel};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use crate::Node;
-use crate::inbox::{Inbox, Message};
+use crate::inbox::Inbox;
 use crate::observe::metrics::HistoryFile;
-use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_sansio::{BATCH, DateCorrection, Input};
+use mles_sansio::{BATCH, Input};
 
+use crate::history::archive::files::incomplete_mark;
+use crate::history::archive::readers::{READERS, Readers};
+use crate::history::backlog::{Turn, WriterState};
+use crate::history::config::ArchiveSettings;
 use crate::history::database::{Database, LOG_KEPT, Trouble};
-use crate::history::queue::{Queue, Stored};
-use crate::history::recorder::{HOUR, Recorder, WriterHandle};
+use crate::history::queue::{Batch, Changes, Queue, Stored, Waiting};
+use crate::history::recorder::{Recorder, WriterHandle};
 use crate::history::restore::{open, open_first, replace};
 
-/// Restores the history and starts the thread, unless the file must not be used.
+mod complete;
+
+/// Restores the history and starts the threads, unless the file must not be used.
 pub(crate) fn start(
     path: PathBuf,
+    settings: &ArchiveSettings,
     node: &mut Node,
     counters: &Arc<HistoryFile>,
     inbox: Inbox,
 ) -> Result<Recorder, String> {
     let opened = open_first(&path, node);
-    let queue = Arc::new(Queue::default());
+    let queue = Arc::new(Queue::new(inbox.clone()));
+    let readers = Arc::new(Readers::new(&path));
+    let is_keeping = !settings.retentions.keeps_nothing();
+    let mark = is_keeping.then(|| incomplete_mark(&path));
     let now = Instant::now();
     let mut writer = Writer {
         path,
+        settings: settings.clone(),
         database: None,
+        readers: readers.clone(),
         is_complete: true,
         queue: queue.clone(),
-        inbox,
+        inbox: inbox.clone(),
         counters: counters.clone(),
         missed: 0,
-        corrections: Vec::new(),
+        changes: Changes::default(),
+        turn: Turn::default(),
+        has_missed_kept: false,
+        is_marked: false,
         waiters: Vec::new(),
+        vacuums: Vec::new(),
         next_commit: now,
         next_flush: None,
         log_limit: LOG_MAX,
         next_try: now,
         pause: RETRY_MIN,
     };
-    match opened {
-        Ok(mut database) => {
-            let held = node.stats().history_bytes;
-            database.limit = 2 * held + TRIM_MIN;
-            // It may replace a damaged file, whose entries the node has.
-            writer.is_complete = held == 0 || !database.is_new();
-            writer.database = Some(database);
+    let started = opened.and_then(|mut database| {
+        let held = node.stats().history_bytes;
+        database.limit = 2 * held + TRIM_MIN;
+        // It may replace a damaged file, whose entries the node has.
+        let is_complete = held == 0 || !database.is_new();
+        writer.database = Some(database);
+        writer.open_archive()?;
+        writer.is_complete = is_complete;
+        Ok(())
+    });
+    match started {
+        Ok(()) => {}
+        Err(Trouble::Foreign(why)) if is_keeping => {
+            let path = writer.path.display();
+            return Err(format!("--keep: can't use '{path}': {why}; give another --history-file"));
         }
         Err(Trouble::Foreign(why)) => {
             writer.refuse(&why);
@@ -57,27 +81,48 @@ pub(crate) fn start(
         }
         Err(trouble) => writer.fail(trouble),
     }
+    let no_thread = |error| format!("cannot start a thread: {error}");
     let counters = counters.clone();
     counters.set_open(true);
     let thread = spawn("history", SERVICE, move || {
+        let queue = writer.queue.clone();
         writer.run();
+        queue.set_writer(WriterState::Failed);
+        queue.close();
         counters.set_open(false);
     });
-    let thread = thread.map_err(|error| format!("cannot start a thread: {error}"))?;
-    let writer = Some(WriterHandle {
-        queue,
-        thread,
-        new: Vec::new(),
+    let (fetches, requested) = channel();
+    let handle = WriterHandle {
+        queue: queue.clone(),
+        reader: readers.clone(),
+        fetches,
+        thread: thread.map_err(no_thread)?,
+        batch: Batch::default(),
+        node_id: node.uid(),
         no_warning_before: None,
         config: node.config().clone(),
-    });
-    Ok(Recorder { writer })
+        retentions: settings.retentions.clone(),
+        mark,
+    };
+    if is_keeping {
+        let requested = Arc::new(Mutex::new(requested));
+        for _ in 0..READERS {
+            let (readers, requested) = (readers.clone(), requested.clone());
+            let (queue, inbox) = (queue.clone(), inbox.clone());
+            let serve = move || readers.serve(&requested, &queue, &inbox);
+            spawn("archive", SERVICE, serve).map_err(no_thread)?;
+        }
+        spawn("backlog", SERVICE, move || queue.watch()).map_err(no_thread)?;
+    }
+    Ok(Recorder::with(handle))
 }
 
 struct Writer {
     path: PathBuf,
+    settings: ArchiveSettings,
     /// `None` while the file can't be opened.
     database: Option<Database>,
+    readers: Arc<Readers>,
     /// Whether the file has all that the node has emitted. Otherwise it gets nothing before [`Writer::complete`].
     is_complete: bool,
     queue: Arc<Queue>,
@@ -85,10 +130,16 @@ struct Writer {
     counters: Arc<HistoryFile>,
     /// Messages that could not be written at first.
     missed: u64,
-    /// Since the last commit. A file that failed gets them before it is completed.
-    corrections: Vec<DateCorrection>,
+    /// Since the last commit. A file that failed gets them when it is completed.
+    changes: Changes,
+    turn: Turn,
+    /// Whether the window's table may have messages that the archive has missed.
+    has_missed_kept: bool,
+    /// Whether the file of [`incomplete_mark`] exists, and its hole is recorded or not needed yet.
+    is_marked: bool,
     /// Those who wait for the next commit.
     waiters: Vec<SyncSender<()>>,
+    vacuums: Vec<SyncSender<Result<(), String>>>,
     next_commit: Instant,
     /// When committed transactions have to be on the disk, or else be copied into the database.
     next_flush: Option<Instant>,
@@ -115,12 +166,12 @@ impl Writer {
                     Err(trouble) => self.fail(trouble),
                 }
             }
-            self.signal_waiters();
-            if is_closed {
-                if !self.is_complete {
-                    let path = self.path.display();
-                    tracing::warn!("--history-file: '{path}' lacks the latest messages");
-                }
+            self.finish_transaction();
+            if is_closed && !self.is_complete {
+                let path = self.path.display();
+                return tracing::warn!("--history-file: '{path}' lacks the latest messages");
+            }
+            if is_closed && self.queue.is_saved() {
                 return;
             }
             if let Err(trouble) = self.flush() {
@@ -133,15 +184,23 @@ impl Writer {
                 self.counters.set_waiting(None);
             }
 
-            let next_try = (!self.is_complete).then_some(self.next_try);
-            let until = self.next_flush.into_iter().chain(next_try).min();
-            let taken = self.queue.take(self.next_commit, until);
+            let next_work = match self.is_complete {
+                true => self.database.as_ref().and_then(Database::next_upkeep),
+                false => Some(self.next_try),
+            };
+            let until = self.next_flush.into_iter().chain(next_work).min();
+            let mut turn = Turn::default();
+            let with_turn = self.is_complete.then_some(&mut turn);
+            let mut taken = self.queue.take(self.next_commit, until, with_turn);
+            if self.is_complete {
+                turn.has_unknown_hole |= self.turn.has_unknown_hole;
+                self.has_missed_kept |= !turn.holes.is_empty() || turn.has_unknown_hole;
+                self.turn = turn;
+            }
             if taken.oldest.is_some() {
                 self.counters.set_waiting(taken.oldest);
             }
-            self.corrections.extend(taken.corrections);
-            self.waiters.extend(taken.waiters);
-            self.missed += taken.lost;
+            self.keep(&mut taken);
             let new = taken.new.len() as u64;
             if !self.is_complete {
                 self.missed += new;
@@ -149,15 +208,35 @@ impl Writer {
             } else if let Err(trouble) = self.write(taken.new) {
                 self.missed += new;
                 self.fail(trouble);
-            } else if taken.lost > 0 {
-                self.fail(too_slow());
             }
-            self.signal_waiters();
+            self.finish_transaction();
             is_closed = taken.is_closed;
         }
     }
 
+    /// Takes what has to outlive a failed transaction.
+    fn keep(&mut self, taken: &mut Waiting) {
+        self.changes.append(std::mem::take(&mut taken.changes));
+        self.waiters.append(&mut taken.waiters);
+        self.vacuums.append(&mut taken.vacuums);
+    }
+
     /// Call it after a commit or a failure.
+    fn finish_transaction(&mut self) {
+        self.signal_waiters();
+        let database = self.database.as_mut().filter(|_| self.is_complete);
+        if let Some(Err(trouble)) = database.map(Database::tidy) {
+            self.fail(trouble);
+        }
+        if !self.vacuums.is_empty() {
+            let result = self.vacuum();
+            for reply in self.vacuums.drain(..) {
+                let _ = reply.try_send(result.clone()); // It may have given up.
+            }
+        }
+        self.update_mark();
+    }
+
     fn signal_waiters(&mut self) {
         for waiter in self.waiters.drain(..) {
             if self.is_complete {
@@ -166,24 +245,69 @@ impl Writer {
         }
     }
 
+    /// Marks the archive as incomplete while the end of the process would lose messages without a trace.
+    fn update_mark(&mut self) {
+        let mark = incomplete_mark(&self.path);
+        if self.is_marked && self.is_complete && !self.turn.has_unknown_hole && self.queue.is_saved() {
+            self.is_marked = false;
+            let _ = std::fs::remove_file(mark); // Otherwise the next start reports a hole.
+        } else if !self.is_marked && !self.is_complete && !self.queue.is_saved() {
+            // The mark of another server belongs to that server, until this one opens the file.
+            self.is_marked = std::fs::File::create_new(mark).is_ok();
+        }
+    }
+
+    fn vacuum(&mut self) -> Result<(), String> {
+        let database = self.database.as_mut().filter(|_| self.is_complete);
+        let database = database.ok_or("the server can't write to the history file")?;
+        self.queue.set_writer(WriterState::Vacuuming);
+        let result = database.vacuum();
+        self.queue.set_writer(WriterState::Working);
+        result.map_err(|trouble| trouble.to_string())
+    }
+
     /// Adds new entries in a transaction.
     fn write(&mut self, mut new: Vec<Stored>) -> Result<(), Trouble> {
         let Some(database) = &mut self.database else {
             return Ok(());
         };
-        if new.is_empty() && self.corrections.is_empty() {
-            return Ok(());
+        let turn = &self.turn;
+        let has_turn = !turn.messages.is_empty() || !turn.holes.is_empty() || turn.has_unknown_hole;
+        let needs_upkeep = database.next_upkeep().is_some_and(|at| at <= Instant::now());
+        if !new.is_empty() || !self.changes.is_empty() || has_turn || needs_upkeep {
+            database.begin(&self.changes.corrections)?;
+            database.make_room(&new)?;
+            new.retain(|stored| !database.is_forgotten(stored));
+            database.insert(&new)?;
+            self.commit()?;
         }
-        database.begin(&self.corrections)?;
-        database.make_room(&new)?;
-        new.retain(|stored| !database.is_forgotten(stored));
-        database.insert(&new)?;
-        self.commit()
+        if self.has_missed_kept
+            && self.queue.is_saved()
+            && let Some(database) = &mut self.database
+        {
+            database.begin(&[])?;
+            database.fill_holes()?;
+            self.commit()?;
+            self.has_missed_kept = false;
+        }
+        Ok(())
     }
 
+    /// Adds the turn and the changes to the transaction, and commits it.
     fn commit(&mut self) -> Result<(), Trouble> {
-        self.database.as_ref().map_or(Ok(()), Database::commit)?;
-        self.corrections.clear();
+        if let Some(database) = &mut self.database {
+            database.apply(&self.turn, &self.changes)?;
+            database.commit()?;
+        }
+        self.changes = Changes::default();
+        let turn = std::mem::take(&mut self.turn);
+        if !turn.holes.is_empty() || turn.has_unknown_hole {
+            tracing::warn!(
+                "--keep: the archive lacks some messages, because the disk has failed or was too slow; clients that \
+                 ask for them get a gap notice"
+            );
+        }
+        self.queue.finish_turn(turn.cost);
         let now = Instant::now();
         self.next_commit = now + COMMIT_INTERVAL;
         let sync = now + SYNC_INTERVAL;
@@ -191,84 +315,20 @@ impl Writer {
         Ok(())
     }
 
-    /// Compares the file with all that the node holds: adds what is missing, and if the file is too large, finds what
-    /// the node has dropped.
-    fn complete(&mut self) -> Result<(), Trouble> {
-        if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
-            moved.leave();
-        }
-        let database = match &mut self.database {
-            Some(database) => database,
-            None => {
-                // Another server may have added messages since.
-                let latest_right = Clock::new().now().unix + HOUR;
-                for correction in &mut self.corrections {
-                    correction.latest_right = latest_right;
-                }
-                let opened = self.open()?;
-                self.database.insert(opened)
-            }
+    /// Opens the archive of a file that was just opened, and records what an earlier run could not store (V4.6).
+    fn open_archive(&mut self) -> Result<(), Trouble> {
+        let Some(database) = &mut self.database else {
+            return Ok(());
         };
-        database.begin(&self.corrections)?;
-        // The number is 0 once the node has listed the entry.
-        let (mut numbers, mut held) = (database.numbers()?, 0);
-        self.queue.begin_list();
-        loop {
-            self.inbox.send(Message::ListHistory);
-            let taken = self.queue.take(Instant::now() + COMMIT_INTERVAL, None);
-            self.waiters.extend(taken.waiters);
-            if taken.lost > 0 {
-                self.missed += taken.lost;
-                return Err(too_slow());
-            }
-            for correction in taken.corrections {
-                database.correct_dates(&correction)?;
-                self.corrections.push(correction);
-            }
-            let mut missing = Vec::new();
-            for stored in taken.new.into_iter().chain(taken.listed) {
-                if database.is_forgotten(&stored) {
-                    continue;
-                }
-                let number = numbers.insert(database.key(&stored)?, 0);
-                if number != Some(0) {
-                    held += stored.1.cost();
-                }
-                if number.is_none() {
-                    missing.push(stored);
-                }
-            }
-            database.insert(&missing)?;
-            if taken.ends_list {
-                break;
-            }
-            // New messages of a complete file do not wait for the end of the list.
-            let now = Instant::now();
-            if self.is_complete && (self.next_commit <= now || !self.waiters.is_empty()) {
-                database.commit()?;
-                self.waiters
-                    .drain(..)
-                    .for_each(|waiter| _ = waiter.try_send(()));
-                database.begin(&self.corrections)?;
-                self.next_commit = now + COMMIT_INTERVAL;
-            }
+        database.open_archive(&self.settings, &self.readers)?;
+        let is_replacement = std::mem::take(&mut database.is_replacement);
+        if self.settings.retentions.keeps_nothing() {
+            return Ok(());
         }
-        let used = database.used()?;
-        let all = numbers.len().max(1) as u64;
-        let mut dropped: Vec<i64> = numbers.into_values().filter(|id| *id != 0).collect();
-        // Small messages take more place in the file than in the history.
-        let own = used / all * (all - dropped.len() as u64);
-        database.limit = own.max(2 * held) + TRIM_MIN;
-        dropped.sort_unstable_by(|one, other| other.cmp(one));
-        database.dropped = match used > database.limit {
-            true => dropped,
-            false => Vec::new(),
-        };
-        self.commit()?;
-        if !std::mem::replace(&mut self.is_complete, true) {
-            tracing::info!("--history-file: it is complete again");
-        }
-        self.pause = RETRY_MIN;
+        let is_marked = !self.is_marked && incomplete_mark(&self.path).exists();
+        self.is_marked |= is_marked;
+        self.turn.has_unknown_hole |= is_marked || is_replacement;
+        self.has_missed_kept |= database.is_new();
         Ok(())
     }
 
@@ -311,7 +371,8 @@ impl Writer {
     /// The file lacks entries from now on, until it is completed.
     fn fail(&mut self, trouble: Trouble) {
         let is_first = std::mem::replace(&mut self.is_complete, false);
-        if let Some(database) = &self.database {
+        self.queue.set_writer(WriterState::Failed);
+        if let Some(database) = &mut self.database {
             database.roll_back();
         }
         let is_in_use = matches!(trouble, Trouble::InUse);
@@ -343,10 +404,10 @@ impl Writer {
     /// Opens the file after the start of the server, and passes what it has to the node.
     fn open(&self) -> Result<Database, Trouble> {
         let mut read = 0;
-        let opened = open(&self.path, Duration::ZERO, &mut |channel, record| {
-            self.inbox.send(Input::Restore { channel, record });
-            read += 1;
-            if read % BATCH == 0 {
+        let opened = open(&self.path, Duration::ZERO, &mut |input| {
+            read += usize::from(matches!(input, Input::Restore { .. }));
+            self.inbox.send(input);
+            if read > 0 && read % BATCH == 0 {
                 self.inbox.wait_until_handled();
             }
         });
@@ -364,10 +425,6 @@ impl Writer {
             "--history-file: not using '{path}': {why}; this server keeps its history in memory only"
         );
     }
-}
-
-fn too_slow() -> Trouble {
-    Trouble::Passing("the disk is too slow".to_owned())
 }
 
 /// Between two transactions. A killed server loses what came since the last one.

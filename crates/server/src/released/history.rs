@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use mles_sansio::{DateCorrection, Entry, Event, Input, Name, Record, Sent};
 
+use crate::history::config::ArchiveSettings;
 use crate::inbox::{Inbox, Message};
 use crate::program::startup::Startup;
 use crate::{Node, history};
@@ -28,7 +29,7 @@ impl Recorder {
     pub fn start(ready: &mut Startup, wake: impl Fn() + Send + 'static) -> Result<Self, String> {
         let mailbox = super::mailbox(wake);
         Ok(Self::new(
-            history::Recorder::start(ready, &mailbox)?,
+            history::Recorder::start(ready, &ArchiveSettings::default(), &mailbox)?,
             mailbox,
         ))
     }
@@ -43,13 +44,13 @@ impl Recorder {
 
     /// Takes an entry that the node has emitted with [`StoreHistory`](mles_sansio::Action::StoreHistory).
     pub fn store(&mut self, channel: Name, entry: impl Into<Record>) {
-        self.inner.store(channel, entry);
+        self.inner.store(channel, entry.into(), None);
     }
 
     /// Asks for all entries so far to be written at once; `None` without a file. The receiver gets a signal when they
     /// are, and is disconnected if the file can't take them now.
     pub fn commit(&mut self) -> Option<Receiver<()>> {
-        self.inner.commit()
+        self.inner.commit(None)
     }
 
     /// Call it after each event with [`mles_sansio::Node::date_corrections`].

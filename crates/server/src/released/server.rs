@@ -76,13 +76,14 @@ impl Server {
                 Message::Input(NodeInput::SetRules(rules)) => meter.put_rules(rules),
                 Message::Input(NodeInput::Push(_)) => _ = to_push.send(message),
                 Message::Call(call) => _ = to_calls.send(call),
-                Message::Input(_) | Message::ListHistory | Message::Barrier(_) => {
+                Message::Input(_) | Message::ListHistory | Message::History(_) | Message::Barrier(_) => {
                     _ = to_history.send(message)
                 }
             }
             send(Input::Event(Event::Timeout));
         });
         self.inner.context = self.context;
+        self.inner.is_released = true;
         let (mut inner, acceptors) = self.inner.start(&inbox)?;
         let running = Running {
             history: Recorder::new(std::mem::take(&mut inner.history), history),

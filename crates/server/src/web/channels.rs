@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::accept::Arrival;
 use crate::config::Config;
+use crate::history::shared::History;
 use crate::inbox::{Inbox, Message};
 use mles_common::client::link::Link;
 use mles_connection::admission::{Accepted, refusals};
@@ -20,7 +21,7 @@ use mles_connection::pending::Policy;
 use mles_connection::reader::Reader;
 use mles_connection::transport::Tls;
 use mles_sansio::access::{Denial, Rights};
-use mles_sansio::header::compose_watcher;
+use mles_sansio::header::{compose_watcher, with_members};
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
 use mles_sansio::{Frame, Kind, Role};
 
@@ -34,7 +35,12 @@ use uploads::Uploads;
 
 mod content;
 mod fuzz;
+mod message;
+mod page;
 mod patience;
+mod query;
+mod reading;
+mod search;
 mod target;
 mod uploads;
 
@@ -60,6 +66,9 @@ pub(crate) struct Channels {
     inbox: Inbox,
     /// Replaces the inbox in a program that uses the [interface of version 0.1](crate::released).
     pub(crate) released_host: Option<Box<dyn Host>>,
+    /// `None` with the interface of version 0.1, which has no pages and no deletion.
+    pub(crate) history: Option<History>,
+    pages: page::Budget,
     uploads: Uploads,
     /// In bytes.
     max_message: usize,
@@ -77,6 +86,8 @@ impl Channels {
         Self {
             inbox,
             released_host: None,
+            history: None,
+            pages: page::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
         }
@@ -127,12 +138,16 @@ impl Channels {
         // Q1.4: the page gets to see the refusal of the request itself.
         if head.method() == "OPTIONS" {
             let response = Response::new(204)
-                .with("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT")
-                .with("Access-Control-Allow-Headers", "Authorization, *")
+                .with("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
+                .with("Access-Control-Allow-Headers", "Authorization, Mles-Token, Range, *")
                 .with("Access-Control-Max-Age", "86400");
             return Ok(Reply::Response(response));
         }
         let target = Target::parse(path)?;
+        if let Some(id) = target.id {
+            let caller = target::caller(head, target.channel)?;
+            return self.single_message(request, caller, id).map(Reply::Response);
+        }
         match (head.method(), target.is_messages) {
             ("POST" | "PUT", false) => {
                 let caller = target::caller(head, target.channel)?;
@@ -144,7 +159,10 @@ impl Channels {
             ("GET" | "HEAD", false) => Ok(Reply::Response(to_chat(&target.channel, path))),
             ("GET" | "HEAD", true) => {
                 let caller = target::caller(head, target.channel)?;
-                self.read(request, caller, accepted)
+                match query::PageQuery::parse(head)? {
+                    Some(query) => self.page(request, caller, &query).map(Reply::Response),
+                    None => self.read(request, caller, accepted),
+                }
             }
             (_, true) => Err(Response::text(405, ONLY_READ).with("Allow", "GET, HEAD, OPTIONS")),
             (_, false) => Err(Response::text(405, "Publish with POST or PUT.")
@@ -169,6 +187,11 @@ impl Channels {
                 Call::Identify(caller.clone(), Rights::Write, reply)
             })?;
         }
+        let history = self.history.as_ref();
+        let archive = history.and_then(|it| it.archive(&caller.channel));
+        if let Some(history) = history {
+            history.wait_for_room(&caller.channel, head.content_length()); // V4.7
+        }
         let _patience = Patience::for_body(head, &accepted.stream);
         // The body counts against the budget until the node and the history file have dealt with it.
         let (body, reservation) = self.uploads.read(request.body, accepted, &self.inbox)?;
@@ -178,7 +201,7 @@ impl Channels {
         } = Content::new(head, caller.name.as_deref(), body, self.max_message);
         warnings
             .extend(changed_link::is_fragment(&caller.channel).then_some(Warning::LinkAsChannel));
-        let kind = frame.kind;
+        let (kind, length) = (frame.kind, frame.payload.len());
         self.uploads.check_length(frame.payload.len() as u64)?;
         // A text may have grown in its conversion to UTF-8.
         uploads::count(&reservation, frame.payload.len(), &self.inbox);
@@ -186,6 +209,7 @@ impl Channels {
         // Q3.5
         let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
         let is_stored = published.is_kept && commit.is_none_or(is_written);
+        let is_stored = is_stored && archive.is_none_or(|(_, it)| it.stores_payload_of(length));
         let status = if is_stored { 200 } else { 202 };
         let answer = answer(&published, kind, &warnings);
         Ok(Response::uncached(status, "", "application/json", answer))
@@ -201,6 +225,8 @@ impl Channels {
         let Selection {
             last,
             since,
+            start,
+            stubs,
             follows,
         } = Selection::parse(head)?;
         let has_body = head.method() != "HEAD";
@@ -210,9 +236,14 @@ impl Channels {
             (Some(0), false)
         };
         caller.user = None; // A watcher takes no name.
-        let call = |reply| Call::Identify(caller, Rights::Read, reply);
+        let call = |reply| Call::Identify(caller.clone(), Rights::Read, reply);
         let Identity { uid, key, .. } = self.ask(request.client, call)?;
         let header = compose_watcher(&uid, &channel, key.as_ref(), last, &since);
+        let fields = self.replay_fields(request, &caller, (last, start, stubs), &since)?;
+        let header = header.and_then(|it| match fields.is_empty() {
+            true => Some(it),
+            false => with_members(&it, &fields),
+        });
         let header = header.ok_or_else(|| Response::text(400, target::TOO_LONG))?;
         let response = Response::new(200)
             .with("Content-Type", "application/x-ndjson; charset=utf-8")
@@ -234,7 +265,7 @@ impl Channels {
         Ok(Reply::Session(Box::new(reader)))
     }
 
-    /// Waits for the node's answer. A denial is logged as that of a join.
+    /// Waits for the node's answer.
     fn ask<T>(
         &self,
         client: IpAddr,
@@ -247,14 +278,19 @@ impl Channels {
         }
         match answer.recv() {
             Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(Rejection::Denied(refusal))) => {
-                let (client, who) = (client.to_canonical(), refusal.who.as_deref());
-                refusals::log_denial(client, refusal.denial, who, false); // Q2.4
-                Err(denied(refusal.denial))
-            }
-            Ok(Err(Rejection::ShuttingDown)) | Err(_) => Err(refused(Refusal::ShuttingDown)),
+            Ok(Err(rejection)) => Err(rejected(client, &rejection)),
+            Err(_) => Err(refused(Refusal::ShuttingDown)),
         }
     }
+}
+
+/// The response to a rejection. A denial is logged as that of a join.
+fn rejected(client: IpAddr, rejection: &Rejection) -> Response {
+    let Rejection::Denied(refusal) = rejection else {
+        return refused(Refusal::ShuttingDown);
+    };
+    refusals::log_denial(client.to_canonical(), refusal.denial, refusal.who.as_deref(), false); // Q2.4
+    denied(refusal.denial)
 }
 
 /// The JSON object that confirms a message (Q3.5).

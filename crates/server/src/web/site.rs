@@ -36,12 +36,12 @@ use crate::web::message::{Request, Response, is_read, redirect_to_folder};
 
 mod cache;
 mod coding;
-mod conditions;
+pub(super) mod conditions;
 mod files;
 mod headers;
 mod packer;
 mod root;
-mod send;
+pub(super) mod send;
 mod target;
 mod types;
 mod version;

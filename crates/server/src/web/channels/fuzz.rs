@@ -8,6 +8,7 @@ use mles_sansio::{Kind, Name};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::content::Content;
+use super::query::PageQuery;
 use super::target::{self, Selection, Target};
 use crate::web::changed_link;
 
@@ -17,7 +18,7 @@ pub fn fuzz(request: &[u8]) {
         return;
     };
     check_redirect(&head);
-    let _ = (Selection::parse(&head), target::tries_to_publish(&head));
+    let _ = (Selection::parse(&head), PageQuery::parse(&head), target::tries_to_publish(&head));
     let name = check_sender(&head);
     let Some(framing) = Framing::of(&head) else {
         return;
@@ -55,6 +56,7 @@ fn check_sender(head: &Head<'_>) -> Option<Name> {
         "{channel:?}"
     );
     let suffix = if target.is_messages { "/messages" } else { "" };
+    let suffix = target.id.map_or(suffix.to_owned(), |id| format!("{suffix}/{id}"));
     let path = format!(
         "/{}{suffix}",
         utf8_percent_encode(channel, NON_ALPHANUMERIC)

@@ -9,6 +9,7 @@ use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, HEADER_MAX, Key, Name, header};
 use percent_encoding::percent_decode_str;
 
+use super::query;
 use crate::web::message::Response;
 
 /// The path below `/mles`.
@@ -17,6 +18,8 @@ pub(super) struct Target {
     pub(super) channel: Name,
     /// Whether `/messages` follows.
     pub(super) is_messages: bool,
+    /// The id after `/messages/`.
+    pub(super) id: Option<EntryId>,
 }
 
 impl Target {
@@ -24,10 +27,14 @@ impl Target {
     pub(super) fn parse(path: &str) -> Result<Self, Response> {
         let path = path.strip_prefix('/').unwrap_or(path);
         let path = path.strip_suffix('/').unwrap_or(path);
-        let (channel, is_messages) = match path.split_once('/') {
-            None => (path, false),
-            Some((channel, "messages")) => (channel, true),
-            Some(_) => return Err(Response::text(404, SECOND_PART)),
+        let (channel, is_messages, id) = match path.split_once('/') {
+            None => (path, false, None),
+            Some((channel, "messages")) => (channel, true, None),
+            Some((channel, rest)) => match rest.strip_prefix("messages/").map(EntryId::parse) {
+                Some(Some(id)) => (channel, true, Some(id)),
+                Some(None) => return Err(Response::text(404, BAD_ID)),
+                None => return Err(Response::text(404, SECOND_PART)),
+            },
         };
         let channel = name(&decode(channel).ok_or_else(|| Response::text(400, BAD_CHANNEL))?);
         match channel.ok_or_else(|| Response::text(400, BAD_CHANNEL))? {
@@ -35,6 +42,7 @@ impl Target {
             channel => Ok(Self {
                 channel,
                 is_messages,
+                id,
             }),
         }
     }
@@ -80,6 +88,9 @@ pub(super) fn tries_to_publish(head: &Head<'_>) -> bool {
 pub(super) struct Selection {
     pub(super) last: Option<u64>,
     pub(super) since: Vec<EntryId>,
+    /// A time in `since`, in microseconds since 1970 (V6.3).
+    pub(super) start: Option<u64>,
+    pub(super) stubs: Option<u64>,
     pub(super) follows: bool,
 }
 
@@ -88,11 +99,14 @@ impl Selection {
         let last = parameter(head, "last").map(str::parse).transpose();
         let since = parameter(head, "since").unwrap_or_default();
         let since = percent_decode_str(since).decode_utf8_lossy();
-        let since = since.split([' ', '+', ',']).filter(|id| !id.is_empty());
+        let start = query::time(&since);
+        let since = since.split([' ', '+', ',']).filter(|id| !id.is_empty() && start.is_none());
         let since: Option<Vec<_>> = since.map(EntryId::parse).collect();
         Ok(Self {
             last: last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))?,
             since: since.ok_or_else(|| Response::text(400, BAD_SINCE))?,
+            start,
+            stubs: query::stubs(head)?,
             follows: parameter(head, "follow").is_some_and(|it| {
                 !["0", "false", "no", "off"].contains(&&*it.to_ascii_lowercase())
             }),
@@ -147,7 +161,9 @@ const SECOND_PART: &str = "A channel is one part of the path: write a slash in i
 const BAD_CHANNEL: &str = "Write the channel in UTF-8 with percent-encoding, a percent sign as %25, and without a zero byte.";
 const BAD_NAME: &str = "Give ?name= 1 to 64 characters in UTF-8 with percent-encoding, without a line end, and without a \
     colon that a space follows.";
-const BAD_SINCE: &str = "Give ?since= the id of a message, such as 4f1c09ab77e2.813.";
+const BAD_SINCE: &str = "Give ?since= the id of a message, such as 4f1c09ab77e2.813, a time such as 2026-12-24T18:00:00Z, or \
+    an age such as 7d.";
+const BAD_ID: &str = "Only the id of a message, such as 4f1c09ab77e2.813, may follow /messages/.";
 pub(super) const TOO_LONG: &str =
     "Use a shorter name for the channel, at most 3,600 bytes, or fewer ids in ?since=.";
 

@@ -6,16 +6,16 @@ use mles_connection::http::Head;
 
 /// What tells one state of a resource from another.
 #[derive(Debug)]
-pub(super) struct Validators {
+pub(crate) struct Validators {
     /// A strong entity tag with its quotes. Between them, it has neither quotes nor commas.
-    pub(super) tag: String,
+    pub(crate) tag: String,
     /// In whole seconds.
-    pub(super) modified: Option<SystemTime>,
+    pub(crate) modified: Option<SystemTime>,
 }
 
 /// The part of a file that the client wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub(crate) enum Part {
     /// 206: from the first byte to the last one, both included.
     Range(u64, u64),
     /// 416: the file ends before.
@@ -25,7 +25,7 @@ pub(super) enum Part {
 impl Validators {
     /// The status to which the conditions of a GET or HEAD request lead (section 13.2.2): 200, 304 if the client has this
     /// state, or 412 if it wants another one.
-    pub(super) fn status(&self, head: &Head<'_>) -> u16 {
+    pub(crate) fn status(&self, head: &Head<'_>) -> u16 {
         let has = |name| head.values(name).next().is_some();
         // `None` if one of the two dates is missing.
         let is_newer = |name| Some(self.modified? > date(head, name)?);
@@ -44,7 +44,7 @@ impl Validators {
     }
 
     /// Which part of the `length` bytes a GET request asks for. `None`: all of them.
-    pub(super) fn part(&self, head: &Head<'_>, length: u64) -> Option<Part> {
+    pub(crate) fn part(&self, head: &Head<'_>, length: u64) -> Option<Part> {
         let range = std::str::from_utf8(only(head.values("range"))?).ok()?;
         let is_same = match head.values("if-range").next() {
             None => true,

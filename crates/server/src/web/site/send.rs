@@ -82,7 +82,7 @@ impl Sites {
 }
 
 /// Reduces a response with `whole` bytes to the part that the client wants.
-fn cut(mut response: Response, whole: u64, part: Part) -> io::Result<Response> {
+pub(crate) fn cut(mut response: Response, whole: u64, part: Part) -> io::Result<Response> {
     let Part::Range(first, last) = part else {
         let response = Response::text(416, "The file ends before this range.");
         return Ok(response.with("Content-Range", format!("bytes */{whole}")));

@@ -52,6 +52,7 @@ fn paths() {
         let expected = expected.map(|(channel, is_messages)| Target {
             channel: channel.into(),
             is_messages,
+            id: None,
         });
         assert_eq!(target, expected, "{path}");
     }
@@ -111,6 +112,8 @@ fn selections() {
     ] {
         let selection = with_head(query, b"", |head| Selection::parse(head).ok()).unwrap();
         let expected = expected.map(|(last, since, follows)| Selection {
+            start: None,
+            stubs: None,
             last,
             since,
             follows,
@@ -131,7 +134,7 @@ proptest! {
     #[test]
     fn an_encoded_name_is_its_channel(name in "[a-z][ -~\u{e4}\u{4e2d}\u{1f44d}\n]{0,20}[!-~]", end in "(/messages)?/?") {
         let target = Target::parse(&format!("/{}{end}", encoded(name.as_bytes())));
-        prop_assert_eq!(target.ok(), Some(Target { channel: name.into(), is_messages: end.len() > 1 }));
+        prop_assert_eq!(target.ok(), Some(Target { channel: name.into(), is_messages: end.len() > 1, id: None }));
     }
 
     #[test]

@@ -1,0 +1,150 @@
+//! The archive: the older messages of kept channels, in tables of the history file (`docs/archive.md`).
+//!
+//! | module | job |
+//! |---|---|
+//! | `write` | adds and removes messages and holes |
+//! | `files` | payloads that are stored apart |
+//! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
+//! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
+//! | `read`, `fetch` | queries, on the connections of `readers` |
+
+use std::path::Path;
+
+use mles_sansio::history::Deletion;
+use mles_sansio::{DateCorrection, Name};
+use rusqlite::Connection;
+
+use crate::history::backlog::Turn;
+use crate::history::config::ArchiveSettings;
+use crate::history::database::Trouble;
+use crate::history::queue::Changes;
+
+mod adopt;
+mod fetch;
+pub(crate) mod files;
+mod guard;
+pub(crate) mod read;
+pub(crate) mod readers;
+mod upkeep;
+pub(crate) mod write;
+
+use files::Files;
+use upkeep::Upkeep;
+use write::Tables;
+
+const SCHEMA: &str = include_str!("archive/schema.sql");
+
+/// The writer's side of the archive. Its methods run inside the writer's transaction, unless they say otherwise.
+#[derive(Debug)]
+pub(crate) struct Archive {
+    settings: ArchiveSettings,
+    pub(crate) files: Files,
+    upkeep: Upkeep,
+}
+
+/// Whether a file has the tables of the archive.
+pub(crate) fn exists(connection: &Connection) -> Result<bool, Trouble> {
+    Ok(connection.table_exists(None, "archived")?)
+}
+
+impl Archive {
+    /// Creates the tables if a channel is kept, and adds what the window's table has and the archive lacks. `None` if
+    /// the file has no archive and needs none. It runs its own transaction.
+    pub(crate) fn open(
+        connection: &Connection,
+        files: Files,
+        settings: &ArchiveSettings,
+    ) -> Result<Option<Self>, Trouble> {
+        let exists = exists(connection)?;
+        if !exists && settings.retentions.keeps_nothing() {
+            return Ok(None);
+        }
+        let mut archive = Self {
+            settings: settings.clone(),
+            files,
+            upkeep: Upkeep::default(),
+        };
+        archive.files.create()?;
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        if !exists {
+            connection.execute_batch(SCHEMA)?;
+        }
+        archive.files.settle(connection)?;
+        archive.with_tables(connection, |tables| adopt::adopt(tables, true))?;
+        connection.execute_batch("COMMIT")?;
+        archive.files.settle(connection)?;
+        Ok(Some(archive))
+    }
+
+    fn with_tables<T>(
+        &mut self,
+        connection: &Connection,
+        work: impl FnOnce(&mut Tables<'_>) -> Result<T, Trouble>,
+    ) -> Result<T, Trouble> {
+        let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        let result = work(&mut tables)?;
+        self.upkeep.grow(tables.finish()?);
+        Ok(result)
+    }
+
+    /// Adds a turn of the backlog. Holes come first, because later messages would hide them.
+    pub(crate) fn add(
+        &mut self,
+        connection: &Connection,
+        turn: &Turn,
+        changes: &Changes,
+    ) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| {
+            for hole in changes.holes.iter().chain(&turn.holes) {
+                tables.add_new_hole(hole)?;
+            }
+            if turn.has_unknown_hole {
+                tables.add_unknown_hole()?;
+            }
+            turn.messages.iter().try_for_each(|it| tables.insert(it))?;
+            let correct = |it: &DateCorrection| tables.correct_dates(it);
+            changes.corrections.iter().try_for_each(correct)
+        })
+    }
+
+    pub(crate) fn delete(&mut self, connection: &Connection, all: &[Deletion]) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| {
+            all.iter().try_for_each(|it| tables.delete(it).map(drop))
+        })
+    }
+
+    /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.
+    pub(crate) fn fill_holes(&mut self, connection: &Connection) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| adopt::adopt(tables, false))
+    }
+
+    /// Removes up to this many messages that the settings no longer allow. Returns the channels whose older messages
+    /// have just expired, each with that time.
+    pub(crate) fn keep_up(
+        &mut self,
+        connection: &Connection,
+        rows: usize,
+    ) -> Result<Vec<(Name, u64)>, Trouble> {
+        let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        let expired = self.upkeep.run(&mut tables, &self.settings, rows)?;
+        tables.finish()?;
+        Ok(expired)
+    }
+
+    /// When [`keep_up`](Self::keep_up) has work, even without new messages.
+    pub(crate) fn next_upkeep(&self) -> std::time::Instant {
+        self.upkeep.next_run()
+    }
+
+    /// Call it after a rollback.
+    pub(crate) fn forget_transaction(&mut self, connection: &Connection) {
+        self.upkeep.start_over();
+        // Otherwise the next transaction, or the next start, does it.
+        let _ = self.files.settle(connection);
+    }
+}
+
+/// The folder of the payloads that are stored apart.
+pub(crate) fn folder_of(path: &Path) -> std::path::PathBuf {
+    mles_common::io::file::with_suffix(path, "-files")
+}

@@ -1,0 +1,250 @@
+//! The connections on which other threads read the history file, while the writer has it open.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::Receiver;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+use mles_common::io::thread::lock;
+use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress};
+use mles_sansio::{EntryId, Name, Sent};
+use rusqlite::Connection;
+
+use super::read::Channel;
+use super::write::HoleKind;
+use crate::history::database::{Trouble, connect};
+use crate::history::erase::{Candidate, Filter};
+use crate::history::queue::Queue;
+use crate::history::read::stored;
+use crate::history::shared::{FileReader, Found, Position, Unavailable, flush};
+use crate::inbox::Inbox;
+
+/// Limit on the connections, and so on the queries that run at the same time.
+pub(crate) const READERS: usize = 2;
+
+/// Limit on the requests that wait for a connection, and on the time that they wait.
+const WAITING_MAX: usize = 64;
+const WAIT_MAX: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+pub(crate) struct Readers {
+    path: PathBuf,
+    folder: PathBuf,
+    pool: Mutex<Pool>,
+    returned: Condvar,
+    pub(crate) is_short_of_space: Arc<AtomicBool>,
+}
+
+#[derive(Debug, Default)]
+struct Pool {
+    is_open: bool,
+    idle: Vec<Connection>,
+    busy: usize,
+    waiting: usize,
+}
+
+/// Lets others read until it is dropped. No connection may outlive the lock on the file.
+#[derive(Debug)]
+pub(crate) struct Open(Arc<Readers>);
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        let mut pool = lock(&self.0.pool);
+        pool.is_open = false;
+        let waited = self.0.returned.wait_while(pool, |pool| pool.busy > 0);
+        waited.unwrap_or_else(PoisonError::into_inner).idle.clear();
+    }
+}
+
+impl Readers {
+    pub(crate) fn new(path: &Path) -> Self {
+        Self {
+            path: path.to_owned(),
+            folder: super::folder_of(path),
+            pool: Mutex::default(),
+            returned: Condvar::new(),
+            is_short_of_space: Arc::default(),
+        }
+    }
+
+    pub(crate) fn open(self: &Arc<Self>) -> Open {
+        lock(&self.pool).is_open = true;
+        Open(self.clone())
+    }
+
+    /// Runs a query in a transaction. An open transaction keeps the log from being emptied, so `query` must not wait
+    /// for a client.
+    fn read<T>(
+        &self,
+        may_refuse: bool,
+        query: impl FnOnce(&Connection) -> Result<T, Trouble>,
+    ) -> Result<T, Unavailable> {
+        let idle = self.borrow(may_refuse)?;
+        let mut connection = idle.map_or_else(|| connect_to_read(&self.path), Ok);
+        let result = connection.as_mut().map_err(|it| it.to_string()).and_then(|it| {
+            let transaction = it.transaction().map_err(|it| it.to_string())?;
+            query(&transaction).map_err(|it| it.to_string())
+        });
+        let mut pool = lock(&self.pool);
+        pool.idle.extend(connection.ok());
+        pool.busy -= 1;
+        self.returned.notify_all();
+        result.map_err(Unavailable::Failed)
+    }
+
+    /// Waits for a turn. Returns a connection if one is open already.
+    fn borrow(&self, may_refuse: bool) -> Result<Option<Connection>, Unavailable> {
+        let mut pool = lock(&self.pool);
+        if may_refuse && pool.waiting >= WAITING_MAX {
+            return Err(Unavailable::Busy);
+        }
+        pool.waiting += 1;
+        let is_taken = |pool: &mut Pool| pool.is_open && pool.busy == READERS;
+        let waited = self.returned.wait_timeout_while(pool, WAIT_MAX, is_taken);
+        let (mut pool, waited) = waited.unwrap_or_else(PoisonError::into_inner);
+        pool.waiting -= 1;
+        if !pool.is_open {
+            return Err(Unavailable::Failed("the history file is not open".to_owned()));
+        }
+        if waited.timed_out() {
+            return Err(Unavailable::Busy);
+        }
+        pool.busy += 1;
+        Ok(pool.idle.pop())
+    }
+
+    fn channel<T>(
+        &self,
+        name: &str,
+        query: impl FnOnce(&Channel<'_>) -> Result<T, Trouble>,
+    ) -> Result<T, Unavailable> {
+        self.read(true, |it| query(&Channel::open(it, &self.folder, name)?))
+    }
+
+    /// Answers the node's requests until it has ended. Each reader has a thread for this.
+    pub(crate) fn serve(&self, fetches: &Mutex<Receiver<Fetch>>, queue: &Queue, inbox: &Inbox) {
+        loop {
+            let Ok(fetch) = lock(fetches).recv() else {
+                return;
+            };
+            let end = match fetch.is_refill() {
+                true => Progress::End,
+                false => flush(queue, &fetch.channel),
+            };
+            let query = |it: &Connection| Channel::open(it, &self.folder, &fetch.channel)?.fetch(&fetch, end);
+            let fetched = self.read(false, query).unwrap_or_else(|why| {
+                why.log();
+                let mut failed = Fetched::new(&fetch, Progress::Failed);
+                failed.has_hole = true;
+                failed
+            });
+            inbox.send(Input::Fetched(Box::new(fetched)));
+            if fetch.is_refill() {
+                inbox.wait_until_handled();
+            }
+        }
+    }
+}
+
+fn connect_to_read(path: &Path) -> Result<Connection, Trouble> {
+    let connection = connect(path)?;
+    connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
+    Ok(connection)
+}
+
+impl FileReader for Readers {
+    fn scan_back(
+        &self,
+        channel: &str,
+        bounds: (Position, u64),
+        visit: &mut dyn FnMut(Archived) -> bool,
+    ) -> Result<Vec<u64>, Unavailable> {
+        self.channel(channel, |channel| {
+            channel.scan_back(bounds, |message| Ok(visit(message)))?;
+            let missed = channel.holes()?.into_iter().filter(|it| it.kind == HoleKind::Missed);
+            Ok(missed.map(|hole| hole.ts).collect())
+        })
+    }
+
+    fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable> {
+        self.channel(channel, |channel| channel.find(id))
+    }
+
+    fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
+        self.channel(channel, |it| messages.iter_mut().try_for_each(|message| it.load(message)))
+    }
+
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable> {
+        self.channel(channel, |channel| channel.open_payload(id))
+    }
+
+    fn select(&self, filter: &Filter, visit: &mut dyn FnMut(Candidate<'_>)) -> Result<(), Unavailable> {
+        self.read(false, |connection| {
+            select_from_window(connection, filter, visit)?;
+            match super::exists(connection)? {
+                true => select_from_archive(connection, filter, visit),
+                false => Ok(()),
+            }
+        })
+    }
+
+    fn stores_payload_of(&self, length: usize) -> bool {
+        length <= super::files::INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
+    }
+}
+
+fn select_from_window(
+    connection: &Connection,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    let select = "SELECT entry.id, name FROM entry JOIN channel ON channel.id = entry.channel \
+                  WHERE name = ifnull(?1, name) AND uid = ifnull(?2, uid) AND (?3 IS NULL OR who = ?3)";
+    let mut select = connection.prepare(select)?;
+    let mut rows = select.query([&filter.channel, &filter.name, &filter.who])?;
+    let mut uids = HashSet::new();
+    while let Some(row) = rows.next()? {
+        let channel = Name::from(row.get::<_, String>(1)?);
+        let stored = stored(connection, row.get(0)?, &channel, &mut uids)?;
+        if let Some(it) = stored.filter(|it| !it.is_announcement()) {
+            visit(Candidate::of(&it.channel, &it.record, it.who.as_deref()));
+        }
+    }
+    Ok(())
+}
+
+fn select_from_archive(
+    connection: &Connection,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    let mut select = connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
+    let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
+    let (condition, values) = match filter.id {
+        Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
+        None => ("ts BETWEEN ? AND ?", [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)]),
+    };
+    let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
+    let select = format!("SELECT server, seq, ts, uid, who, sent FROM archived WHERE channel = ? AND {condition}");
+    let mut select = connection.prepare(&select)?;
+    for channel in channels {
+        let (channel, name): (i64, String) = channel?;
+        let (name, mut rows) = (Name::from(name), select.query([channel, first, second])?);
+        while let Some(row) = rows.next()? {
+            let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
+            let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
+            visit(Candidate {
+                channel: &name,
+                id: EntryId { server: number(0)?, number: number(1)? },
+                ts: number(2)?,
+                uid: text(3)?.unwrap_or_default(),
+                who: text(4)?,
+                sent: text(5)?.and_then(Sent::parse),
+            });
+        }
+    }
+    Ok(())
+}

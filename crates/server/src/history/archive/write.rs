@@ -1,0 +1,323 @@
+//! Changes to the tables of the archive, within one transaction.
+
+use std::collections::{BTreeMap, HashMap};
+
+use mles_common::io::clock::Clock;
+use mles_sansio::history::{Deletion, Loss, Retention, Retentions};
+use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
+use rusqlite::{Connection, OptionalExtension, Params, params};
+
+use super::files::{FileId, Files, INLINE_MAX};
+use crate::history::database::{Trouble, payload_value};
+use crate::history::queue::Stored;
+
+/// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
+const ROW_COST: i64 = 100;
+
+/// The column `kind` of a hole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum HoleKind {
+    Missed = 0,
+    Expired = 1,
+    PayloadExpired = 2,
+}
+
+/// The channel of a hole that concerns all channels.
+pub(crate) const ALL_CHANNELS: i64 = 0;
+
+pub(crate) struct Tables<'a> {
+    pub(super) connection: &'a Connection,
+    pub(super) files: &'a mut Files,
+    pub(super) retentions: &'a Retentions,
+    /// In microseconds since 1970.
+    pub(super) now: u64,
+    /// Ids of the channels that the transaction has added to.
+    channels: HashMap<Name, i64>,
+    last_origin: Option<NodeId>,
+    /// By how many bytes each channel has grown.
+    growth: BTreeMap<i64, i64>,
+}
+
+/// What a removal needs to know of a row.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Row {
+    rowid: i64,
+    id: EntryId,
+    ts: i64,
+    /// Bytes without the file.
+    pub(super) bytes: i64,
+    pub(super) file_bytes: i64,
+}
+
+impl<'a> Tables<'a> {
+    pub(crate) fn new(connection: &'a Connection, files: &'a mut Files, rules: &'a Retentions) -> Self {
+        Self {
+            connection,
+            files,
+            retentions: rules,
+            now: Clock::new().now().unix,
+            channels: HashMap::new(),
+            last_origin: None,
+            growth: BTreeMap::new(),
+        }
+    }
+
+    /// Updates the sizes of the channels. Returns by how many bytes the archive has grown.
+    pub(crate) fn finish(mut self) -> Result<i64, Trouble> {
+        let latest = "SELECT 1 FROM kept WHERE id = ? AND retention = 'latest'";
+        for (name, channel) in std::mem::take(&mut self.channels) {
+            let is_latest = self.retentions.kept(&name) == Some(Retention::Latest);
+            if is_latest && self.connection.prepare_cached(latest)?.exists([channel])? {
+                self.expire_all_but_newest(channel, i64::MAX)?;
+            }
+        }
+        self.files.sync()?;
+        self.store_growth()
+    }
+
+    pub(super) fn store_growth(&mut self) -> Result<i64, Trouble> {
+        let growth = std::mem::take(&mut self.growth);
+        for (channel, bytes) in &growth {
+            self.execute("UPDATE kept SET bytes = bytes + ? WHERE id = ?", [bytes, channel])?;
+        }
+        Ok(growth.values().sum())
+    }
+
+    pub(super) fn execute(&self, sql: &str, values: impl Params) -> Result<usize, Trouble> {
+        Ok(self.connection.prepare_cached(sql)?.execute(values)?)
+    }
+
+    pub(super) fn exists(&self, sql: &str, values: impl Params) -> Result<bool, Trouble> {
+        Ok(self.connection.prepare_cached(sql)?.exists(values)?)
+    }
+
+    /// The id of a kept channel, which is added if it is new.
+    pub(super) fn channel(&mut self, name: &Name) -> Result<i64, Trouble> {
+        if let Some(id) = self.channels.get(name) {
+            return Ok(*id);
+        }
+        let id = match super::read::channel_id(self.connection, name)? {
+            Some(id) => id,
+            None => {
+                let retention = self.retentions.kept(name).unwrap_or(Retention::Forever);
+                let insert = "INSERT INTO kept (name, retention) VALUES (?, ?)";
+                self.execute(insert, params![&**name, retention.to_string()])?;
+                self.connection.last_insert_rowid()
+            }
+        };
+        self.channels.insert(name.clone(), id);
+        Ok(id)
+    }
+
+    /// Adds a message, unless the archive has it.
+    pub(super) fn insert(&mut self, stored: &Stored) -> Result<(), Trouble> {
+        let (record, channel) = (&stored.record, self.channel(&stored.channel)?);
+        let (id, payload) = (record.id(), &record.frame.payload);
+        if self.last_origin.replace(record.origin) != Some(record.origin) {
+            let origin = params![id.server as i64, record.origin.0.to_be_bytes()];
+            self.execute("INSERT OR IGNORE INTO origin VALUES (?, ?)", origin)?;
+        }
+        let is_apart = payload.len() > INLINE_MAX;
+        if is_apart && self.has_row(channel, id)? {
+            return Ok(());
+        }
+        let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
+        let insert = "INSERT OR IGNORE INTO archived (channel, ts, server, seq, uid, sent, who, size, has_file, payload) \
+                      VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        let values = params![
+            channel,
+            record.ts as i64,
+            id.server as i64,
+            id.number as i64,
+            &*record.uid,
+            record.sent.map(|sent| sent.to_string()),
+            stored.who.as_deref(),
+            is_apart.then_some(payload.len() as i64),
+            has_file.then_some(1),
+            payload_value(record.frame.kind, if is_apart { &[] } else { payload }),
+        ];
+        if self.execute(insert, values)? == 0 {
+            return Ok(());
+        }
+        let is_stub = is_apart && !has_file;
+        let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
+        *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;
+        if is_stub {
+            self.raise_hole(channel, HoleKind::PayloadExpired, id, record.ts as i64)?;
+        }
+        Ok(())
+    }
+
+    fn has_row(&self, channel: i64, id: EntryId) -> Result<bool, Trouble> {
+        let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ?";
+        self.exists(select, key(channel, id))
+    }
+
+    /// Whether the archive has a message, or has removed it on purpose.
+    pub(super) fn accounts_for(&self, channel: i64, name: &str, id: EntryId) -> Result<bool, Trouble> {
+        let expired = "SELECT 1 FROM hole WHERE channel = ? AND kind = 1 AND server = ? AND seq >= ?";
+        let deleted = "SELECT 1 FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
+        Ok(self.has_row(channel, id)?
+            || self.exists(expired, key(channel, id))?
+            || self.exists(deleted, params![name, id.server as i64, id.number as i64])?)
+    }
+
+    /// Records a loss that the node has just learned of, unless the archive is already past it.
+    pub(super) fn add_new_hole(&mut self, loss: &Loss) -> Result<(), Trouble> {
+        let (channel, id) = (self.channel(&loss.channel)?, EntryId::new(loss.origin, loss.seq));
+        let later = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq >= ?";
+        match self.exists(later, key(channel, id))? {
+            true => Ok(()),
+            false => self.add_hole(loss),
+        }
+    }
+
+    /// Records a loss, unless the archive accounts for its message (V4.6).
+    pub(super) fn add_hole(&mut self, loss: &Loss) -> Result<(), Trouble> {
+        let (channel, id) = (self.channel(&loss.channel)?, EntryId::new(loss.origin, loss.seq));
+        if !self.accounts_for(channel, &loss.channel, id)? {
+            self.insert_hole(channel, HoleKind::Missed, id, loss.ts as i64)?;
+        }
+        Ok(())
+    }
+
+    /// Records that any channel may lack messages from before now.
+    pub(super) fn add_unknown_hole(&mut self) -> Result<(), Trouble> {
+        let (server, number) = (0, self.now);
+        self.insert_hole(ALL_CHANNELS, HoleKind::Missed, EntryId { server, number }, self.now as i64)
+    }
+
+    fn insert_hole(&self, channel: i64, kind: HoleKind, id: EntryId, ts: i64) -> Result<(), Trouble> {
+        let [channel, server, seq] = key(channel, id);
+        let values = [channel, kind as i64, server, seq, ts, self.now as i64];
+        self.execute("INSERT OR IGNORE INTO hole VALUES (?, ?, ?, ?, ?, ?)", values).map(drop)
+    }
+
+    /// Records a hole that includes all earlier holes of its server that have this kind or a lesser one.
+    fn raise_hole(&self, channel: i64, kind: HoleKind, id: EntryId, ts: i64) -> Result<(), Trouble> {
+        let kinds = match kind {
+            HoleKind::Expired => "0, 1, 2",
+            HoleKind::Missed | HoleKind::PayloadExpired => "2",
+        };
+        let delete = format!("DELETE FROM hole WHERE channel = ? AND kind IN ({kinds}) AND server = ? AND seq < ?");
+        self.execute(&delete, key(channel, id))?;
+        self.insert_hole(channel, kind, id, ts)
+    }
+
+    /// Removes the messages of a deletion. Returns their number.
+    pub(crate) fn delete(&mut self, deletion: &Deletion) -> Result<u64, Trouble> {
+        let Some(channel) = super::read::channel_id(self.connection, &deletion.channel)? else {
+            return Ok(0);
+        };
+        let (range, mut count) = (deletion.range, 0);
+        let values = [channel, range.server as i64, range.low as i64, range.high as i64];
+        loop {
+            let rows = self.rows("AND server = ? AND seq BETWEEN ? AND ? LIMIT 1000", values)?;
+            if rows.is_empty() {
+                return Ok(count);
+            }
+            count += rows.len() as u64;
+            rows.iter().try_for_each(|row| self.remove(channel, row))?;
+        }
+    }
+
+    /// The rows of a channel that fit the rest of a query. The first value is the channel.
+    pub(super) fn rows(&self, rest: &str, values: impl Params) -> Result<Vec<Row>, Trouble> {
+        let select = format!(
+            "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
+             FROM archived WHERE channel = ? {rest}"
+        );
+        let mut select = self.connection.prepare_cached(&select)?;
+        let rows = select.query_map(values, |row| {
+            let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
+            Ok(Row {
+                rowid: row.get(0)?,
+                id: EntryId { server, number },
+                ts: row.get(3)?,
+                bytes: ROW_COST + row.get::<_, i64>(4)?,
+                file_bytes: row.get(5)?,
+            })
+        })?;
+        Ok(rows.collect::<Result<_, _>>()?)
+    }
+
+    /// The oldest rows before a time.
+    pub(super) fn oldest(&self, channel: i64, before: i64, most: i64) -> Result<Vec<Row>, Trouble> {
+        self.rows("AND ts < ? ORDER BY ts, server, seq LIMIT ?", [channel, before, most])
+    }
+
+    fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
+        if row.file_bytes > 0 {
+            self.files.retire(FileId(channel, row.id))?;
+        }
+        self.execute("DELETE FROM archived WHERE id = ?", [row.rowid])?;
+        *self.growth.entry(channel).or_default() -= row.bytes + row.file_bytes;
+        Ok(())
+    }
+
+    /// Removes the oldest rows of a channel, and leaves a hole in their place.
+    pub(super) fn expire(&mut self, channel: i64, rows: &[Row]) -> Result<(), Trouble> {
+        let mut newest = BTreeMap::new();
+        for row in rows {
+            self.remove(channel, row)?;
+            newest.insert(row.id.server, row);
+        }
+        let mut newest = newest.into_values();
+        newest.try_for_each(|row| self.raise_hole(channel, HoleKind::Expired, row.id, row.ts))
+    }
+
+    /// Removes up to this many messages, but not the newest. Returns their number.
+    pub(super) fn expire_all_but_newest(&mut self, channel: i64, most: i64) -> Result<usize, Trouble> {
+        let mut rows = self.oldest(channel, i64::MAX, most.saturating_add(1))?;
+        rows.pop();
+        self.expire(channel, &rows)?;
+        Ok(rows.len())
+    }
+
+    /// Removes the oldest file of a channel, and keeps its row as a stub. Returns the file's size.
+    pub(super) fn expire_oldest_file(&mut self, channel: i64) -> Result<Option<i64>, Trouble> {
+        let Some(row) = self.rows("AND has_file = 1 ORDER BY ts LIMIT 1", [channel])?.pop() else {
+            return Ok(None);
+        };
+        self.files.retire(FileId(channel, row.id))?;
+        self.execute("UPDATE archived SET has_file = NULL WHERE id = ?", [row.rowid])?;
+        *self.growth.entry(channel).or_default() -= row.file_bytes;
+        self.raise_hole(channel, HoleKind::PayloadExpired, row.id, row.ts)?;
+        Ok(Some(row.file_bytes))
+    }
+
+    /// Corrects the dates of a channel as [`DateCorrection::apply`] does.
+    pub(super) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
+        let Some(channel) = super::read::channel_id(self.connection, &correction.channel)? else {
+            return Ok(());
+        };
+        let [ahead, latest, floor] =
+            [correction.ahead, correction.latest_right, correction.floor].map(|it| it as i64);
+        for table in ["archived", "hole"] {
+            let update = format!(
+                "UPDATE {table} SET ts = max(min(ts - ?1, ?2), ?3) WHERE channel = ?4 AND ts > ?2"
+            );
+            self.execute(&update, [ahead, latest, floor, channel])?;
+        }
+        Ok(())
+    }
+
+    /// The retention by which a channel's messages are deleted.
+    pub(super) fn set_retention(&self, channel: i64, retention: Retention) -> Result<(), Trouble> {
+        let update = "UPDATE kept SET retention = ? WHERE id = ?";
+        self.execute(update, params![retention.to_string(), channel]).map(drop)
+    }
+
+    /// The time of a channel's oldest message.
+    pub(super) fn oldest_time(&self, channel: i64) -> Result<Option<u64>, Trouble> {
+        let select = "SELECT ts FROM archived WHERE channel = ? ORDER BY ts LIMIT 1";
+        let mut select = self.connection.prepare_cached(select)?;
+        let ts: Option<i64> = select.query_row([channel], |row| row.get(0)).optional()?;
+        Ok(ts.map(|ts| ts as u64))
+    }
+}
+
+/// The values of the columns `channel`, `server` and `seq`.
+pub(super) fn key(channel: i64, id: EntryId) -> [i64; 3] {
+    [channel, id.server as i64, id.number as i64]
+}

@@ -1,0 +1,254 @@
+//! Messages of kept channels that wait for the archive. The writer serves the channels in turn.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::ops::Bound;
+use std::sync::mpsc::SyncSender;
+use std::time::{Duration, Instant};
+
+use mles_sansio::history::{Backlog as Level, Loss};
+use mles_sansio::{Name, NodeId};
+
+use crate::history::queue::Stored;
+
+/// Costs in bytes from which senders are paused (V4.7).
+const HIGH: u64 = 8 << 20;
+const FULL: u64 = 32 << 20;
+
+/// Above [`FULL`], there is still room for a channel with at most [`QUIET`] bytes in the backlog.
+const QUIET_LIMIT: u64 = 40 << 20;
+const QUIET: u64 = 64 << 10;
+
+/// Above [`FULL`], there is also room for what paused senders had already sent.
+const LOCAL_LIMIT: u64 = 96 << 20;
+
+/// The cost that one transaction takes, unless there are more channels or a message is larger.
+const TURN: u64 = 1 << 20;
+
+/// The writer counts as failed when it has made no progress for this long.
+const STALL: Duration = Duration::from_secs(10);
+
+/// Limit on the channels and origins with missed messages that are recorded one by one.
+const MISSED_MAX: usize = 65_536;
+
+#[derive(Debug, Default)]
+pub(crate) struct Backlog {
+    lines: BTreeMap<Name, Line>,
+    /// The channel that had the last turn.
+    served: Option<Name>,
+    /// Includes the turn that the writer has not committed yet.
+    cost: u64,
+    waiters: usize,
+    /// The newest message of each channel and origin that found no room.
+    missed: HashMap<(Name, NodeId), (u64, u64)>,
+    has_missed_more: bool,
+    pub(crate) writer: WriterState,
+    progress_at: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum WriterState {
+    #[default]
+    Working,
+    /// It rewrites the file, which may take minutes.
+    Vacuuming,
+    Failed,
+}
+
+#[derive(Debug, Default)]
+struct Line {
+    items: VecDeque<Item>,
+    cost: u64,
+}
+
+#[derive(Debug)]
+enum Item {
+    Message(Stored),
+    /// Gets a signal when the messages before it are committed.
+    Waiter(SyncSender<()>),
+}
+
+/// What one transaction adds to the archive.
+#[derive(Debug, Default)]
+pub(crate) struct Turn {
+    pub(crate) messages: Vec<Stored>,
+    pub(crate) holes: Vec<Loss>,
+    /// Whether messages of unknown channels were missed.
+    pub(crate) has_unknown_hole: bool,
+    pub(crate) cost: u64,
+}
+
+impl Backlog {
+    /// Queues a message, or records that it is missing. `is_local`: pausing can stop its sender.
+    pub(crate) fn push(&mut self, stored: Stored, is_local: bool) {
+        let cost = stored.record.cost();
+        if self.cost >= FULL && self.cost >= self.limit_for(&stored.channel, cost, is_local) {
+            let key = (stored.channel, stored.record.origin);
+            match self.missed.len() < MISSED_MAX || self.missed.contains_key(&key) {
+                true => _ = self.missed.insert(key, (stored.record.seq, stored.record.ts)),
+                false => self.has_missed_more = true,
+            }
+            return;
+        }
+        self.progress_at.get_or_insert_with(Instant::now);
+        let line = self.lines.entry(stored.channel.clone()).or_default();
+        line.items.push_back(Item::Message(stored));
+        line.cost += cost;
+        self.cost += cost;
+    }
+
+    fn limit_for(&self, channel: &str, cost: u64, is_local: bool) -> u64 {
+        let queued = self.lines.get(channel).map_or(0, |line| line.cost);
+        match (is_local && !self.has_failed(), queued + cost <= QUIET) {
+            (true, _) => LOCAL_LIMIT,
+            (false, true) => QUIET_LIMIT,
+            (false, false) => FULL,
+        }
+    }
+
+    /// Puts a waiter behind the messages of a channel. Returns it if the channel has none. It is dropped if the
+    /// archive lacks a message that it would wait for.
+    pub(crate) fn wait(&mut self, channel: &str, waiter: SyncSender<()>) -> Option<SyncSender<()>> {
+        if self.has_missed_more || self.missed.keys().any(|(name, _)| **name == *channel) {
+            return None;
+        }
+        let has_failed = self.has_failed();
+        let Some(line) = self.lines.get_mut(channel) else {
+            return Some(waiter);
+        };
+        if !has_failed {
+            line.items.push_back(Item::Waiter(waiter));
+            self.waiters += 1;
+        }
+        None
+    }
+
+    pub(crate) fn channels(&self) -> impl Iterator<Item = &Name> {
+        self.lines.keys()
+    }
+
+    /// Takes an equal share from each channel, and the waiters that have reached the front.
+    pub(crate) fn take_turn(&mut self, waiters: &mut Vec<SyncSender<()>>) -> Turn {
+        let hole = |((channel, origin), (seq, ts))| Loss::new(channel, origin, seq, ts);
+        let mut turn = Turn {
+            holes: self.missed.drain().map(hole).collect(),
+            has_unknown_hole: std::mem::take(&mut self.has_missed_more),
+            ..Turn::default()
+        };
+        let share = TURN / self.lines.len().max(1) as u64;
+        for _ in 0..self.lines.len() {
+            let after = self.served.take().map_or(Bound::Unbounded, Bound::Excluded);
+            let later = self.lines.range((after, Bound::Unbounded));
+            let Some((name, _)) = later.chain(&self.lines).next() else {
+                break;
+            };
+            let name = self.served.insert(name.clone());
+            let Some(line) = self.lines.get_mut(name) else {
+                break;
+            };
+            let known = waiters.len();
+            turn.cost += line.take(share, &mut turn.messages, waiters);
+            self.waiters -= waiters.len() - known;
+            if line.items.is_empty() {
+                self.lines.remove(name);
+            }
+            if turn.cost >= 2 * TURN {
+                break;
+            }
+        }
+        turn
+    }
+
+    /// The writer has committed a turn of this cost.
+    pub(crate) fn finish_turn(&mut self, cost: u64) {
+        self.cost -= cost;
+        self.progress_at = (self.cost > 0).then(Instant::now);
+    }
+
+    pub(crate) fn set_writer(&mut self, state: WriterState) {
+        self.writer = state;
+        self.progress_at = (self.cost > 0).then(Instant::now);
+        if state == WriterState::Failed {
+            for line in self.lines.values_mut() {
+                line.items.retain(|item| matches!(item, Item::Message(_)));
+            }
+            self.lines.retain(|_, line| !line.items.is_empty());
+            self.waiters = 0;
+        }
+    }
+
+    /// Changes the messages of a channel, and drops those for which `keep` returns false.
+    pub(crate) fn retain(&mut self, channel: &str, mut keep: impl FnMut(&mut Stored) -> bool) {
+        let Some(line) = self.lines.get_mut(channel) else {
+            return;
+        };
+        let mut freed = 0;
+        line.items.retain_mut(|item| {
+            let Item::Message(stored) = item else {
+                return true;
+            };
+            let stays = keep(stored);
+            freed += if stays { 0 } else { stored.record.cost() };
+            stays
+        });
+        line.cost -= freed;
+        self.cost -= freed;
+    }
+
+    /// Whether a turn would contain nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty() && self.missed.is_empty() && !self.has_missed_more
+    }
+
+    /// Whether the next turn should not wait for the interval between commits.
+    pub(crate) fn is_due(&self) -> bool {
+        !self.is_empty() && (self.cost >= TURN || self.waiters > 0)
+    }
+
+    /// Whether the archive has all messages so far.
+    pub(crate) fn is_saved(&self) -> bool {
+        self.cost == 0 && self.is_empty()
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        match self.writer {
+            WriterState::Working => self.progress_at.is_some_and(|at| at.elapsed() >= STALL),
+            WriterState::Vacuuming => false,
+            WriterState::Failed => true,
+        }
+    }
+
+    /// Nobody is paused while the archive has failed: alarms matter more than the archive.
+    pub(crate) fn level(&self) -> Level {
+        match self.cost {
+            ..HIGH => Level::Low,
+            _ if self.has_failed() => Level::Low,
+            HIGH..FULL => Level::High,
+            FULL.. => Level::Full,
+        }
+    }
+}
+
+impl Line {
+    /// Takes messages up to this cost, and at least one. Returns their cost.
+    fn take(&mut self, share: u64, to: &mut Vec<Stored>, waiters: &mut Vec<SyncSender<()>>) -> u64 {
+        let mut cost = 0;
+        while let Some(item) = self.items.pop_front() {
+            match item {
+                Item::Waiter(waiter) => waiters.push(waiter),
+                Item::Message(_) if cost > share => {
+                    self.items.push_front(item);
+                    break;
+                }
+                Item::Message(stored) => {
+                    cost += stored.record.cost();
+                    to.push(stored);
+                }
+            }
+        }
+        self.cost -= cost;
+        cost
+    }
+}
+
+#[cfg(test)]
+mod tests;

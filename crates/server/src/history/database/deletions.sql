@@ -1,0 +1,21 @@
+-- Tables that files of version 1 have gained. Earlier programs ignore them.
+
+-- The newest deletions. `record` is one line of JSON.
+CREATE TABLE IF NOT EXISTS deletion (
+    channel TEXT NOT NULL,
+    server INTEGER NOT NULL,
+    low INTEGER NOT NULL,
+    high INTEGER NOT NULL,
+    ts INTEGER NOT NULL,
+    record TEXT NOT NULL,
+    UNIQUE (channel, server, low, high)
+);
+
+-- The newest message of each channel and origin that the table `entry` lacks.
+CREATE TABLE IF NOT EXISTS lost (
+    channel TEXT NOT NULL,
+    origin BLOB NOT NULL,
+    seq INTEGER NOT NULL,
+    ts INTEGER NOT NULL,
+    PRIMARY KEY (channel, origin)
+) WITHOUT ROWID;

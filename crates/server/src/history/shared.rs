@@ -1,0 +1,169 @@
+//! The history for other threads: HTTP requests and the control socket.
+
+use std::fmt;
+use std::fs::File;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use mles_common::io::thread::lock;
+use mles_sansio::history::{Archived, DeleteRefusal, Deletion, Progress, Retention, Retentions, Window};
+use mles_sansio::publish::{Caller, Rejection};
+use mles_sansio::{EntryId, Record};
+
+use crate::history::erase::{Candidate, Filter, Selection};
+use crate::history::queue::Queue;
+use crate::inbox::{Inbox, Message};
+
+/// How long a read waits for the messages that the archive does not have yet.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The place of a message in the order of M3.2.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Position {
+    pub(crate) ts: u64,
+    pub(crate) id: EntryId,
+}
+
+impl Position {
+    /// After every message.
+    pub(crate) const END: Self = Self::before_time(i64::MAX as u64);
+
+    pub(crate) const fn before_time(ts: u64) -> Self {
+        let id = EntryId { server: 0, number: 0 };
+        Self { ts, id }
+    }
+
+    pub(crate) fn of(record: &Record) -> Self {
+        let (ts, id) = (record.ts, record.id());
+        Self { ts, id }
+    }
+}
+
+/// The result of looking for one message.
+#[derive(Debug)]
+pub(crate) enum Found {
+    Message(Box<Archived>),
+    /// It was deleted or has expired, and was no newer than this.
+    Gone { ts: u64 },
+    Unknown,
+}
+
+/// Why the file can't be read now.
+#[derive(Debug)]
+pub(crate) enum Unavailable {
+    Busy,
+    Failed(String),
+}
+
+impl Unavailable {
+    /// Warns of a failure, at most once a minute.
+    pub(crate) fn log(&self) {
+        static WARNED_AT: Mutex<Option<Instant>> = Mutex::new(None);
+        let mut warned_at = lock(&WARNED_AT);
+        if warned_at.is_none_or(|at| at.elapsed() >= Duration::from_secs(60)) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!("--keep: can't read the archive: {self}");
+        }
+    }
+}
+
+impl fmt::Display for Unavailable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Busy => f.write_str("too many requests are waiting for it"),
+            Self::Failed(why) => f.write_str(why),
+        }
+    }
+}
+
+/// Reads the history file. A build without SQLite has no implementation.
+pub(crate) trait FileReader: fmt::Debug + Send + Sync {
+    /// Passes the archived messages before a position and from a time on to `visit`, newest first, until it returns
+    /// false. Large payloads are stubs. Returns the times of the channel's holes.
+    fn scan_back(
+        &self,
+        channel: &str,
+        bounds: (Position, u64),
+        visit: &mut dyn FnMut(Archived) -> bool,
+    ) -> Result<Vec<u64>, Unavailable>;
+
+    fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable>;
+
+    /// Replaces stubs by their payloads, unless these have expired.
+    fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable>;
+
+    /// The file with the payload of a stub, if it still exists.
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable>;
+
+    /// Passes at least those messages of the whole file to `visit` that match the filter.
+    fn select(&self, filter: &Filter, visit: &mut dyn FnMut(Candidate<'_>)) -> Result<(), Unavailable>;
+
+    /// False if the archive leaves out a payload of this length, because the disk is nearly full.
+    fn stores_payload_of(&self, length: usize) -> bool;
+}
+
+/// A question about the history, for the node's thread.
+#[derive(Debug)]
+pub struct Request(pub(crate) Question);
+
+/// If the server has a history file, the receiver gets a signal when a change is stored there.
+pub(crate) type Commit = Option<Receiver<()>>;
+
+#[derive(Debug)]
+pub(crate) enum Question {
+    /// The window, and for each of these ids, the time of its message if that is deleted.
+    Window(Caller, Vec<EntryId>, SyncSender<Result<(Window, Vec<Option<u64>>), Rejection>>),
+    Delete(Caller, Box<Record>, Option<String>, SyncSender<Result<Commit, DeleteRefusal>>),
+    /// The messages in memory that match.
+    Select(Filter, SyncSender<Selection>),
+    Erase(Vec<Deletion>, SyncSender<Commit>),
+}
+
+/// A handle to the node's history and to its file.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History {
+    pub(crate) inbox: Inbox,
+    pub(crate) retentions: Arc<Retentions>,
+    /// `None` without a usable history file.
+    pub(crate) file: Option<(Arc<Queue>, Arc<dyn FileReader>)>,
+}
+
+impl History {
+    /// Waits for the node's answer. `None` if the node has ended.
+    pub(crate) fn ask<T>(&self, question: impl FnOnce(SyncSender<T>) -> Question) -> Option<T> {
+        let (reply, answer) = sync_channel(1);
+        self.inbox.send(Message::History(Box::new(Request(question(reply)))));
+        answer.recv().ok()
+    }
+
+    /// The retention and the archive of a channel, if it is kept.
+    pub(crate) fn archive(&self, channel: &str) -> Option<(Retention, &dyn FileReader)> {
+        let (_, reader) = self.file.as_ref()?;
+        Some((self.retentions.kept(channel)?, &**reader))
+    }
+
+    /// Waits a short time for the archive to store a channel's messages. Returns whether it has.
+    pub(crate) fn flush(&self, channel: &str) -> bool {
+        self.file.as_ref().is_some_and(|(queue, _)| flush(queue, channel) == Progress::End)
+    }
+
+    /// Blocks while the archive is too slow for a message of this length (V4.7).
+    pub(crate) fn wait_for_room(&self, channel: &str, length: Option<u64>) {
+        if let Some((queue, _)) = self.file.as_ref().filter(|_| self.archive(channel).is_some()) {
+            queue.wait_for_room(length);
+        }
+    }
+}
+
+/// Makes the archive store a channel's messages, and says how far it got in a short time.
+pub(crate) fn flush(queue: &Queue, channel: &str) -> Progress {
+    if queue.is_saved() {
+        return Progress::End;
+    }
+    match queue.commit(Some(channel)).recv_timeout(FLUSH_TIMEOUT) {
+        Ok(()) => Progress::End,
+        Err(RecvTimeoutError::Timeout) => Progress::Behind,
+        Err(RecvTimeoutError::Disconnected) => Progress::Failed,
+    }
+}

@@ -1,0 +1,149 @@
+//! One message: `/mles/CHANNEL/messages/ID` (spec: V6.4, V6.5).
+
+use mles_connection::http::{Head, Refusal};
+use mles_sansio::history::{Archived, DeleteRefusal, Deletion};
+use mles_sansio::publish::Caller;
+use mles_sansio::{EntryId, Kind, Record};
+
+use super::reading::{Reading, unavailable};
+use super::{COMMIT_TIMEOUT, Channels, refused, rejected};
+use crate::history::shared::{Commit, Found, Position, Question, Unavailable};
+use crate::web::message::{Body, Request, Response};
+use crate::web::site::conditions::Validators;
+use crate::web::site::send::cut;
+
+/// Copies of a message are searched within this time around it, in microseconds, and among this many messages.
+const COPY_SPAN: u64 = 60 * 60 * 1_000_000;
+const COPY_MESSAGES: usize = 50_000;
+
+impl Channels {
+    pub(super) fn single_message(
+        &self,
+        request: &Request<'_, '_>,
+        caller: Caller,
+        id: EntryId,
+    ) -> Result<Response, Response> {
+        let method = request.head.method();
+        if !matches!(method, "GET" | "HEAD" | "DELETE") {
+            let response = Response::text(405, "Read a message with GET, or delete it with DELETE.");
+            return Err(response.with("Allow", "DELETE, GET, HEAD, OPTIONS"));
+        }
+        let reading = self.reading(request, caller, &[id])?;
+        match (reading.find(id)?, method) {
+            (Found::Message(message), "DELETE") => delete(request, &reading, message.record),
+            (Found::Message(message), _) => payload(request.head, &reading, *message),
+            // The first request may have got 202, so this one waits for the file too.
+            (Found::Gone { .. }, "DELETE") if reading.is_deleted(id) => {
+                erase(&reading, Vec::new()).map(confirmation)
+            }
+            (Found::Gone { .. }, _) => Ok(gone()),
+            (Found::Unknown, _) => Ok(unknown()),
+        }
+    }
+}
+
+fn payload(head: &Head<'_>, reading: &Reading<'_>, message: Archived) -> Result<Response, Response> {
+    let (id, frame) = (message.record.id(), message.record.entry.frame);
+    let body = match message.stub.zip(reading.archive) {
+        None => Body::Bytes(frame.payload),
+        Some((stub, archive)) => {
+            let file = archive.open_payload(&reading.caller.channel, id).map_err(unavailable)?;
+            let Some(file) = file.filter(|_| !stub.is_expired) else {
+                return Ok(gone());
+            };
+            Body::File { file, length: stub.size }
+        }
+    };
+    let validators = Validators {
+        tag: format!("\"{id}\""),
+        modified: None,
+    };
+    let status = validators.status(head);
+    let response = Response::new(status)
+        .with("ETag", &validators.tag)
+        .with("Cache-Control", "private, no-cache")
+        .with("Access-Control-Expose-Headers", "ETag, Content-Range");
+    if status != 200 {
+        return Ok(response);
+    }
+    let media_type = match frame.kind {
+        Kind::Text => "text/plain; charset=utf-8",
+        Kind::Binary => "application/octet-stream",
+    };
+    let length = body.length().unwrap_or_default();
+    let response = response
+        .with("Content-Type", media_type)
+        .with("Content-Disposition", "attachment")
+        .with("X-Content-Type-Options", "nosniff")
+        .with("Accept-Ranges", "bytes")
+        .body(body);
+    match validators.part(head, length).filter(|_| head.method() == "GET") {
+        Some(part) => cut(response, length, part).map_err(|it| unavailable(Unavailable::Failed(it.to_string()))),
+        None => Ok(response),
+    }
+}
+
+fn delete(request: &Request<'_, '_>, reading: &Reading<'_>, record: Record) -> Result<Response, Response> {
+    let token = request.head.values("mles-token").next();
+    let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
+    let (caller, message) = (reading.caller.clone(), Box::new(record.clone()));
+    let answer = reading.history.ask(|reply| Question::Delete(caller, message, token, reply));
+    let mut commit = match answer.ok_or_else(|| refused(Refusal::ShuttingDown))? {
+        Ok(commit) => commit,
+        Err(DeleteRefusal::Rejected(rejection)) => return Err(rejected(request.client, &rejection)),
+        Err(DeleteRefusal::Hidden) => return Ok(unknown()),
+        Err(DeleteRefusal::TooMany) => return Ok(Response::text(429, TOO_MANY).with("Retry-After", "60")),
+        Err(DeleteRefusal::NotAuthor | _) => return Ok(Response::text(403, NOT_AUTHOR)),
+    };
+    let copies = archived_copies(reading, &record);
+    if !copies.is_empty() {
+        commit = erase(reading, copies)?;
+    }
+    Ok(confirmation(commit))
+}
+
+/// Other messages with the same `sent`, which a second server has accepted. The node finds those of the window (V3.4).
+fn archived_copies(reading: &Reading<'_>, record: &Record) -> Vec<Deletion> {
+    let (mut copies, mut left) = (Vec::new(), COPY_MESSAGES);
+    let Some(archive) = reading.archive.filter(|_| record.sent.is_some()) else {
+        return copies;
+    };
+    let channel = &reading.caller.channel;
+    let bounds = (Position::before_time(record.ts + COPY_SPAN), record.ts.saturating_sub(COPY_SPAN));
+    let scanned = archive.scan_back(channel, bounds, &mut |Archived { record: it, .. }| {
+        if it.sent == record.sent && it.id() != record.id() {
+            copies.push(Deletion::new(channel.clone(), it.id().into(), it.ts));
+        }
+        left -= 1;
+        left > 0
+    });
+    // The message itself is deleted, and clients drop a copy anyway (E4.1).
+    scanned.err().iter().for_each(Unavailable::log);
+    copies
+}
+
+fn erase(reading: &Reading<'_>, deletions: Vec<Deletion>) -> Result<Commit, Response> {
+    let commit = reading.history.ask(|reply| Question::Erase(deletions, reply));
+    commit.ok_or_else(|| refused(Refusal::ShuttingDown))
+}
+
+fn confirmation(commit: Commit) -> Response {
+    match commit.is_none_or(|it| it.recv_timeout(COMMIT_TIMEOUT).is_ok()) {
+        true => Response::new(204),
+        false => Response::text(202, NOT_STORED),
+    }
+}
+
+pub(super) fn unknown() -> Response {
+    Response::text(404, "This channel has no such message.")
+}
+
+fn gone() -> Response {
+    Response::text(410, "This message was deleted, or has expired.")
+}
+
+const NOT_AUTHOR: &str = "Only the author or a moderator may delete this message. An author needs a key that may write, \
+    and either a name that is bound to that key, or the token that has sent the message in the header Mles-Token.";
+const TOO_MANY: &str = "This key has deleted 60 messages in the last minute: try again later.";
+const NOT_STORED: &str = "The message is deleted, but the server could not store that yet, so a crash could bring it \
+    back. Repeat the request until it gets 204.";

@@ -27,8 +27,16 @@ pub fn write_stub(stub: Stub, out: &mut String) {
 
 /// Ends the line of a message.
 pub fn end_message(is_replay: bool, follows_gap: bool, out: &mut String) {
-    out.push_str(if is_replay { r#","replay":true"# } else { r#","replay":false"# });
-    out.push_str(if follows_gap { ",\"gap\":true}\n" } else { "}\n" });
+    out.push_str(if is_replay {
+        r#","replay":true"#
+    } else {
+        r#","replay":false"#
+    });
+    out.push_str(if follows_gap {
+        ",\"gap\":true}\n"
+    } else {
+        "}\n"
+    });
 }
 
 /// Appends the content of a JSON string. It also escapes characters that are valid in JSON but affect terminals and line

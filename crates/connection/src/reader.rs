@@ -206,7 +206,11 @@ impl Reader {
         if announces(&frame, &envelope.uid, &self.channel) {
             return; // Q5.1
         }
-        let stub = frame.payload.is_empty().then(|| Stub::parse(&whole)).flatten();
+        let stub = frame
+            .payload
+            .is_empty()
+            .then(|| Stub::parse(&whole))
+            .flatten();
         let kind = stub.map_or(kind, |(_, kind)| kind);
         json::begin_message(envelope.id, envelope.ts, &envelope.uid, kind, lines);
         if let Some((stub, _)) = stub {

@@ -126,7 +126,11 @@ impl<'a> Driver<'a> {
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);
         for output in self.node.step(now, input) {
             match output {
-                Output::Store { channel, record, who } => self.history.store(channel, record, who),
+                Output::Store {
+                    channel,
+                    record,
+                    who,
+                } => self.history.store(channel, record, who),
                 Output::History(history::Output::Answer(_)) => answer = Some(output),
                 Output::History(output) => execute_history(self.history, output, execute),
                 Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
@@ -200,7 +204,11 @@ impl<'a> Driver<'a> {
     }
 }
 
-fn execute_history(recorder: &mut Recorder, output: history::Output, execute: &mut impl FnMut(Instruction)) {
+fn execute_history(
+    recorder: &mut Recorder,
+    output: history::Output,
+    execute: &mut impl FnMut(Instruction),
+) {
     match output {
         history::Output::Deleted(deletion) => recorder.delete(*deletion),
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),

@@ -18,12 +18,12 @@
 //! - **An incomplete file gets nothing new** before that comparison, which is one transaction. After a crash the
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
 
-pub mod config;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
 )]
 mod backlog;
+pub mod config;
 pub(crate) mod counters;
 pub(crate) mod erase;
 #[cfg_attr(

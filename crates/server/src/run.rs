@@ -158,7 +158,16 @@ impl Server {
         let closing = CloseOnDrop(inbox.clone());
         if !is_released {
             let enable = history::Input::Enable(archive.retentions.clone());
-            ready.node.step(Now { unix: Clock::new().now().unix, ..Now::default() }, enable).for_each(drop);
+            ready
+                .node
+                .step(
+                    Now {
+                        unix: Clock::new().now().unix,
+                        ..Now::default()
+                    },
+                    enable,
+                )
+                .for_each(drop);
         }
         let history = Recorder::start(&mut ready, &archive, inbox)?;
         let shared = (!is_released).then(|| history.share(inbox));
@@ -186,7 +195,7 @@ impl Server {
         let watchers = services.start_threads(keys, inbox)?;
         // An embedded server has a control socket only on request.
         let control = (signals.is_some() || control.is_some())
-            .then(|| Control::start(control, port, Eraser::default()))
+            .then(|| Control::start(control, port, Eraser(history.share(inbox))))
             .flatten();
         // The control socket closes first, so that a successor that gets the port also gets the socket.
         let control = control.map(|it| Box::new(move || it.close()) as Closer);

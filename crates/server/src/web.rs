@@ -113,7 +113,13 @@ impl Web {
     }
 
     /// Answers requests for channels from now on.
-    pub(crate) fn start_channels(&self, config: &Config, inbox: &Inbox, budget: IncomingBudget, history: Option<History>) {
+    pub(crate) fn start_channels(
+        &self,
+        config: &Config,
+        inbox: &Inbox,
+        budget: IncomingBudget,
+        history: Option<History>,
+    ) {
         let mut channels = Channels::new(config, inbox.clone(), Some(budget));
         channels.history = history;
         self.channels.get_or_init(|| channels);

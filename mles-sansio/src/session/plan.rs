@@ -193,7 +193,9 @@ impl Plan {
             // As early as possible, so that late messages of other servers still count.
             false => {
                 let losses = channel.history.losses.iter().map(|it| it.ts + 1);
-                let complete_from = losses.chain(has_archive.then_some(channel.known_from)).max();
+                let complete_from = losses
+                    .chain(has_archive.then_some(channel.known_from))
+                    .max();
                 let oldest = times.first().copied().unwrap_or(after_all);
                 floor.max(oldest.min(complete_from.unwrap_or(0)))
             }

@@ -74,7 +74,10 @@ impl Stub {
             "text" => Kind::Text,
             _ => Kind::Binary,
         };
-        Some((Self::new(size?.into_number()?, expired == Some(Value::Bool(true))), kind))
+        Some((
+            Self::new(size?.into_number()?, expired == Some(Value::Bool(true))),
+            kind,
+        ))
     }
 }
 

@@ -18,15 +18,23 @@ impl Driver<'_> {
     ) {
         match question {
             Question::Window(caller, ids, reply) => {
-                let identity = self.node.identify(now, &caller, mles_sansio::access::Rights::Read);
+                let identity = self
+                    .node
+                    .identify(now, &caller, mles_sansio::access::Rights::Read);
                 self.count_use(identity.as_ref());
                 let deleted = |id| Some(self.node.deletion_of(&caller.channel, id)?.newest);
                 let window = self.node.window(now, &caller);
-                let _ = reply.try_send(window.map(|it| (it, ids.into_iter().map(deleted).collect())));
+                let _ =
+                    reply.try_send(window.map(|it| (it, ids.into_iter().map(deleted).collect())));
             }
             Question::Delete(caller, message, token, reply) => {
-                let input = history::Input::Delete { caller, message, token };
-                let result: Result<(), DeleteRefusal> = match self.step(now, input.into(), execute) {
+                let input = history::Input::Delete {
+                    caller,
+                    message,
+                    token,
+                };
+                let result: Result<(), DeleteRefusal> = match self.step(now, input.into(), execute)
+                {
                     Some(Output::History(history::Output::Answer(result))) => result,
                     Some(_) | None => return,
                 };

@@ -107,7 +107,11 @@ impl Archive {
         })
     }
 
-    pub(crate) fn delete(&mut self, connection: &Connection, all: &[Deletion]) -> Result<(), Trouble> {
+    pub(crate) fn delete(
+        &mut self,
+        connection: &Connection,
+        all: &[Deletion],
+    ) -> Result<(), Trouble> {
         self.with_tables(connection, |tables| {
             all.iter().try_for_each(|it| tables.delete(it).map(drop))
         })

@@ -84,7 +84,11 @@ impl Backlog {
         if self.cost >= FULL && self.cost >= self.limit_for(&stored.channel, cost, is_local) {
             let key = (stored.channel, stored.record.origin);
             match self.missed.len() < MISSED_MAX || self.missed.contains_key(&key) {
-                true => _ = self.missed.insert(key, (stored.record.seq, stored.record.ts)),
+                true => {
+                    _ = self
+                        .missed
+                        .insert(key, (stored.record.seq, stored.record.ts))
+                }
                 false => self.has_missed_more = true,
             }
             return;

@@ -182,7 +182,9 @@ fn find(connection: &Connection, path: &Path, channel: &str) -> Result<Option<i6
         return Ok(id);
     }
     let path = path.display();
-    Err(format!("'{path}' has no channel '{channel}': mles history '{path}' lists them"))
+    Err(format!(
+        "'{path}' has no channel '{channel}': mles history '{path}' lists them"
+    ))
 }
 
 /// Runs `work`, and names the file in its error.

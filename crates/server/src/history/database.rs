@@ -166,7 +166,11 @@ impl Database {
     }
 
     /// Opens or creates the archive, and lets other threads read.
-    pub(crate) fn open_archive(&mut self, settings: &ArchiveSettings, readers: &Arc<Readers>) -> Result<(), Trouble> {
+    pub(crate) fn open_archive(
+        &mut self,
+        settings: &ArchiveSettings,
+        readers: &Arc<Readers>,
+    ) -> Result<(), Trouble> {
         if self.readers.is_none() {
             let files = Files::new(&self.path, readers.is_short_of_space.clone());
             let opened = Archive::open(&self.connection, files, settings);
@@ -292,7 +296,11 @@ impl Database {
 
     /// Identifies an entry: a hash of the id of its channel, its origin and its sequence number.
     pub(crate) fn key(&mut self, stored: &Stored) -> Result<u64, Trouble> {
-        let key = (self.channel(&stored.channel)?, stored.record.origin.0, stored.record.seq);
+        let key = (
+            self.channel(&stored.channel)?,
+            stored.record.origin.0,
+            stored.record.seq,
+        );
         Ok(self.hasher.hash_one(key))
     }
 
@@ -455,11 +463,17 @@ pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
     let first = with_suffix(path, ".damaged");
     let has_archive = |path: &Path| archive::folder_of(path).exists();
     // An archive may be the only copy of its messages, so it is never replaced.
-    let most = if has_archive(path) || has_archive(&first) { usize::MAX } else { ASIDE_MAX };
+    let most = if has_archive(path) || has_archive(&first) {
+        usize::MAX
+    } else {
+        ASIDE_MAX
+    };
     let names = (2..=most).map(|number| with_suffix(&first, &format!("-{number}")));
     // Without a free name, the first file is replaced: a disk that keeps failing must not be filled.
     let mut names = std::iter::once(first.clone()).chain(names);
-    let to = names.find(|name| !name.exists() && !has_archive(name)).unwrap_or(first);
+    let to = names
+        .find(|name| !name.exists() && !has_archive(name))
+        .unwrap_or(first);
     std::fs::rename(path, &to)?;
     // None of these needs to be there.
     let _ = std::fs::rename(archive::folder_of(path), archive::folder_of(&to));

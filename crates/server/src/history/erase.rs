@@ -73,7 +73,9 @@ impl Eraser {
             }
         }
         let overwritten = match &self.0.file {
-            Some((queue, _)) if stored.is_ok() => queue.vacuum().recv().unwrap_or(Err(STOPPING.to_owned())),
+            Some((queue, _)) if stored.is_ok() => {
+                queue.vacuum().recv().unwrap_or(Err(STOPPING.to_owned()))
+            }
             Some(_) | None => stored.clone(),
         };
         Ok(Erased {
@@ -88,7 +90,10 @@ impl Eraser {
         let mut selection = selection.ok_or(STOPPING)?;
         if let Some((queue, reader)) = &self.0.file {
             // If a commit fails, so does the deletion's, and the operator is told to repeat the command.
-            let _ = queue.commit_all().iter().try_for_each(|it| it.recv_timeout(COMMIT_TIMEOUT));
+            let _ = queue
+                .commit_all()
+                .iter()
+                .try_for_each(|it| it.recv_timeout(COMMIT_TIMEOUT));
             let found = reader.select(filter, &mut |message| selection.add(filter, &message));
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
         }
@@ -122,7 +127,9 @@ impl<'a> Candidate<'a> {
 
 impl Filter {
     fn matches(&self, it: &Candidate<'_>) -> bool {
-        self.channel.as_deref().is_none_or(|channel| *channel == **it.channel)
+        self.channel
+            .as_deref()
+            .is_none_or(|channel| *channel == **it.channel)
             && self.who.as_deref().is_none_or(|who| Some(who) == it.who)
             && self.name.as_deref().is_none_or(|name| name == it.uid)
             && self.id.is_none_or(|id| id == it.id)
@@ -157,9 +164,15 @@ impl Selection {
             return;
         }
         let runs = self.0.entry(it.channel.clone()).or_default();
-        let earlier = runs.range(..=it.id).next_back().map(|(start, run)| (*start, run.range));
-        let touches = |range: &IdRange| range.server == it.id.server && range.high + 1 >= it.id.number;
-        let start = earlier.filter(|(_, range)| touches(range)).map_or(it.id, |(start, _)| start);
+        let earlier = runs
+            .range(..=it.id)
+            .next_back()
+            .map(|(start, run)| (*start, run.range));
+        let touches =
+            |range: &IdRange| range.server == it.id.server && range.high + 1 >= it.id.number;
+        let start = earlier
+            .filter(|(_, range)| touches(range))
+            .map_or(it.id, |(start, _)| start);
         let new = || Deletion::new(it.channel.clone(), it.id.into(), it.ts);
         let run = runs.entry(start).or_insert_with(new);
         run.range.high = run.range.high.max(it.id.number);

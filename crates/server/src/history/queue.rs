@@ -265,7 +265,9 @@ impl Queue {
         if waiting.ends_list {
             // The file is about to drop the rows from which a restart would learn these losses.
             for it in node.losses() {
-                waiting.changes.add_loss(it.channel, it.origin, (it.seq, it.ts));
+                waiting
+                    .changes
+                    .add_loss(it.channel, it.origin, (it.seq, it.ts));
             }
             waiting.listed_deletions = node.deletions().cloned().collect();
         }
@@ -297,7 +299,8 @@ impl Queue {
         let mut state = lock(&self.state);
         loop {
             let has_backlog = turn.is_some() && !state.backlog.is_empty();
-            let not_before = (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
+            let not_before =
+                (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
             let wakes = [not_before, until].into_iter().flatten().min();
             // Without a time to wake at, any long time will do.
             let left = wakes.map_or(HOUR, |at| at.saturating_duration_since(Instant::now()));
@@ -340,7 +343,8 @@ impl Queue {
     pub(crate) fn wait_for_room(&self, bytes: Option<u64>) {
         let is_small = bytes.is_some_and(|bytes| bytes <= SMALL_BODY);
         let mut state = lock(&self.state);
-        while !state.is_closed && (state.level == Level::Full || state.level == Level::High && !is_small)
+        while !state.is_closed
+            && (state.level == Level::Full || state.level == Level::High && !is_small)
         {
             state = wait(&self.level_changed, state, HOUR);
         }
@@ -395,7 +399,8 @@ impl State {
             // Otherwise `thin` would take the message for a loss.
             let new = new.extract_if(.., |it| it.is_deleted_by(deletion));
             self.cost -= new.map(|it| it.record.cost()).sum::<u64>();
-            self.backlog.retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
+            self.backlog
+                .retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
         }
         self.is_urgent |= !changes.corrections.is_empty() || !changes.deletions.is_empty();
         self.waiting.changes.append(changes);

@@ -86,7 +86,9 @@ pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble>
         };
         Ok(parse())
     })?;
-    Ok(losses.filter_map(Result::transpose).collect::<Result<_, _>>()?)
+    Ok(losses
+        .filter_map(Result::transpose)
+        .collect::<Result<_, _>>()?)
 }
 
 fn read_entries(
@@ -149,7 +151,9 @@ pub(crate) fn stored(
 pub(crate) fn frame_of(payload: ValueRef<'_>) -> Option<Frame> {
     match payload {
         // What is not UTF-8 would break the connections of those who get it.
-        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => Some(Frame::text(text.to_vec())),
+        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => {
+            Some(Frame::text(text.to_vec()))
+        }
         ValueRef::Blob(bytes) => Some(Frame::binary(bytes.to_vec())),
         ValueRef::Text(_) | ValueRef::Null | ValueRef::Integer(_) | ValueRef::Real(_) => None,
     }

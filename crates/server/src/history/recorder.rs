@@ -71,7 +71,11 @@ impl Recorder {
         not(feature = "history"),
         expect(unused_variables, reason = "no writer")
     )]
-    pub(crate) fn start(ready: &mut Startup, archive: &ArchiveSettings, inbox: &Inbox) -> Result<Self, String> {
+    pub(crate) fn start(
+        ready: &mut Startup,
+        archive: &ArchiveSettings,
+        inbox: &Inbox,
+    ) -> Result<Self, String> {
         let Some(path) = ready.config.history_file.clone() else {
             return Ok(Self::default());
         };
@@ -82,7 +86,11 @@ impl Recorder {
             &mut ready.node,
             ready.meter.history_file(),
             inbox.clone(),
-        ).map(|recorder| Self { inbox: inbox.clone(), ..recorder });
+        )
+        .map(|recorder| Self {
+            inbox: inbox.clone(),
+            ..recorder
+        });
         #[cfg(not(feature = "history"))]
         Err(format!(
             "--history-file '{}': this program was built without SQLite; leave the option out, or build it with the \
@@ -115,15 +123,27 @@ impl Recorder {
         let Some(writer) = &mut self.writer else {
             return;
         };
-        let stored = Stored { channel, record, who };
+        let stored = Stored {
+            channel,
+            record,
+            who,
+        };
         if writer.retentions.kept(&stored.channel).is_some() && !stored.is_announcement() {
             writer.batch.kept.push(stored.clone());
         }
-        if writer.config.history_admits(&stored.channel, &stored.record) {
+        if writer
+            .config
+            .history_admits(&stored.channel, &stored.record)
+        {
             writer.batch.new.push(stored);
         } else if writer.config.history_limit > 0 && !stored.is_announcement() {
-            let Stored { channel, record, .. } = stored;
-            writer.batch.changes.add_loss(channel, record.origin, (record.seq, record.ts));
+            let Stored {
+                channel, record, ..
+            } = stored;
+            writer
+                .batch
+                .changes
+                .add_loss(channel, record.origin, (record.seq, record.ts));
         }
     }
 
@@ -150,7 +170,11 @@ impl Recorder {
             );
         }
         tracing::debug!("messages are missing in {:?}", loss.channel);
-        if let Some(writer) = self.writer.as_mut().filter(|it| it.config.history_limit > 0) {
+        if let Some(writer) = self
+            .writer
+            .as_mut()
+            .filter(|it| it.config.history_limit > 0)
+        {
             let changes = &mut writer.batch.changes;
             changes.add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));
             if writer.retentions.kept(&loss.channel).is_some() {
@@ -195,7 +219,11 @@ impl Recorder {
             tracing::debug!("corrected dates in {:?}", correction.channel);
         }
         if let Some(writer) = &mut self.writer {
-            writer.batch.changes.corrections.extend_from_slice(corrections);
+            writer
+                .batch
+                .changes
+                .corrections
+                .extend_from_slice(corrections);
             writer.put();
         }
     }
@@ -258,9 +286,13 @@ impl Recorder {
 
 /// Makes the next start record a hole. A disk that hangs must not keep the server from ending.
 fn mark_incomplete(mark: PathBuf) {
-    tracing::warn!("--keep: the archive lacks the latest messages, because the disk has failed or is too slow");
+    tracing::warn!(
+        "--keep: the archive lacks the latest messages, because the disk has failed or is too slow"
+    );
     let (done, created) = std::sync::mpsc::channel();
-    let _ = spawn("mark", SERVICE, move || done.send(std::fs::File::create(mark)));
+    let _ = spawn("mark", SERVICE, move || {
+        done.send(std::fs::File::create(mark))
+    });
     let _ = created.recv_timeout(MARK_TIMEOUT);
 }
 

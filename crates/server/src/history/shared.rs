@@ -7,7 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Archived, DeleteRefusal, Deletion, Progress, Retention, Retentions, Window};
+use mles_sansio::history::{
+    Archived, DeleteRefusal, Deletion, Progress, Retention, Retentions, Window,
+};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Record};
 
@@ -30,7 +32,10 @@ impl Position {
     pub(crate) const END: Self = Self::before_time(i64::MAX as u64);
 
     pub(crate) const fn before_time(ts: u64) -> Self {
-        let id = EntryId { server: 0, number: 0 };
+        let id = EntryId {
+            server: 0,
+            number: 0,
+        };
         Self { ts, id }
     }
 
@@ -45,7 +50,9 @@ impl Position {
 pub(crate) enum Found {
     Message(Box<Archived>),
     /// It was deleted or has expired, and was no newer than this.
-    Gone { ts: u64 },
+    Gone {
+        ts: u64,
+    },
     Unknown,
 }
 
@@ -97,7 +104,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable>;
 
     /// Passes at least those messages of the whole file to `visit` that match the filter.
-    fn select(&self, filter: &Filter, visit: &mut dyn FnMut(Candidate<'_>)) -> Result<(), Unavailable>;
+    fn select(
+        &self,
+        filter: &Filter,
+        visit: &mut dyn FnMut(Candidate<'_>),
+    ) -> Result<(), Unavailable>;
 
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
@@ -110,11 +121,18 @@ pub struct Request(pub(crate) Question);
 /// If the server has a history file, the receiver gets a signal when a change is stored there.
 pub(crate) type Commit = Option<Receiver<()>>;
 
+/// The window, and for each id of the question, the time of its message if that is deleted.
+type View = (Window, Vec<Option<u64>>);
+
 #[derive(Debug)]
 pub(crate) enum Question {
-    /// The window, and for each of these ids, the time of its message if that is deleted.
-    Window(Caller, Vec<EntryId>, SyncSender<Result<(Window, Vec<Option<u64>>), Rejection>>),
-    Delete(Caller, Box<Record>, Option<String>, SyncSender<Result<Commit, DeleteRefusal>>),
+    Window(Caller, Vec<EntryId>, SyncSender<Result<View, Rejection>>),
+    Delete(
+        Caller,
+        Box<Record>,
+        Option<String>,
+        SyncSender<Result<Commit, DeleteRefusal>>,
+    ),
     /// The messages in memory that match.
     Select(Filter, SyncSender<Selection>),
     Erase(Vec<Deletion>, SyncSender<Commit>),
@@ -133,7 +151,8 @@ impl History {
     /// Waits for the node's answer. `None` if the node has ended.
     pub(crate) fn ask<T>(&self, question: impl FnOnce(SyncSender<T>) -> Question) -> Option<T> {
         let (reply, answer) = sync_channel(1);
-        self.inbox.send(Message::History(Box::new(Request(question(reply)))));
+        self.inbox
+            .send(Message::History(Box::new(Request(question(reply)))));
         answer.recv().ok()
     }
 
@@ -145,12 +164,18 @@ impl History {
 
     /// Waits a short time for the archive to store a channel's messages. Returns whether it has.
     pub(crate) fn flush(&self, channel: &str) -> bool {
-        self.file.as_ref().is_some_and(|(queue, _)| flush(queue, channel) == Progress::End)
+        self.file
+            .as_ref()
+            .is_some_and(|(queue, _)| flush(queue, channel) == Progress::End)
     }
 
     /// Blocks while the archive is too slow for a message of this length (V4.7).
     pub(crate) fn wait_for_room(&self, channel: &str, length: Option<u64>) {
-        if let Some((queue, _)) = self.file.as_ref().filter(|_| self.archive(channel).is_some()) {
+        if let Some((queue, _)) = self
+            .file
+            .as_ref()
+            .filter(|_| self.archive(channel).is_some())
+        {
             queue.wait_for_room(length);
         }
     }

@@ -18,7 +18,7 @@ use rustix::fs::{FlockOperation, flock};
 
 use crate::history::Recorder;
 use crate::history::contents::{back_up, channels, export};
-use crate::history::queue::COST_MAX;
+use crate::history::queue::COST_HIGH;
 use crate::history::restore::open;
 
 mod contents;
@@ -45,9 +45,15 @@ impl Host {
         let inbox = Inbox::default();
         inbox.wake_with(move || _ = wake.send(()));
         let counters = Arc::new(HistoryFile::default());
-        let recorder =
-            crate::history::writer::start(path.to_owned(), &mut node, &counters, inbox.clone())
-                .unwrap();
+        let settings = crate::history::config::ArchiveSettings::default();
+        let recorder = crate::history::writer::start(
+            path.to_owned(),
+            &settings,
+            &mut node,
+            &counters,
+            inbox.clone(),
+        )
+        .unwrap();
         Self {
             node,
             recorder,
@@ -68,7 +74,7 @@ impl Host {
                 self.recorder.list(&self.node);
             }
         }
-        self.recorder.flush();
+        self.recorder.flush(&self.node);
     }
 
     fn handle(&mut self, input: impl Into<Input>) {
@@ -77,8 +83,11 @@ impl Host {
         let mono = HOUR + self.start.elapsed().as_micros() as u64;
         let (mono, unix) = (mles_sansio::Instant::from_micros(mono), unix as u64);
         for output in self.node.step(Now { mono, unix }, input) {
-            if let Output::Store { channel, record, .. } = output {
-                self.recorder.store(channel, record);
+            if let Output::Store {
+                channel, record, ..
+            } = output
+            {
+                self.recorder.store(channel, record, None);
             }
         }
     }
@@ -295,7 +304,7 @@ fn the_last_moment_completes_the_file() {
     // The node drops these later, and what comes between them and the rest is never in the file.
     host.send("alice", "room", texts(0..3));
     host.run_until("they are written", || count(&folder.file()) == Some(4));
-    let big = |number: u32| Frame::binary(vec![number as u8; COST_MAX as usize / 10]);
+    let big = |number: u32| Frame::binary(vec![number as u8; COST_HIGH as usize / 5]);
     let busy = Connection::open(folder.file()).unwrap();
     busy.execute_batch("BEGIN IMMEDIATE").unwrap();
     host.send("alice", "room", (0..50).map(big));

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, channel};
 use std::sync::Mutex;
+use std::sync::mpsc::{SyncSender, channel};
 use std::time::{Duration, Instant};
 
 use crate::Node;
@@ -73,7 +73,9 @@ pub(crate) fn start(
         Ok(()) => {}
         Err(Trouble::Foreign(why)) if is_keeping => {
             let path = writer.path.display();
-            return Err(format!("--keep: can't use '{path}': {why}; give another --history-file"));
+            return Err(format!(
+                "--keep: can't use '{path}': {why}; give another --history-file"
+            ));
         }
         Err(Trouble::Foreign(why)) => {
             writer.refuse(&why);
@@ -248,7 +250,11 @@ impl Writer {
     /// Marks the archive as incomplete while the end of the process would lose messages without a trace.
     fn update_mark(&mut self) {
         let mark = incomplete_mark(&self.path);
-        if self.is_marked && self.is_complete && !self.turn.has_unknown_hole && self.queue.is_saved() {
+        if self.is_marked
+            && self.is_complete
+            && !self.turn.has_unknown_hole
+            && self.queue.is_saved()
+        {
             self.is_marked = false;
             let _ = std::fs::remove_file(mark); // Otherwise the next start reports a hole.
         } else if !self.is_marked && !self.is_complete && !self.queue.is_saved() {
@@ -273,7 +279,9 @@ impl Writer {
         };
         let turn = &self.turn;
         let has_turn = !turn.messages.is_empty() || !turn.holes.is_empty() || turn.has_unknown_hole;
-        let needs_upkeep = database.next_upkeep().is_some_and(|at| at <= Instant::now());
+        let needs_upkeep = database
+            .next_upkeep()
+            .is_some_and(|at| at <= Instant::now());
         if !new.is_empty() || !self.changes.is_empty() || has_turn || needs_upkeep {
             database.begin(&self.changes.corrections)?;
             database.make_room(&new)?;

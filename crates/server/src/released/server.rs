@@ -76,9 +76,10 @@ impl Server {
                 Message::Input(NodeInput::SetRules(rules)) => meter.put_rules(rules),
                 Message::Input(NodeInput::Push(_)) => _ = to_push.send(message),
                 Message::Call(call) => _ = to_calls.send(call),
-                Message::Input(_) | Message::ListHistory | Message::History(_) | Message::Barrier(_) => {
-                    _ = to_history.send(message)
-                }
+                Message::Input(_)
+                | Message::ListHistory
+                | Message::History(_)
+                | Message::Barrier(_) => _ = to_history.send(message),
             }
             send(Input::Event(Event::Timeout));
         });

@@ -138,15 +138,23 @@ impl Channels {
         // Q1.4: the page gets to see the refusal of the request itself.
         if head.method() == "OPTIONS" {
             let response = Response::new(204)
-                .with("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
-                .with("Access-Control-Allow-Headers", "Authorization, Mles-Token, Range, *")
+                .with(
+                    "Access-Control-Allow-Methods",
+                    "GET, HEAD, POST, PUT, DELETE",
+                )
+                .with(
+                    "Access-Control-Allow-Headers",
+                    "Authorization, Mles-Token, Range, *",
+                )
                 .with("Access-Control-Max-Age", "86400");
             return Ok(Reply::Response(response));
         }
         let target = Target::parse(path)?;
         if let Some(id) = target.id {
             let caller = target::caller(head, target.channel)?;
-            return self.single_message(request, caller, id).map(Reply::Response);
+            return self
+                .single_message(request, caller, id)
+                .map(Reply::Response);
         }
         match (head.method(), target.is_messages) {
             ("POST" | "PUT", false) => {
@@ -289,7 +297,12 @@ fn rejected(client: IpAddr, rejection: &Rejection) -> Response {
     let Rejection::Denied(refusal) = rejection else {
         return refused(Refusal::ShuttingDown);
     };
-    refusals::log_denial(client.to_canonical(), refusal.denial, refusal.who.as_deref(), false); // Q2.4
+    refusals::log_denial(
+        client.to_canonical(),
+        refusal.denial,
+        refusal.who.as_deref(),
+        false,
+    ); // Q2.4
     denied(refusal.denial)
 }
 

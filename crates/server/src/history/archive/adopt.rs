@@ -29,7 +29,8 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
             }
         }
     }
-    let mut select = connection.prepare("SELECT id, channel, origin, seq FROM entry ORDER BY id")?;
+    let mut select =
+        connection.prepare("SELECT id, channel, origin, seq FROM entry ORDER BY id")?;
     let mut rows = select.query([])?;
     let mut uids = HashSet::new();
     while let Some(row) = rows.next()? {

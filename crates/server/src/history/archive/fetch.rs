@@ -22,7 +22,11 @@ impl Channel<'_> {
             fetched.messages = self.newest(fetch)?;
             return Ok(fetched);
         }
-        let since: Since = fetch.since.iter().map(|id| (id.server, id.number)).collect();
+        let since: Since = fetch
+            .since
+            .iter()
+            .map(|id| (id.server, id.number))
+            .collect();
         fetched.start = self.start(fetch)?;
         let floor = fetched.start.max(fetch.expired_before);
         let (mut heads, mut left_at) = (BinaryHeap::new(), 0);
@@ -45,7 +49,9 @@ impl Channel<'_> {
         let is_unseen = |id| self.is_unseen(id, &holes);
         let has_unknown = fetch.unknown_id.map(is_unseen).transpose()? == Some(true); // V2.3
         let concerns = |hole: &&Hole| {
-            let is_covered = hole.id.is_some_and(|id| since.get(&id.server) >= Some(&id.number));
+            let is_covered = hole
+                .id
+                .is_some_and(|id| since.get(&id.server) >= Some(&id.number));
             let is_stubbed = hole.kind == HoleKind::PayloadExpired && fetch.stubs.is_some();
             // A client with a later message was told of the hole before.
             !is_covered && !is_stubbed && hole.ts >= fetched.start && hole.found >= left_at
@@ -59,8 +65,10 @@ impl Channel<'_> {
         let mut is_behind_hole = fetch.is_first && (has_hidden || has_unknown);
         for message in &mut fetched.messages {
             let between = previous..message.record.ts;
-            let is_between = |it: &&Hole| it.kind != HoleKind::PayloadExpired && between.contains(&it.ts);
-            message.follows_hole = std::mem::take(&mut is_behind_hole) || holes.iter().any(is_between);
+            let is_between =
+                |it: &&Hole| it.kind != HoleKind::PayloadExpired && between.contains(&it.ts);
+            message.follows_hole =
+                std::mem::take(&mut is_behind_hole) || holes.iter().any(is_between);
             previous = between.end;
         }
         Ok(fetched)
@@ -100,7 +108,12 @@ impl Channel<'_> {
     }
 
     /// A server's first message after an id and from a time on. Its times rise with its numbers, so bisection finds it.
-    fn first_from(&self, after: EntryId, ts: u64, last: Position) -> Result<Option<Position>, Trouble> {
+    fn first_from(
+        &self,
+        after: EntryId,
+        ts: u64,
+        last: Position,
+    ) -> Result<Option<Position>, Trouble> {
         let next_after = |number| {
             let rest = "AND server = ? AND seq > ? ORDER BY seq LIMIT 1";
             self.first(rest, key(self.id, EntryId { number, ..after }))
@@ -172,8 +185,16 @@ impl Channel<'_> {
         Ok(messages)
     }
 
-    fn load_unless_stubbed(&self, message: &mut Archived, stubs: Option<u64>) -> Result<(), Trouble> {
-        match message.stub.zip(stubs).is_some_and(|(stub, most)| stub.size > most) {
+    fn load_unless_stubbed(
+        &self,
+        message: &mut Archived,
+        stubs: Option<u64>,
+    ) -> Result<(), Trouble> {
+        match message
+            .stub
+            .zip(stubs)
+            .is_some_and(|(stub, most)| stub.size > most)
+        {
             true => Ok(()),
             false => self.load(message),
         }

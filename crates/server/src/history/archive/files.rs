@@ -65,7 +65,10 @@ impl Files {
 
     pub(crate) fn create(&self) -> io::Result<()> {
         let mut folders = DirBuilder::new();
-        folders.recursive(true).mode(0o700).create(self.folder.join(PENDING))
+        folders
+            .recursive(true)
+            .mode(0o700)
+            .create(self.folder.join(PENDING))
     }
 
     /// Writes and syncs a payload. Returns false if the disk has too little space.
@@ -112,7 +115,8 @@ impl Files {
         if !self.is_unsettled {
             return Ok(());
         }
-        let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
+        let select =
+            "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
         let mut select = connection.prepare_cached(select)?;
         let pending = unless_missing(fs::read_dir(self.folder.join(PENDING)))?;
         let pending: Vec<_> = pending.into_iter().flatten().collect::<Result<_, _>>()?;
@@ -121,7 +125,8 @@ impl Files {
             unless_missing(File::open(&self.log).and_then(|log| log.sync_data()))?;
         }
         for file in pending {
-            let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse) else {
+            let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse)
+            else {
                 continue;
             };
             match select.exists([channel, id.server as i64, id.number as i64])? {

@@ -86,7 +86,9 @@ impl Guard {
     }
 
     pub(super) fn load(tables: &Tables<'_>, settings: &ArchiveSettings) -> Result<Self, Trouble> {
-        let mut select = tables.connection.prepare_cached("SELECT value FROM guard WHERE name = ?")?;
+        let mut select = tables
+            .connection
+            .prepare_cached("SELECT value FROM guard WHERE name = ?")?;
         let mut get = |name: &str, default: u64| {
             let value: Option<i64> = select.query_row([name], |row| row.get(0)).optional()?;
             Ok::<_, Trouble>(value.map_or(default, |value| value as u64))
@@ -109,7 +111,10 @@ impl Guard {
             ("waited", self.waited),
         ];
         for (name, value) in rows {
-            tables.execute("INSERT OR REPLACE INTO guard VALUES (?, ?)", params![name, value as i64])?;
+            tables.execute(
+                "INSERT OR REPLACE INTO guard VALUES (?, ?)",
+                params![name, value as i64],
+            )?;
         }
         Ok(())
     }
@@ -125,13 +130,24 @@ mod tests {
 
     fn running(settings: &ArchiveSettings) -> Guard {
         let (clock, bytes) = (START, settings.bytes);
-        let mut guard = Guard { clock, bytes, settings: 0, seen: 0, waited: 0 };
+        let mut guard = Guard {
+            clock,
+            bytes,
+            settings: 0,
+            seen: 0,
+            waited: 0,
+        };
         assert_eq!(guard.check(settings, (START, HOUR), false).delay, None);
         guard
     }
 
     /// The number of hourly checks that delay something, from this time on.
-    fn hours_of_delay(guard: &mut Guard, settings: &ArchiveSettings, from: u64, sudden: bool) -> usize {
+    fn hours_of_delay(
+        guard: &mut Guard,
+        settings: &ArchiveSettings,
+        from: u64,
+        sudden: bool,
+    ) -> usize {
         let times = (0..100).map(|hour| from + hour * DAY / 24);
         let verdicts = times.map(|now| guard.check(settings, (now, HOUR), sudden));
         verdicts.take_while(|it| it.delay.is_some()).count()
@@ -145,14 +161,21 @@ mod tests {
         let jumped = guard.check(&settings, (START + 400 * DAY, HOUR), false);
         assert!(jumped.distrusts_clock);
         // A second jump starts the day again.
-        assert_eq!(hours_of_delay(&mut guard, &settings, START + 900 * DAY, false), 24);
+        assert_eq!(
+            hours_of_delay(&mut guard, &settings, START + 900 * DAY, false),
+            24
+        );
     }
 
     #[test]
     fn a_corrected_clock_ends_the_delay() {
         let settings = ArchiveSettings::default();
         let mut guard = running(&settings);
-        assert!(guard.check(&settings, (START + 400 * DAY, HOUR), false).distrusts_clock);
+        assert!(
+            guard
+                .check(&settings, (START + 400 * DAY, HOUR), false)
+                .distrusts_clock
+        );
         // As on a machine without a battery, the clock may also start in the past.
         for now in [DAY, START + DAY] {
             assert_eq!(guard.check(&settings, (now, HOUR), false).delay, None);
@@ -175,11 +198,28 @@ mod tests {
 
     #[test]
     fn only_a_much_shorter_retention_is_sudden() {
-        let sudden = |old, new| is_sudden(Retention::parse(old).unwrap(), Retention::parse(new).unwrap());
-        for (old, new) in [("1y", "1d"), ("forever", "9y"), ("1d", "latest"), ("1h", "off"), ("latest", "1y")] {
+        let sudden = |old, new| {
+            is_sudden(
+                Retention::parse(old).unwrap(),
+                Retention::parse(new).unwrap(),
+            )
+        };
+        for (old, new) in [
+            ("1y", "1d"),
+            ("forever", "9y"),
+            ("1d", "latest"),
+            ("1h", "off"),
+            ("latest", "1y"),
+        ] {
             assert!(sudden(old, new), "{old} {new}");
         }
-        for (old, new) in [("7d", "5d"), ("1d", "1y"), ("latest", "forever"), ("off", "1h"), ("off", "off")] {
+        for (old, new) in [
+            ("7d", "5d"),
+            ("1d", "1y"),
+            ("latest", "forever"),
+            ("off", "1h"),
+            ("off", "off"),
+        ] {
             assert!(!sudden(old, new), "{old} {new}");
         }
     }

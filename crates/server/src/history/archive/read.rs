@@ -45,7 +45,11 @@ pub(crate) struct Channel<'a> {
 const MISSING: i64 = -1;
 
 impl<'a> Channel<'a> {
-    pub(crate) fn open(connection: &'a Connection, folder: &'a Path, name: &str) -> Result<Self, Trouble> {
+    pub(crate) fn open(
+        connection: &'a Connection,
+        folder: &'a Path,
+        name: &str,
+    ) -> Result<Self, Trouble> {
         Ok(Self {
             connection,
             folder,
@@ -82,9 +86,14 @@ impl<'a> Channel<'a> {
         (before, floor): (Position, u64),
         mut visit: impl FnMut(Archived) -> Result<bool, Trouble>,
     ) -> Result<(), Trouble> {
-        let rest = "AND ts >= ? AND (ts, server, seq) < (?, ?, ?) ORDER BY ts DESC, server DESC, seq DESC";
+        let rest =
+            "AND ts >= ? AND (ts, server, seq) < (?, ?, ?) ORDER BY ts DESC, server DESC, seq DESC";
         let [channel, server, seq] = key(self.id, before.id);
-        self.scan(rest, [channel, floor as i64, before.ts as i64, server, seq], &mut visit)
+        self.scan(
+            rest,
+            [channel, floor as i64, before.ts as i64, server, seq],
+            &mut visit,
+        )
     }
 
     fn message(&self, row: &Row<'_>) -> Result<Archived, Trouble> {
@@ -112,8 +121,12 @@ impl<'a> Channel<'a> {
         if let Some(known) = self.origins.borrow().get(&server) {
             return Ok(*known);
         }
-        let mut select = self.connection.prepare_cached("SELECT node FROM origin WHERE server = ?")?;
-        let node = NodeId(u128::from_be_bytes(select.query_row([server], |row| row.get(0))?));
+        let mut select = self
+            .connection
+            .prepare_cached("SELECT node FROM origin WHERE server = ?")?;
+        let node = NodeId(u128::from_be_bytes(
+            select.query_row([server], |row| row.get(0))?,
+        ));
         self.origins.borrow_mut().insert(server, node);
         Ok(node)
     }
@@ -135,7 +148,9 @@ impl<'a> Channel<'a> {
 
     /// The file of a payload that is stored apart, if it still exists.
     pub(crate) fn open_payload(&self, id: EntryId) -> Result<Option<File>, Trouble> {
-        Ok(locate(self.folder, FileId(self.id, id), |path| File::open(path))?)
+        Ok(locate(self.folder, FileId(self.id, id), |path| {
+            File::open(path)
+        })?)
     }
 
     /// Replaces a stub by its payload. If the file is gone or damaged, the stub becomes an expired one.
@@ -159,7 +174,8 @@ impl<'a> Channel<'a> {
     }
 
     pub(crate) fn holes(&self) -> Result<Vec<Hole>, Trouble> {
-        let select = "SELECT channel, kind, server, seq, ts, found FROM hole WHERE channel IN (?, ?)";
+        let select =
+            "SELECT channel, kind, server, seq, ts, found FROM hole WHERE channel IN (?, ?)";
         let mut select = self.connection.prepare_cached(select)?;
         let rows = select.query_map([self.id, ALL_CHANNELS], |row| {
             let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
@@ -170,7 +186,10 @@ impl<'a> Channel<'a> {
                     2 => HoleKind::PayloadExpired,
                     _ => HoleKind::Missed,
                 },
-                id: (row.get::<_, i64>(0)? != ALL_CHANNELS).then_some(EntryId { server, number: seq }),
+                id: (row.get::<_, i64>(0)? != ALL_CHANNELS).then_some(EntryId {
+                    server,
+                    number: seq,
+                }),
                 ts: number(4)?,
                 found: number(5)?,
             })
@@ -179,7 +198,11 @@ impl<'a> Channel<'a> {
     }
 
     /// The number and the time of the first row that fits the rest of a query.
-    pub(super) fn first(&self, rest: &str, values: impl Params) -> Result<Option<Position>, Trouble> {
+    pub(super) fn first(
+        &self,
+        rest: &str,
+        values: impl Params,
+    ) -> Result<Option<Position>, Trouble> {
         let select = format!("SELECT ts, server, seq FROM archived WHERE channel = ? {rest}");
         let mut select = self.connection.prepare_cached(&select)?;
         let position = select.query_row(values, |row| {

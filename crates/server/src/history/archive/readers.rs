@@ -84,10 +84,13 @@ impl Readers {
     ) -> Result<T, Unavailable> {
         let idle = self.borrow(may_refuse)?;
         let mut connection = idle.map_or_else(|| connect_to_read(&self.path), Ok);
-        let result = connection.as_mut().map_err(|it| it.to_string()).and_then(|it| {
-            let transaction = it.transaction().map_err(|it| it.to_string())?;
-            query(&transaction).map_err(|it| it.to_string())
-        });
+        let result = connection
+            .as_mut()
+            .map_err(|it| it.to_string())
+            .and_then(|it| {
+                let transaction = it.transaction().map_err(|it| it.to_string())?;
+                query(&transaction).map_err(|it| it.to_string())
+            });
         let mut pool = lock(&self.pool);
         pool.idle.extend(connection.ok());
         pool.busy -= 1;
@@ -107,7 +110,9 @@ impl Readers {
         let (mut pool, waited) = waited.unwrap_or_else(PoisonError::into_inner);
         pool.waiting -= 1;
         if !pool.is_open {
-            return Err(Unavailable::Failed("the history file is not open".to_owned()));
+            return Err(Unavailable::Failed(
+                "the history file is not open".to_owned(),
+            ));
         }
         if waited.timed_out() {
             return Err(Unavailable::Busy);
@@ -134,7 +139,9 @@ impl Readers {
                 true => Progress::End,
                 false => flush(queue, &fetch.channel),
             };
-            let query = |it: &Connection| Channel::open(it, &self.folder, &fetch.channel)?.fetch(&fetch, end);
+            let query = |it: &Connection| {
+                Channel::open(it, &self.folder, &fetch.channel)?.fetch(&fetch, end)
+            };
             let fetched = self.read(false, query).unwrap_or_else(|why| {
                 why.log();
                 let mut failed = Fetched::new(&fetch, Progress::Failed);
@@ -164,7 +171,10 @@ impl FileReader for Readers {
     ) -> Result<Vec<u64>, Unavailable> {
         self.channel(channel, |channel| {
             channel.scan_back(bounds, |message| Ok(visit(message)))?;
-            let missed = channel.holes()?.into_iter().filter(|it| it.kind == HoleKind::Missed);
+            let missed = channel
+                .holes()?
+                .into_iter()
+                .filter(|it| it.kind == HoleKind::Missed);
             Ok(missed.map(|hole| hole.ts).collect())
         })
     }
@@ -174,14 +184,20 @@ impl FileReader for Readers {
     }
 
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
-        self.channel(channel, |it| messages.iter_mut().try_for_each(|message| it.load(message)))
+        self.channel(channel, |it| {
+            messages.iter_mut().try_for_each(|message| it.load(message))
+        })
     }
 
     fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable> {
         self.channel(channel, |channel| channel.open_payload(id))
     }
 
-    fn select(&self, filter: &Filter, visit: &mut dyn FnMut(Candidate<'_>)) -> Result<(), Unavailable> {
+    fn select(
+        &self,
+        filter: &Filter,
+        visit: &mut dyn FnMut(Candidate<'_>),
+    ) -> Result<(), Unavailable> {
         self.read(false, |connection| {
             select_from_window(connection, filter, visit)?;
             match super::exists(connection)? {
@@ -221,14 +237,20 @@ fn select_from_archive(
     filter: &Filter,
     visit: &mut dyn FnMut(Candidate<'_>),
 ) -> Result<(), Trouble> {
-    let mut select = connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
+    let mut select =
+        connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
     let (condition, values) = match filter.id {
         Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
-        None => ("ts BETWEEN ? AND ?", [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)]),
+        None => (
+            "ts BETWEEN ? AND ?",
+            [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)],
+        ),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
-    let select = format!("SELECT server, seq, ts, uid, who, sent FROM archived WHERE channel = ? AND {condition}");
+    let select = format!(
+        "SELECT server, seq, ts, uid, who, sent FROM archived WHERE channel = ? AND {condition}"
+    );
     let mut select = connection.prepare(&select)?;
     for channel in channels {
         let (channel, name): (i64, String) = channel?;
@@ -238,7 +260,10 @@ fn select_from_archive(
             let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
             visit(Candidate {
                 channel: &name,
-                id: EntryId { server: number(0)?, number: number(1)? },
+                id: EntryId {
+                    server: number(0)?,
+                    number: number(1)?,
+                },
                 ts: number(2)?,
                 uid: text(3)?.unwrap_or_default(),
                 who: text(4)?,

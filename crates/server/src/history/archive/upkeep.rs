@@ -59,7 +59,10 @@ impl Upkeep {
 
     pub(super) fn next_run(&self) -> Instant {
         let is_busy = !self.expiring.is_empty() || self.is_shrinking;
-        let next_sweep = self.swept_at.filter(|_| !is_busy).map(|at| at + SWEEP_INTERVAL);
+        let next_sweep = self
+            .swept_at
+            .filter(|_| !is_busy)
+            .map(|at| at + SWEEP_INTERVAL);
         next_sweep.unwrap_or_else(Instant::now)
     }
 
@@ -71,7 +74,10 @@ impl Upkeep {
         mut rows: usize,
     ) -> Result<Vec<(Name, u64)>, Trouble> {
         let mut cutoffs = Vec::new();
-        if self.swept_at.is_none_or(|at| at.elapsed() >= SWEEP_INTERVAL) {
+        if self
+            .swept_at
+            .is_none_or(|at| at.elapsed() >= SWEEP_INTERVAL)
+        {
             cutoffs = self.sweep(tables, settings)?;
         }
         while rows > 0
@@ -100,15 +106,23 @@ impl Upkeep {
     ) -> Result<Vec<(Name, u64)>, Trouble> {
         let now = Instant::now();
         self.swept_at = Some(now);
-        let elapsed = self.counted_until.replace(now).map_or(Duration::ZERO, |at| now - at);
+        let elapsed = self
+            .counted_until
+            .replace(now)
+            .map_or(Duration::ZERO, |at| now - at);
         let mut channels = kept_channels(tables)?;
-        let waits = |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));
+        let waits =
+            |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));
         let mut guard = Guard::load(tables, settings)?;
         let verdict = guard.check(settings, (tables.now, elapsed), channels.iter().any(waits));
         guard.store(tables)?;
         self.warn_of_delay(verdict);
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
-        self.size = channels.iter().filter(|it| it.counts()).map(|it| it.bytes).sum();
+        self.size = channels
+            .iter()
+            .filter(|it| it.counts())
+            .map(|it| it.bytes)
+            .sum();
         self.expiring.clear();
         let mut cutoffs = Vec::new();
         for channel in &mut channels {
@@ -161,8 +175,9 @@ impl Upkeep {
         channels.retain(Kept::counts);
         self.size = channels.iter().map(|it| it.bytes).sum();
         let target = self.limit - self.limit / SLACK_PART;
-        let (latest, others): (Vec<_>, Vec<_>) =
-            channels.iter().partition(|it| it.accepted == Retention::Latest);
+        let (latest, others): (Vec<_>, Vec<_>) = channels
+            .iter()
+            .partition(|it| it.accepted == Retention::Latest);
         for mut groups in [groups_of(&others), groups_of(&latest)] {
             while rows > 0
                 && self.size > target
@@ -259,10 +274,15 @@ fn groups_of(channels: &[&Kept]) -> Groups {
     let mut by_prefix: HashMap<&str, Group> = HashMap::new();
     for channel in channels.iter().filter(|it| it.bytes > 0) {
         let prefix = channel.name.split_inclusive('.').next().unwrap_or_default();
-        by_prefix.entry(prefix).or_default().push((channel.bytes, channel.id));
+        by_prefix
+            .entry(prefix)
+            .or_default()
+            .push((channel.bytes, channel.id));
     }
     let groups: Vec<Group> = by_prefix.into_values().collect();
-    let sizes = groups.iter().map(|group| group.iter().map(|(bytes, _)| bytes).sum());
+    let sizes = groups
+        .iter()
+        .map(|group| group.iter().map(|(bytes, _)| bytes).sum());
     let by_size = sizes.zip(0..).collect();
     Groups { by_size, groups }
 }

@@ -50,7 +50,11 @@ pub(super) struct Row {
 }
 
 impl<'a> Tables<'a> {
-    pub(crate) fn new(connection: &'a Connection, files: &'a mut Files, rules: &'a Retentions) -> Self {
+    pub(crate) fn new(
+        connection: &'a Connection,
+        files: &'a mut Files,
+        rules: &'a Retentions,
+    ) -> Self {
         Self {
             connection,
             files,
@@ -78,7 +82,10 @@ impl<'a> Tables<'a> {
     pub(super) fn store_growth(&mut self) -> Result<i64, Trouble> {
         let growth = std::mem::take(&mut self.growth);
         for (channel, bytes) in &growth {
-            self.execute("UPDATE kept SET bytes = bytes + ? WHERE id = ?", [bytes, channel])?;
+            self.execute(
+                "UPDATE kept SET bytes = bytes + ? WHERE id = ?",
+                [bytes, channel],
+            )?;
         }
         Ok(growth.values().sum())
     }
@@ -154,8 +161,14 @@ impl<'a> Tables<'a> {
     }
 
     /// Whether the archive has a message, or has removed it on purpose.
-    pub(super) fn accounts_for(&self, channel: i64, name: &str, id: EntryId) -> Result<bool, Trouble> {
-        let expired = "SELECT 1 FROM hole WHERE channel = ? AND kind = 1 AND server = ? AND seq >= ?";
+    pub(super) fn accounts_for(
+        &self,
+        channel: i64,
+        name: &str,
+        id: EntryId,
+    ) -> Result<bool, Trouble> {
+        let expired =
+            "SELECT 1 FROM hole WHERE channel = ? AND kind = 1 AND server = ? AND seq >= ?";
         let deleted = "SELECT 1 FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
         Ok(self.has_row(channel, id)?
             || self.exists(expired, key(channel, id))?
@@ -164,7 +177,10 @@ impl<'a> Tables<'a> {
 
     /// Records a loss that the node has just learned of, unless the archive is already past it.
     pub(super) fn add_new_hole(&mut self, loss: &Loss) -> Result<(), Trouble> {
-        let (channel, id) = (self.channel(&loss.channel)?, EntryId::new(loss.origin, loss.seq));
+        let (channel, id) = (
+            self.channel(&loss.channel)?,
+            EntryId::new(loss.origin, loss.seq),
+        );
         let later = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq >= ?";
         match self.exists(later, key(channel, id))? {
             true => Ok(()),
@@ -174,7 +190,10 @@ impl<'a> Tables<'a> {
 
     /// Records a loss, unless the archive accounts for its message (V4.6).
     pub(super) fn add_hole(&mut self, loss: &Loss) -> Result<(), Trouble> {
-        let (channel, id) = (self.channel(&loss.channel)?, EntryId::new(loss.origin, loss.seq));
+        let (channel, id) = (
+            self.channel(&loss.channel)?,
+            EntryId::new(loss.origin, loss.seq),
+        );
         if !self.accounts_for(channel, &loss.channel, id)? {
             self.insert_hole(channel, HoleKind::Missed, id, loss.ts as i64)?;
         }
@@ -182,24 +201,47 @@ impl<'a> Tables<'a> {
     }
 
     /// Records that any channel may lack messages from before now.
-    pub(super) fn add_unknown_hole(&mut self) -> Result<(), Trouble> {
+    pub(super) fn add_unknown_hole(&self) -> Result<(), Trouble> {
         let (server, number) = (0, self.now);
-        self.insert_hole(ALL_CHANNELS, HoleKind::Missed, EntryId { server, number }, self.now as i64)
+        self.insert_hole(
+            ALL_CHANNELS,
+            HoleKind::Missed,
+            EntryId { server, number },
+            self.now as i64,
+        )
     }
 
-    fn insert_hole(&self, channel: i64, kind: HoleKind, id: EntryId, ts: i64) -> Result<(), Trouble> {
+    fn insert_hole(
+        &self,
+        channel: i64,
+        kind: HoleKind,
+        id: EntryId,
+        ts: i64,
+    ) -> Result<(), Trouble> {
         let [channel, server, seq] = key(channel, id);
         let values = [channel, kind as i64, server, seq, ts, self.now as i64];
-        self.execute("INSERT OR IGNORE INTO hole VALUES (?, ?, ?, ?, ?, ?)", values).map(drop)
+        self.execute(
+            "INSERT OR IGNORE INTO hole VALUES (?, ?, ?, ?, ?, ?)",
+            values,
+        )
+        .map(drop)
     }
 
     /// Records a hole that includes all earlier holes of its server that have this kind or a lesser one.
-    fn raise_hole(&self, channel: i64, kind: HoleKind, id: EntryId, ts: i64) -> Result<(), Trouble> {
+    fn raise_hole(
+        &self,
+        channel: i64,
+        kind: HoleKind,
+        id: EntryId,
+        ts: i64,
+    ) -> Result<(), Trouble> {
         let kinds = match kind {
             HoleKind::Expired => "0, 1, 2",
             HoleKind::Missed | HoleKind::PayloadExpired => "2",
         };
-        let delete = format!("DELETE FROM hole WHERE channel = ? AND kind IN ({kinds}) AND server = ? AND seq < ?");
+        let delete = format!(
+            "DELETE FROM hole WHERE channel = ? AND kind IN ({kinds}) AND server = ? AND seq < ?"
+        );
         self.execute(&delete, key(channel, id))?;
         self.insert_hole(channel, kind, id, ts)
     }
@@ -210,7 +252,12 @@ impl<'a> Tables<'a> {
             return Ok(0);
         };
         let (range, mut count) = (deletion.range, 0);
-        let values = [channel, range.server as i64, range.low as i64, range.high as i64];
+        let values = [
+            channel,
+            range.server as i64,
+            range.low as i64,
+            range.high as i64,
+        ];
         loop {
             let rows = self.rows("AND server = ? AND seq BETWEEN ? AND ? LIMIT 1000", values)?;
             if rows.is_empty() {
@@ -243,7 +290,10 @@ impl<'a> Tables<'a> {
 
     /// The oldest rows before a time.
     pub(super) fn oldest(&self, channel: i64, before: i64, most: i64) -> Result<Vec<Row>, Trouble> {
-        self.rows("AND ts < ? ORDER BY ts, server, seq LIMIT ?", [channel, before, most])
+        self.rows(
+            "AND ts < ? ORDER BY ts, server, seq LIMIT ?",
+            [channel, before, most],
+        )
     }
 
     fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
@@ -267,7 +317,11 @@ impl<'a> Tables<'a> {
     }
 
     /// Removes up to this many messages, but not the newest. Returns their number.
-    pub(super) fn expire_all_but_newest(&mut self, channel: i64, most: i64) -> Result<usize, Trouble> {
+    pub(super) fn expire_all_but_newest(
+        &mut self,
+        channel: i64,
+        most: i64,
+    ) -> Result<usize, Trouble> {
         let mut rows = self.oldest(channel, i64::MAX, most.saturating_add(1))?;
         rows.pop();
         self.expire(channel, &rows)?;
@@ -276,11 +330,17 @@ impl<'a> Tables<'a> {
 
     /// Removes the oldest file of a channel, and keeps its row as a stub. Returns the file's size.
     pub(super) fn expire_oldest_file(&mut self, channel: i64) -> Result<Option<i64>, Trouble> {
-        let Some(row) = self.rows("AND has_file = 1 ORDER BY ts LIMIT 1", [channel])?.pop() else {
+        let Some(row) = self
+            .rows("AND has_file = 1 ORDER BY ts LIMIT 1", [channel])?
+            .pop()
+        else {
             return Ok(None);
         };
         self.files.retire(FileId(channel, row.id))?;
-        self.execute("UPDATE archived SET has_file = NULL WHERE id = ?", [row.rowid])?;
+        self.execute(
+            "UPDATE archived SET has_file = NULL WHERE id = ?",
+            [row.rowid],
+        )?;
         *self.growth.entry(channel).or_default() -= row.file_bytes;
         self.raise_hole(channel, HoleKind::PayloadExpired, row.id, row.ts)?;
         Ok(Some(row.file_bytes))
@@ -305,7 +365,8 @@ impl<'a> Tables<'a> {
     /// The retention by which a channel's messages are deleted.
     pub(super) fn set_retention(&self, channel: i64, retention: Retention) -> Result<(), Trouble> {
         let update = "UPDATE kept SET retention = ? WHERE id = ?";
-        self.execute(update, params![retention.to_string(), channel]).map(drop)
+        self.execute(update, params![retention.to_string(), channel])
+            .map(drop)
     }
 
     /// The time of a channel's oldest message.

@@ -43,9 +43,13 @@ fn for_window_rows(
     let mut rows = select.query([channel])?;
     while let Some(row) = rows.next()? {
         let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-        if let (Ok(name), Ok(origin), Ok(seq), Ok(ts), Ok(bytes)) =
-            (row.get_ref(0)?.as_str(), row.get(1), number(2), number(3), number(4))
-        {
+        if let (Ok(name), Ok(origin), Ok(seq), Ok(ts), Ok(bytes)) = (
+            row.get_ref(0)?.as_str(),
+            row.get(1),
+            number(2),
+            number(3),
+            number(4),
+        ) {
             let id = EntryId::new(NodeId(u128::from_be_bytes(origin)), seq);
             visit(name, WindowRow { id, ts, bytes })?;
         }
@@ -71,7 +75,12 @@ pub(super) fn add_to_list(
         let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
         let name: String = row.get(0)?;
         let (messages, bytes, latest) = (0, 0, 0);
-        let sum = all.entry(name.clone()).or_insert(ChannelSummary { name, messages, bytes, latest });
+        let sum = all.entry(name.clone()).or_insert(ChannelSummary {
+            name,
+            messages,
+            bytes,
+            latest,
+        });
         sum.messages += number(1)?;
         sum.bytes += number(2)?;
         sum.latest = sum.latest.max(number(3)?);
@@ -83,7 +92,9 @@ pub(super) fn add_to_list(
         {
             let is_stub = message.stub.is_some_and(|stub| stub.is_expired);
             sum.messages = sum.messages.saturating_sub(1);
-            sum.bytes = sum.bytes.saturating_sub(if is_stub { 0 } else { row.bytes });
+            sum.bytes = sum
+                .bytes
+                .saturating_sub(if is_stub { 0 } else { row.bytes });
         }
         Ok(())
     })?;
@@ -103,7 +114,11 @@ pub(super) struct Export<'a> {
 }
 
 impl<'a> Export<'a> {
-    pub(super) fn new(connection: &'a Connection, path: &Path, channel: &'a str) -> Result<Self, Trouble> {
+    pub(super) fn new(
+        connection: &'a Connection,
+        path: &Path,
+        channel: &'a str,
+    ) -> Result<Self, Trouble> {
         Ok(Self {
             connection,
             folder: folder_of(path),
@@ -129,7 +144,8 @@ impl<'a> Export<'a> {
             if self.part.is_empty() {
                 self.read_part(&channel)?;
             }
-            let is_due = |it: &Archived| entry.is_none_or(|entry| it.record.order() <= entry.order());
+            let is_due =
+                |it: &Archived| entry.is_none_or(|entry| it.record.order() <= entry.order());
             if !self.part.front().is_some_and(is_due) {
                 return Ok(true);
             }
@@ -144,7 +160,8 @@ impl<'a> Export<'a> {
             if message.stub.is_some() {
                 // A running server may have removed it just now.
                 let found = channel.find(message.record.id())?;
-                let is_needed = matches!(found, Found::Message(it) if it.stub.is_some_and(|it| !it.is_expired));
+                let is_needed =
+                    matches!(found, Found::Message(it) if it.stub.is_some_and(|it| !it.is_expired));
                 self.missing += u64::from(is_needed);
             } else if !show(&message.record) {
                 return Ok(false);
@@ -155,11 +172,15 @@ impl<'a> Export<'a> {
     fn read_part(&mut self, channel: &Channel<'_>) -> Result<(), Trouble> {
         let Position { ts, id } = self.after;
         let rest = "AND (ts, server, seq) > (?, ?, ?) ORDER BY ts, server, seq LIMIT 1000";
-        channel.scan(rest, [channel.id, ts as i64, id.server as i64, id.number as i64], |message| {
-            self.after = Position::of(&message.record);
-            self.part.push_back(message);
-            Ok(true)
-        })
+        channel.scan(
+            rest,
+            [channel.id, ts as i64, id.server as i64, id.number as i64],
+            |message| {
+                self.after = Position::of(&message.record);
+                self.part.push_back(message);
+                Ok(true)
+            },
+        )
     }
 
     /// Fails if the export is incomplete.
@@ -183,12 +204,20 @@ pub(super) fn copy_files(path: &Path, copy: &Path) -> Result<(), Trouble> {
     let (from, to) = (folder_of(path), folder_of(copy));
     DirBuilder::new().mode(0o700).create(&to)?;
     let original = open_to_read(path)?;
-    let is_needed = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
-    let mut select = connection.prepare("SELECT channel, server, seq FROM archived WHERE has_file = 1")?;
+    let is_needed =
+        "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
+    let mut select =
+        connection.prepare("SELECT channel, server, seq FROM archived WHERE has_file = 1")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let key: [i64; 3] = [row.get(0)?, row.get(1)?, row.get(2)?];
-        let id = FileId(key[0], EntryId { server: key[1] as u64, number: key[2] as u64 });
+        let id = FileId(
+            key[0],
+            EntryId {
+                server: key[1] as u64,
+                number: key[2] as u64,
+            },
+        );
         let target = to.join(id.name());
         // A file never changes, so a link is as good as a copy on the same disk.
         let link_or_copy = |source: &Path| {
@@ -198,7 +227,9 @@ pub(super) fn copy_files(path: &Path, copy: &Path) -> Result<(), Trouble> {
             })
         };
         // A running server may have removed it since the copy was made.
-        if locate(&from, id, link_or_copy)?.is_none() && original.prepare_cached(is_needed)?.exists(key)? {
+        if locate(&from, id, link_or_copy)?.is_none()
+            && original.prepare_cached(is_needed)?.exists(key)?
+        {
             return Err(Trouble::Passing(format!(
                 "the payload '{}' is missing; copy the history file together with its folder",
                 from.join(id.name()).display()
@@ -217,7 +248,12 @@ pub(super) struct Removed {
 }
 
 /// Records the deletion of a whole channel, and removes it from the archive. The window's table must still have it.
-pub(super) fn forget(connection: &Connection, path: &Path, name: &str, now: u64) -> Result<Removed, Trouble> {
+pub(super) fn forget(
+    connection: &Connection,
+    path: &Path,
+    name: &str,
+    now: u64,
+) -> Result<Removed, Trouble> {
     let (kept, folder) = (channel_id(connection, name)?, folder_of(path));
     // The highest number and time of each server.
     let mut newest: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
@@ -236,7 +272,8 @@ pub(super) fn forget(connection: &Connection, path: &Path, name: &str, now: u64)
     })?;
     let mut archived = 0;
     if let Some(kept) = kept {
-        let select = "SELECT server, max(seq), max(ts) FROM archived WHERE channel = ? GROUP BY server";
+        let select =
+            "SELECT server, max(seq), max(ts) FROM archived WHERE channel = ? GROUP BY server";
         let mut select = connection.prepare(select)?;
         let mut rows = select.query([kept])?;
         while let Some(row) = rows.next()? {

@@ -30,24 +30,38 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     }
     let count = super::number(connection, "SELECT count(*) FROM deletion")?;
     if count > RECORDS_MAX {
-        let prune = "DELETE FROM deletion WHERE rowid IN (SELECT rowid FROM deletion ORDER BY ts LIMIT ?)";
+        let prune =
+            "DELETE FROM deletion WHERE rowid IN (SELECT rowid FROM deletion ORDER BY ts LIMIT ?)";
         connection.execute(prune, [count - RECORDS_MAX])?;
     }
     Ok(())
 }
 
 /// Removes the deleted messages from the window's table.
-pub(crate) fn remove_deleted(connection: &Connection, deletions: &[Deletion]) -> Result<(), Trouble> {
+pub(crate) fn remove_deleted(
+    connection: &Connection,
+    deletions: &[Deletion],
+) -> Result<(), Trouble> {
     // For each channel, the highest end of the ranges that start at or before each start.
     let mut channels: HashMap<&str, BTreeMap<EntryId, u64>> = HashMap::new();
     let mut sorted: Vec<&Deletion> = deletions.iter().collect();
     sorted.sort_unstable_by_key(|it| it.range);
     for deletion in sorted {
-        let IdRange { server, low, high, .. } = deletion.range;
+        let IdRange {
+            server, low, high, ..
+        } = deletion.range;
         let ranges = channels.entry(&deletion.channel).or_default();
-        let earlier = ranges.last_key_value().filter(|(start, _)| start.server == server);
+        let earlier = ranges
+            .last_key_value()
+            .filter(|(start, _)| start.server == server);
         let end = earlier.map_or(high, |(_, end)| high.max(*end));
-        ranges.insert(EntryId { server, number: low }, end);
+        ranges.insert(
+            EntryId {
+                server,
+                number: low,
+            },
+            end,
+        );
     }
     remove_entries(connection, &channels, |ranges, id, _| {
         let range = ranges.range(..=id).next_back();
@@ -56,7 +70,10 @@ pub(crate) fn remove_deleted(connection: &Connection, deletions: &[Deletion]) ->
 }
 
 /// Removes the entries before each channel's time from the window's table.
-pub(crate) fn remove_expired(connection: &Connection, cutoffs: &[(Name, u64)]) -> Result<(), Trouble> {
+pub(crate) fn remove_expired(
+    connection: &Connection,
+    cutoffs: &[(Name, u64)],
+) -> Result<(), Trouble> {
     let channels = cutoffs.iter().map(|(name, ts)| (&**name, *ts)).collect();
     remove_entries(connection, &channels, |cutoff, _, ts| ts < *cutoff)
 }
@@ -81,14 +98,21 @@ fn remove_entries<T>(
     let (mut rows, mut found) = (select.query([])?, Vec::<i64>::new());
     while let Some(row) = rows.next()? {
         if let Some(value) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
-            && let (Ok(origin), Ok(seq), Ok(ts)) = (row.get(2), row.get::<_, i64>(3), row.get::<_, i64>(4))
-            && matches(value, EntryId::new(NodeId(u128::from_be_bytes(origin)), seq as u64), ts as u64)
+            && let (Ok(origin), Ok(seq), Ok(ts)) =
+                (row.get(2), row.get::<_, i64>(3), row.get::<_, i64>(4))
+            && matches(
+                value,
+                EntryId::new(NodeId(u128::from_be_bytes(origin)), seq as u64),
+                ts as u64,
+            )
         {
             found.push(row.get(0)?);
         }
     }
     let mut delete = connection.prepare_cached("DELETE FROM entry WHERE id = ?")?;
-    found.into_iter().try_for_each(|id| delete.execute([id]).map(drop))?;
+    found
+        .into_iter()
+        .try_for_each(|id| delete.execute([id]).map(drop))?;
     Ok(())
 }
 

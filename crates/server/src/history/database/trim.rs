@@ -63,7 +63,9 @@ impl Database {
                 last += 1;
             }
             if self.archive.is_some() {
-                self.window_bytes = self.window_bytes.saturating_sub(self.bytes_of_rows(first, last)?);
+                self.window_bytes = self
+                    .window_bytes
+                    .saturating_sub(self.bytes_of_rows(first, last)?);
             }
             let delete = "DELETE FROM entry WHERE id BETWEEN ? AND ?";
             let mut delete = self.connection.prepare_cached(delete)?;

@@ -11,7 +11,8 @@ use crate::history::archive::files::free_space;
 pub(crate) fn vacuum(connection: &Connection, path: &Path) -> Result<(), Trouble> {
     let path = path.canonicalize()?;
     let folder = path.parent().unwrap_or(Path::new("/"));
-    let pages = super::number(connection, "PRAGMA page_count")? - super::number(connection, "PRAGMA freelist_count")?;
+    let pages = super::number(connection, "PRAGMA page_count")?
+        - super::number(connection, "PRAGMA freelist_count")?;
     // One copy is temporary, and one passes through the log.
     let needed = 2 * (pages * super::number(connection, "PRAGMA page_size")?) as u64;
     let free = free_space(folder)?;

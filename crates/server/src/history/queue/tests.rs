@@ -3,7 +3,7 @@ use std::time::Instant;
 use crate::Node;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
 
-use super::{COST_MAX, Queue, Stored};
+use super::{Batch, Queue, Stored};
 
 fn stored(number: u64, bytes: usize) -> Stored {
     let entry = Entry {
@@ -16,22 +16,46 @@ fn stored(number: u64, bytes: usize) -> Stored {
             payload: vec![0; bytes].into(),
         },
     };
-    ("room".into(), entry.into())
+    Stored {
+        channel: "room".into(),
+        record: entry.into(),
+        who: None,
+    }
 }
 
-/// Without room, the node does not wait. What came first goes on to the file.
-#[test]
-fn a_full_queue_takes_nothing_more() {
-    let queue = Queue::default();
-    let half = COST_MAX as usize / 2;
-    for (number, bytes) in [(1, half), (2, half), (3, 1)] {
-        queue.put(&mut vec![stored(number, bytes)]);
+fn batch(new: Vec<Stored>) -> Batch {
+    Batch {
+        new,
+        ..Batch::default()
     }
-    let taken = queue.take(Instant::now(), None);
-    assert_eq!((taken.new, taken.lost), (vec![stored(1, half)], 2));
-    queue.put(&mut vec![stored(4, 1)]);
-    let taken = queue.take(Instant::now(), None);
-    assert_eq!((taken.new, taken.lost), (vec![stored(4, 1)], 0));
+}
+
+/// V2.1: however long the writer takes, it gets what the window has, and learns what the window has lost.
+#[test]
+fn a_flood_leaves_only_the_window_in_the_queue() {
+    const FLOOD: u64 = 3000;
+    let mut node = Node::new(Config::default(), &Seed([0; 32]));
+    let now = Now {
+        mono: mles_sansio::Instant::default(),
+        unix: 1,
+    };
+    let quiet = Stored {
+        channel: "quiet".into(),
+        ..stored(1, 10)
+    };
+    let flood = (1..=FLOOD).map(|number| stored(number, 200));
+    let all: Vec<_> = [quiet].into_iter().chain(flood).collect();
+    for it in &all {
+        let _ = node.restore(now, &it.channel, it.record.clone());
+    }
+    let queue = Queue::default();
+    queue.put(&mut batch(all.clone()), node.uid());
+    queue.thin(&node);
+    let taken = queue.take(Instant::now(), None, None);
+    assert_eq!(taken.new, [&all[..1], &all[all.len() - 200..]].concat());
+    let newest = FLOOD - 200;
+    let lost = (("room".into(), mles_sansio::NodeId(1)), (newest, newest));
+    assert_eq!(taken.changes.losses, [lost].into());
 }
 
 /// It may be comparing the file when the node ends, and looks again after that.
@@ -40,7 +64,7 @@ fn the_writer_does_not_wait_after_the_end() {
     let queue = Queue::default();
     queue.close();
     for _ in 0..2 {
-        assert!(queue.take(Instant::now(), None).is_closed);
+        assert!(queue.take(Instant::now(), None, None).is_closed);
     }
 }
 
@@ -54,8 +78,10 @@ fn a_list_starts_over_when_dates_are_corrected() {
     let mut node = Node::new(config, &Seed([0; 32]));
     let mono = mles_sansio::Instant::default();
     for number in 1..=BATCH as u64 {
-        let (channel, entry) = stored(number, 1);
-        let _ = node.restore(Now { mono, unix: 1 }, &channel, entry);
+        let Stored {
+            channel, record, ..
+        } = stored(number, 1);
+        let _ = node.restore(Now { mono, unix: 1 }, &channel, record);
     }
     let correction = DateCorrection {
         channel: "room".into(),
@@ -67,10 +93,12 @@ fn a_list_starts_over_when_dates_are_corrected() {
     queue.begin_list();
     for (corrects, listed) in [(false, BATCH), (true, BATCH), (false, 0)] {
         if corrects {
-            queue.correct(std::slice::from_ref(&correction));
+            let mut batch = Batch::default();
+            batch.changes.corrections.push(correction.clone());
+            queue.put(&mut batch, node.uid());
         }
         queue.list(&node);
-        let taken = queue.take(Instant::now(), None);
+        let taken = queue.take(Instant::now(), None, None);
         assert_eq!((taken.listed.len(), taken.ends_list), (listed, listed == 0));
     }
 }

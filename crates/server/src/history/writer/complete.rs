@@ -20,12 +20,16 @@ impl Writer {
         self.queue.begin_list();
         loop {
             self.inbox.send(Message::ListHistory);
-            let mut taken = self.queue.take(Instant::now() + COMMIT_INTERVAL, None, None);
+            let mut taken = self
+                .queue
+                .take(Instant::now() + COMMIT_INTERVAL, None, None);
             let corrections = taken.changes.corrections.clone();
             self.keep(&mut taken);
             let is_repair = !self.is_complete;
             let database = self.database()?;
-            corrections.iter().try_for_each(|it| database.correct_dates(it))?;
+            corrections
+                .iter()
+                .try_for_each(|it| database.correct_dates(it))?;
             let mut missing = Vec::new();
             for stored in taken.new.into_iter().chain(taken.listed) {
                 if database.is_forgotten(&stored) {
@@ -47,7 +51,8 @@ impl Writer {
                 break;
             }
             // New messages of a complete file do not wait for the end of the list.
-            if self.is_complete && (self.next_commit <= Instant::now() || !self.waiters.is_empty()) {
+            if self.is_complete && (self.next_commit <= Instant::now() || !self.waiters.is_empty())
+            {
                 self.commit()?;
                 self.signal_waiters();
                 self.begin()?;

@@ -18,7 +18,11 @@ pub fn fuzz(request: &[u8]) {
         return;
     };
     check_redirect(&head);
-    let _ = (Selection::parse(&head), PageQuery::parse(&head), target::tries_to_publish(&head));
+    let _ = (
+        Selection::parse(&head),
+        PageQuery::parse(&head),
+        target::tries_to_publish(&head),
+    );
     let name = check_sender(&head);
     let Some(framing) = Framing::of(&head) else {
         return;
@@ -56,7 +60,9 @@ fn check_sender(head: &Head<'_>) -> Option<Name> {
         "{channel:?}"
     );
     let suffix = if target.is_messages { "/messages" } else { "" };
-    let suffix = target.id.map_or(suffix.to_owned(), |id| format!("{suffix}/{id}"));
+    let suffix = target
+        .id
+        .map_or(suffix.to_owned(), |id| format!("{suffix}/{id}"));
     let path = format!(
         "/{}{suffix}",
         utf8_percent_encode(channel, NON_ALPHANUMERIC)

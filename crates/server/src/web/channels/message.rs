@@ -25,7 +25,8 @@ impl Channels {
     ) -> Result<Response, Response> {
         let method = request.head.method();
         if !matches!(method, "GET" | "HEAD" | "DELETE") {
-            let response = Response::text(405, "Read a message with GET, or delete it with DELETE.");
+            let response =
+                Response::text(405, "Read a message with GET, or delete it with DELETE.");
             return Err(response.with("Allow", "DELETE, GET, HEAD, OPTIONS"));
         }
         let reading = self.reading(request, caller, &[id])?;
@@ -42,16 +43,25 @@ impl Channels {
     }
 }
 
-fn payload(head: &Head<'_>, reading: &Reading<'_>, message: Archived) -> Result<Response, Response> {
+fn payload(
+    head: &Head<'_>,
+    reading: &Reading<'_>,
+    message: Archived,
+) -> Result<Response, Response> {
     let (id, frame) = (message.record.id(), message.record.entry.frame);
     let body = match message.stub.zip(reading.archive) {
         None => Body::Bytes(frame.payload),
         Some((stub, archive)) => {
-            let file = archive.open_payload(&reading.caller.channel, id).map_err(unavailable)?;
+            let file = archive
+                .open_payload(&reading.caller.channel, id)
+                .map_err(unavailable)?;
             let Some(file) = file.filter(|_| !stub.is_expired) else {
                 return Ok(gone());
             };
-            Body::File { file, length: stub.size }
+            Body::File {
+                file,
+                length: stub.size,
+            }
         }
     };
     let validators = Validators {
@@ -77,22 +87,36 @@ fn payload(head: &Head<'_>, reading: &Reading<'_>, message: Archived) -> Result<
         .with("X-Content-Type-Options", "nosniff")
         .with("Accept-Ranges", "bytes")
         .body(body);
-    match validators.part(head, length).filter(|_| head.method() == "GET") {
-        Some(part) => cut(response, length, part).map_err(|it| unavailable(Unavailable::Failed(it.to_string()))),
+    match validators
+        .part(head, length)
+        .filter(|_| head.method() == "GET")
+    {
+        Some(part) => cut(response, length, part)
+            .map_err(|it| unavailable(Unavailable::Failed(it.to_string()))),
         None => Ok(response),
     }
 }
 
-fn delete(request: &Request<'_, '_>, reading: &Reading<'_>, record: Record) -> Result<Response, Response> {
+fn delete(
+    request: &Request<'_, '_>,
+    reading: &Reading<'_>,
+    record: Record,
+) -> Result<Response, Response> {
     let token = request.head.values("mles-token").next();
     let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
     let (caller, message) = (reading.caller.clone(), Box::new(record.clone()));
-    let answer = reading.history.ask(|reply| Question::Delete(caller, message, token, reply));
+    let answer = reading
+        .history
+        .ask(|reply| Question::Delete(caller, message, token, reply));
     let mut commit = match answer.ok_or_else(|| refused(Refusal::ShuttingDown))? {
         Ok(commit) => commit,
-        Err(DeleteRefusal::Rejected(rejection)) => return Err(rejected(request.client, &rejection)),
+        Err(DeleteRefusal::Rejected(rejection)) => {
+            return Err(rejected(request.client, &rejection));
+        }
         Err(DeleteRefusal::Hidden) => return Ok(unknown()),
-        Err(DeleteRefusal::TooMany) => return Ok(Response::text(429, TOO_MANY).with("Retry-After", "60")),
+        Err(DeleteRefusal::TooMany) => {
+            return Ok(Response::text(429, TOO_MANY).with("Retry-After", "60"));
+        }
         Err(DeleteRefusal::NotAuthor | _) => return Ok(Response::text(403, NOT_AUTHOR)),
     };
     let copies = archived_copies(reading, &record);
@@ -109,7 +133,10 @@ fn archived_copies(reading: &Reading<'_>, record: &Record) -> Vec<Deletion> {
         return copies;
     };
     let channel = &reading.caller.channel;
-    let bounds = (Position::before_time(record.ts + COPY_SPAN), record.ts.saturating_sub(COPY_SPAN));
+    let bounds = (
+        Position::before_time(record.ts + COPY_SPAN),
+        record.ts.saturating_sub(COPY_SPAN),
+    );
     let scanned = archive.scan_back(channel, bounds, &mut |Archived { record: it, .. }| {
         if it.sent == record.sent && it.id() != record.id() {
             copies.push(Deletion::new(channel.clone(), it.id().into(), it.ts));
@@ -123,7 +150,9 @@ fn archived_copies(reading: &Reading<'_>, record: &Record) -> Vec<Deletion> {
 }
 
 fn erase(reading: &Reading<'_>, deletions: Vec<Deletion>) -> Result<Commit, Response> {
-    let commit = reading.history.ask(|reply| Question::Erase(deletions, reply));
+    let commit = reading
+        .history
+        .ask(|reply| Question::Erase(deletions, reply));
     commit.ok_or_else(|| refused(Refusal::ShuttingDown))
 }
 

@@ -76,9 +76,13 @@ impl Channels {
         let mut page = self.pages.reserve(selected.bytes).map_err(unavailable)?;
         let is_wanted = |stub: Stub| query.stubs.is_none_or(|most| stub.size <= most);
         let messages = selected.messages.iter_mut().map(|(message, _)| message);
-        let mut apart: Vec<_> = messages.filter(|it| it.stub.is_some_and(is_wanted)).collect();
+        let mut apart: Vec<_> = messages
+            .filter(|it| it.stub.is_some_and(is_wanted))
+            .collect();
         if let Some(archive) = reading.archive.filter(|_| !apart.is_empty()) {
-            archive.load(&reading.caller.channel, &mut apart).map_err(unavailable)?;
+            archive
+                .load(&reading.caller.channel, &mut apart)
+                .map_err(unavailable)?;
         }
         for (message, _) in selected.messages.into_iter().rev() {
             write_line(&message, &mut page.text);
@@ -97,7 +101,11 @@ impl Channels {
 }
 
 /// Walks backwards until the page is full, or the search has done its share of work.
-fn select(reading: &Reading<'_>, before: Position, query: &PageQuery) -> Result<Selected, Response> {
+fn select(
+    reading: &Reading<'_>,
+    before: Position,
+    query: &PageQuery,
+) -> Result<Selected, Response> {
     let mut selected = Selected::default();
     let (mut examined, mut examined_bytes, mut oldest) = (0, 0, None);
     let holes = reading.scan_back(before, |mut message| {
@@ -106,8 +114,15 @@ fn select(reading: &Reading<'_>, before: Position, query: &PageQuery) -> Result<
             *previous = position.ts;
         }
         examined_bytes += message.record.frame.payload.len() as u64;
-        let is_match = query.search.as_ref().is_none_or(|it| message.stub.is_none() && it.matches(&message.record));
-        let bytes = if is_match { apply_stubs(&mut message, query.stubs) } else { 0 };
+        let is_match = query
+            .search
+            .as_ref()
+            .is_none_or(|it| message.stub.is_none() && it.matches(&message.record));
+        let bytes = if is_match {
+            apply_stubs(&mut message, query.stubs)
+        } else {
+            0
+        };
         let is_full = selected.messages.len() == query.last
             || selected.bytes > 0 && selected.bytes + bytes > PAGE_BYTES;
         let is_tired = examined >= SEARCH_MESSAGES || examined_bytes > SEARCH_BYTES;
@@ -122,7 +137,11 @@ fn select(reading: &Reading<'_>, before: Position, query: &PageQuery) -> Result<
         }
         true
     })?;
-    if let Some((_, previous)) = selected.messages.last_mut().filter(|_| selected.next.is_none()) {
+    if let Some((_, previous)) = selected
+        .messages
+        .last_mut()
+        .filter(|_| selected.next.is_none())
+    {
         *previous = 0;
     }
     for (message, previous) in &mut selected.messages {
@@ -141,7 +160,11 @@ fn apply_stubs(message: &mut Archived, stubs: Option<u64>) -> u64 {
         message.stub.get_or_insert(Stub::new(size, false));
         return 0;
     }
-    if message.stub.is_some_and(|stub| stub.is_expired) { 0 } else { size }
+    if message.stub.is_some_and(|stub| stub.is_expired) {
+        0
+    } else {
+        size
+    }
 }
 
 fn write_line(message: &Archived, out: &mut String) {

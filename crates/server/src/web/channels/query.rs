@@ -39,7 +39,10 @@ impl PageQuery {
         if before.is_none() && search.is_none() {
             return Ok(None);
         }
-        if ["since", "follow"].iter().any(|it| parameter(head, it).is_some()) {
+        if ["since", "follow"]
+            .iter()
+            .any(|it| parameter(head, it).is_some())
+        {
             return Err(Response::text(400, MIXED));
         }
         let before = percent_decode_str(before.unwrap_or("now")).decode_utf8_lossy();
@@ -51,7 +54,9 @@ impl PageQuery {
         });
         Ok(Some(Self {
             before: Before::parse(&before).ok_or_else(|| Response::text(400, BAD_BEFORE))?,
-            last: last.ok_or_else(|| Response::text(400, BAD_LAST))?.min(LAST_MAX),
+            last: last
+                .ok_or_else(|| Response::text(400, BAD_LAST))?
+                .min(LAST_MAX),
             stubs: stubs(head)?,
             search: search.transpose().map_err(|why| Response::text(400, why))?,
         }))
@@ -63,13 +68,18 @@ impl Before {
         let cursor = || {
             let (ts, id) = text.split_once('-')?;
             let ts = ts.parse().ok().filter(|ts| *ts <= Position::END.ts)?;
-            Some(Position { ts, id: EntryId::parse(id)? })
+            Some(Position {
+                ts,
+                id: EntryId::parse(id)?,
+            })
         };
         let position = match text {
             "now" => Some(Position::END),
             _ => cursor().or_else(|| time(text).map(Position::before_time)),
         };
-        position.map(Self::Position).or_else(|| EntryId::parse(text).map(Self::Id))
+        position
+            .map(Self::Position)
+            .or_else(|| EntryId::parse(text).map(Self::Id))
     }
 }
 
@@ -80,7 +90,8 @@ pub(super) fn cursor(position: Position) -> String {
 
 pub(super) fn stubs(head: &Head<'_>) -> Result<Option<u64>, Response> {
     let bytes = parameter(head, "stubs").map(str::parse::<u32>).transpose();
-    let bytes = bytes.map_err(|_| Response::text(400, "Give ?stubs= a number of bytes, such as 1000."))?;
+    let bytes =
+        bytes.map_err(|_| Response::text(400, "Give ?stubs= a number of bytes, such as 1000."))?;
     Ok(bytes.map(u64::from))
 }
 
@@ -91,7 +102,10 @@ pub(super) fn time(text: &str) -> Option<u64> {
     }
     // A time without an offset would pass for its date.
     let date = || {
-        let date: Date = text.parse().ok().filter(|_| text.len() == "2026-12-24".len())?;
+        let date: Date = text
+            .parse()
+            .ok()
+            .filter(|_| text.len() == "2026-12-24".len())?;
         Some(date.to_zoned(TimeZone::UTC).ok()?.timestamp())
     };
     let time: Timestamp = text.parse().ok().or_else(date)?;

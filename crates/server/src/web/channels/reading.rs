@@ -29,7 +29,8 @@ impl Channels {
         ids: &[EntryId],
     ) -> Result<Reading<'_>, Response> {
         let history = self.history.as_ref();
-        let history = history.ok_or_else(|| Response::text(501, "This server has no such address."))?;
+        let history =
+            history.ok_or_else(|| Response::text(501, "This server has no such address."))?;
         caller.user = None; // A reader takes no name.
         let answer = history.ask(|reply| Question::Window(caller.clone(), ids.to_vec(), reply));
         let answer = answer.ok_or_else(|| refused(Refusal::ShuttingDown))?;
@@ -54,7 +55,10 @@ impl Channels {
         (last, mut start, stubs): (Option<u64>, Option<u64>, Option<u64>),
         since: &[EntryId],
     ) -> Result<String, Response> {
-        let is_kept = self.history.as_ref().is_some_and(|it| it.archive(&caller.channel).is_some());
+        let is_kept = self
+            .history
+            .as_ref()
+            .is_some_and(|it| it.archive(&caller.channel).is_some());
         // An unknown id selects the window.
         let mut last = last.filter(|_| is_kept && since.is_empty());
         if is_kept && !since.is_empty() {
@@ -69,7 +73,9 @@ impl Channels {
         }
         last = last.map(|last| last.min((1 << 53) - 1));
         let numbers = [("last", last), ("start", start), ("stubs", stubs)];
-        let numbers = numbers.into_iter().filter_map(|(name, it)| Some(format!(r#""{name}":{}"#, it?)));
+        let numbers = numbers
+            .into_iter()
+            .filter_map(|(name, it)| Some(format!(r#""{name}":{}"#, it?)));
         let notices = is_kept.then(|| r#""notices":"""#.to_owned());
         Ok(numbers.chain(notices).collect::<Vec<_>>().join(","))
     }
@@ -100,7 +106,9 @@ impl Reading<'_> {
 
     /// Whether the node has deleted one of the ids that were asked for.
     pub(super) fn is_deleted(&self, id: EntryId) -> bool {
-        self.deleted.iter().any(|(it, ts)| *it == id && ts.is_some())
+        self.deleted
+            .iter()
+            .any(|(it, ts)| *it == id && ts.is_some())
     }
 
     /// Passes the readable messages before a position to `visit`, newest first, until it returns false. Returns the
@@ -120,7 +128,9 @@ impl Reading<'_> {
             Some(archive) => {
                 let mut merge = |message: Archived| {
                     let (position, mut is_in_both) = (Position::of(&message.record), false);
-                    while goes_on && let Some(it) = in_window.next_if(|it| Position::of(it) >= position) {
+                    while goes_on
+                        && let Some(it) = in_window.next_if(|it| Position::of(it) >= position)
+                    {
                         is_in_both = Position::of(it) == position;
                         goes_on = visit(it.clone().into());
                     }
@@ -145,5 +155,9 @@ impl Reading<'_> {
 
 pub(super) fn unavailable(why: Unavailable) -> Response {
     why.log();
-    Response::text(503, "The server can't read its archive now: try again later.").with("Retry-After", "5")
+    Response::text(
+        503,
+        "The server can't read its archive now: try again later.",
+    )
+    .with("Retry-After", "5")
 }

@@ -24,11 +24,16 @@ impl Search {
     /// Whether each word is in the text or in the sender's name.
     pub(super) fn matches(&self, record: &Record) -> bool {
         let is_text = record.frame.kind == Kind::Text;
-        let Some(text) = str::from_utf8(&record.frame.payload).ok().filter(|_| is_text) else {
+        let Some(text) = str::from_utf8(&record.frame.payload)
+            .ok()
+            .filter(|_| is_text)
+        else {
             return false;
         };
         let (text, name) = (fold(text), fold(&record.uid));
-        self.0.iter().all(|word| text.contains(word) || name.contains(word))
+        self.0
+            .iter()
+            .all(|word| text.contains(word) || name.contains(word))
     }
 }
 
@@ -37,7 +42,9 @@ fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
-    let letters = text.nfd().filter(|it| !('\u{300}'..='\u{36f}').contains(it));
+    let letters = text
+        .nfd()
+        .filter(|it| !('\u{300}'..='\u{36f}').contains(it));
     let lower = letters.flat_map(char::to_lowercase);
     lower.map(|it| if it == 'ς' { 'σ' } else { it }).collect()
 }
@@ -53,7 +60,13 @@ mod tests {
     fn each_word_must_be_in_the_text_or_the_name() {
         let matches = |words, frame| {
             let (origin, uid) = (NodeId(1), "Zoë".into());
-            let entry = Entry { origin, seq: 1, ts: 1, uid, frame };
+            let entry = Entry {
+                origin,
+                seq: 1,
+                ts: 1,
+                uid,
+                frame,
+            };
             Search::new(words).unwrap().matches(&entry.into())
         };
         let text = "Herr MÜLLER wohnt in der ΟΔΌΣ";

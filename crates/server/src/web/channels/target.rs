@@ -100,7 +100,9 @@ impl Selection {
         let since = parameter(head, "since").unwrap_or_default();
         let since = percent_decode_str(since).decode_utf8_lossy();
         let start = query::time(&since);
-        let since = since.split([' ', '+', ',']).filter(|id| !id.is_empty() && start.is_none());
+        let since = since
+            .split([' ', '+', ','])
+            .filter(|id| !id.is_empty() && start.is_none());
         let since: Option<Vec<_>> = since.map(EntryId::parse).collect();
         Ok(Self {
             last: last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))?,

@@ -68,17 +68,25 @@ impl Node {
         }
     }
 
-    /// Asks the archive for the window of a kept channel, if that may be missing. Returns whether a
-    /// joiner has to wait for the answer.
-    pub(super) fn refill(&mut self, group: GroupId) -> bool {
+    /// Whether the archive may have messages for the window of a channel, so that a joiner has to wait.
+    pub(super) fn needs_refill(&self, group: GroupId) -> bool {
+        let cx = &self.cx;
+        let channel = cx.retention(group).and_then(|_| cx.channels.get(group));
+        channel.is_some_and(|it| match it.refill {
+            Refill::Due => it.history.messages().count() < cx.config.history_limit,
+            Refill::Requested => true,
+            Refill::Done => false,
+        })
+    }
+
+    /// Asks the archive for the window, unless it has been asked. The channel must have a member.
+    pub(super) fn refill(&mut self, group: GroupId) {
         let cx = &mut self.cx;
-        let (Some(keep), Some(channel)) = (cx.retention(group), cx.channels.get(group)) else {
-            return false;
+        let channel = cx.channels.get(group).filter(|it| it.refill == Refill::Due);
+        let (Some(keep), Some(channel)) = (cx.retention(group), channel) else {
+            return;
         };
         let limit = cx.config.history_limit;
-        if channel.refill != Refill::Due || channel.history.messages().count() >= limit {
-            return channel.refill == Refill::Requested;
-        }
         let fetch = Fetch {
             id: FetchId(Purpose::Refill(group)),
             channel: channel.name.clone(),
@@ -93,7 +101,6 @@ impl Node {
         cx.channels
             .update(group, |it| it.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
-        true
     }
 
     fn finish_refill(&mut self, group: GroupId, fetched: Fetched) {

@@ -108,11 +108,14 @@ impl Node {
     fn join(&mut self, mut joiner: Joiner) {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let group = self.cx.channels.get_or_create(&channel);
-        let is_refilling = joiner.wants_history() && self.refill(group); // V4.4
+        let is_refilling = joiner.wants_history() && self.needs_refill(group); // V4.4
         let waits = is_refilling || !self.peering.links.is_synced(group); // W1.1
         let (is_watcher, who) = (joiner.is_watcher(), joiner.who());
         let push = joiner.take_push(&self.cx);
         self.sessions.join(&mut self.cx, group, joiner, waits);
+        if is_refilling {
+            self.refill(group);
+        }
         let tag = push.and_then(|(request, key)| {
             let member = (conn, &uid, group);
             self.subscribers.join(&mut self.cx, member, request, key)

@@ -313,10 +313,10 @@ fn a_command_shows_and_deletes(binary: &Binary) {
 }
 
 /// A file system in memory with room for little, if this user may mount one.
-struct SmallDisk(TempDir);
+pub(crate) struct SmallDisk(pub(crate) TempDir);
 
 impl SmallDisk {
-    fn new(size: &str) -> Option<Self> {
+    pub(crate) fn new(size: &str) -> Option<Self> {
         let disk = Self(TempDir::new());
         let options = format!("size={size}");
         disk.mount(&["-t", "tmpfs", "-o", &options, "none"])

@@ -7,6 +7,7 @@
     reason = "a test that can't go on, or gets what it does not expect, fails"
 )]
 
+mod archive;
 mod archive_settings;
 mod async_std_host;
 mod backbone;

@@ -25,6 +25,8 @@ pub(crate) mod files;
 mod guard;
 pub(crate) mod read;
 pub(crate) mod readers;
+#[cfg(test)]
+mod tests;
 mod upkeep;
 pub(crate) mod write;
 

@@ -19,7 +19,7 @@ const QUIET_LIMIT: u64 = 40 << 20;
 const QUIET: u64 = 64 << 10;
 
 /// Above [`FULL`], there is also room for what paused senders had already sent.
-const LOCAL_LIMIT: u64 = 96 << 20;
+const LOCAL_LIMIT: u64 = 64 << 20;
 
 /// The cost that one transaction takes, unless there are more channels or a message is larger.
 const TURN: u64 = 1 << 20;

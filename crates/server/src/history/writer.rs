@@ -249,21 +249,27 @@ impl Writer {
 
     /// Marks the archive as incomplete while the end of the process would lose messages without a trace.
     fn update_mark(&mut self) {
-        let mark = incomplete_mark(&self.path);
         if self.is_marked
             && self.is_complete
             && !self.turn.has_unknown_hole
             && self.queue.is_saved()
         {
             self.is_marked = false;
-            let _ = std::fs::remove_file(mark); // Otherwise the next start reports a hole.
-        } else if !self.is_marked && !self.is_complete && !self.queue.is_saved() {
-            // The mark of another server belongs to that server, until this one opens the file.
-            self.is_marked = std::fs::File::create_new(mark).is_ok();
+            let _ = std::fs::remove_file(incomplete_mark(&self.path)); // Otherwise the next start reports a hole.
+        } else if !self.is_complete && !self.queue.is_saved() {
+            self.mark();
         }
     }
 
+    /// The mark of another server belongs to that server, until this one opens the file.
+    fn mark(&mut self) {
+        self.is_marked =
+            self.is_marked || std::fs::File::create_new(incomplete_mark(&self.path)).is_ok();
+    }
+
     fn vacuum(&mut self) -> Result<(), String> {
+        // A kill during the rewrite loses the messages that wait.
+        self.mark();
         let database = self.database.as_mut().filter(|_| self.is_complete);
         let database = database.ok_or("the server can't write to the history file")?;
         self.queue.set_writer(WriterState::Vacuuming);

@@ -16,6 +16,7 @@ black_box::suite!(
     a_full_disk_stops_no_delivery,
     a_damaged_archive_is_set_aside,
     earlier_files_migrate,
+    opens_version_2,
     a_mistyped_retention_deletes_nothing,
 );
 
@@ -253,6 +254,26 @@ fn earlier_files_migrate(binary: &Binary) {
         server.stop().assert_code(0);
         assert_eq!((version(), run(&[])), (2, listed));
     }
+}
+
+/// The sample has a text, a deleted text and a payload that is stored apart. Its window has only a later text.
+fn opens_version_2(binary: &Binary) {
+    let site = Site::new(binary);
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/archive/version-2");
+    let files = site.folder.path().join("history.db-files");
+    fs::create_dir(&files).unwrap();
+    fs::copy(sample.join("history.db"), &site.file).unwrap();
+    for file in fs::read_dir(sample.join("history.db-files")).unwrap() {
+        let file = file.unwrap();
+        fs::copy(file.path(), files.join(file.file_name())).unwrap();
+    }
+    let server = site.start("--keep forever");
+    let found = pages(&server, ALICE, "family", "");
+    let long = "long ".repeat(4000);
+    assert_eq!(column(&found, "payload"), ["Grüße", &long, "later"]);
+    let deleted = found[0]["id"].as_str().unwrap().replace(".1", ".2");
+    let response = ask(&server, ALICE, &format!("GET family/messages/{deleted}"));
+    assert_eq!(response.status, 410);
 }
 
 fn a_mistyped_retention_deletes_nothing(binary: &Binary) {

@@ -127,6 +127,18 @@ fn only_authors_and_moderators_delete(binary: &Binary) {
     drop(server);
     let server = site.start("--keep 1y --limit 2");
     assert_eq!(column(&pages(&server, BOB, "family", ""), "id"), ids[1..3]);
+    let later = post(&server, BOB, "family", "later");
+    server.stop().assert_code(0);
+    let server = site.start("--keep 1y --limit 2");
+    let newest = post(&server, BOB, "family", "newest");
+    ask(&server, BOB, &format!("DELETE family/messages/{newest}"));
+    let after = |id| {
+        column(
+            &lines(&server, BOB, &format!("family/messages?since={id}")),
+            "id",
+        )
+    };
+    assert_eq!((after(&ids[3]), after(&newest)), (vec![later], vec![]));
     assert_eq!(
         ask(&server, BOB, &format!("GET family/messages/{}", ids[3])).status,
         410

@@ -10,7 +10,7 @@ use super::write::Tables;
 use crate::history::config::ArchiveSettings;
 use crate::history::database::Trouble;
 
-/// A retention may shrink, and the clock may jump, by this much without a delay.
+/// The clock may jump by this much without a delay.
 const TOLERANCE: Duration = Duration::from_secs(2 * 24 * 60 * 60);
 
 const DELAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -38,11 +38,11 @@ pub(super) struct Verdict {
     pub(super) delay: Option<Duration>,
 }
 
-/// Whether a new retention would delete so much more that it has to wait.
+/// Whether a new retention would delete more, and so has to wait.
 pub(super) fn is_sudden(old: Retention, new: Retention) -> bool {
     match (old, new) {
         _ if old == new => false,
-        (Retention::For(old), Retention::For(new)) => new + TOLERANCE < old,
+        (Retention::For(old), Retention::For(new)) => new < old,
         (Retention::Off, _) | (_, Retention::Forever) => false,
         _ => true,
     }
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_much_shorter_retention_is_sudden() {
+    fn only_a_shorter_retention_is_sudden() {
         let sudden = |old, new| {
             is_sudden(
                 Retention::parse(old).unwrap(),
@@ -205,7 +205,7 @@ mod tests {
             )
         };
         for (old, new) in [
-            ("1y", "1d"),
+            ("2d", "2h"),
             ("forever", "9y"),
             ("1d", "latest"),
             ("1h", "off"),
@@ -214,7 +214,7 @@ mod tests {
             assert!(sudden(old, new), "{old} {new}");
         }
         for (old, new) in [
-            ("7d", "5d"),
+            ("5d", "7d"),
             ("1d", "1y"),
             ("latest", "forever"),
             ("off", "1h"),

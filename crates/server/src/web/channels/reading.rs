@@ -66,7 +66,7 @@ impl Channels {
             for id in since {
                 start = start.max(match reading.find(*id)? {
                     Found::Message(message) => Some(message.record.ts),
-                    Found::Gone { .. } => Some(0),
+                    Found::Gone { ts } => Some(ts),
                     Found::Unknown => None,
                 });
             }

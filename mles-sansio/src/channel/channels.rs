@@ -189,6 +189,11 @@ impl Channels {
     pub(crate) fn evict_one(&mut self, is_new: impl Fn(ConnId) -> bool) -> Eviction {
         let holder = |id: GroupId| self.get(id)?.history.pinned_by();
         let mut holders = self.pinned.iter().map(|(_, id)| *id);
+        // L3.9: if every channel is held, the replay that began first ends first.
+        if self.evictable.is_empty() {
+            let pinned_by = holders.next().and_then(holder);
+            return pinned_by.map_or(Eviction::NothingLeft, Eviction::PinnedBy);
+        }
         let mut victim = None;
         for choice in self.evictable.choices(|id| holder(id).is_some()) {
             let held = match choice {
@@ -211,8 +216,7 @@ impl Channels {
             }
         }
         let Some((id, activity)) = victim else {
-            let pinned_by = holders.next().and_then(holder);
-            return pinned_by.map_or(Eviction::NothingLeft, Eviction::PinnedBy);
+            return Eviction::NothingLeft;
         };
         let name = self.by_id[&id].name.clone();
         Eviction::Progress(

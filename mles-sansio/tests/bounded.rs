@@ -44,10 +44,10 @@ fn many_silent_members_at_once() {
 #[test]
 fn a_large_message_evicts_thousands() {
     // M3.7: a hundred channels are full of small messages when one message needs nearly the whole
-    // budget.
+    // budget. It is within its share (M3.12), so it is no bulk.
     let mut world = World::with(|config| {
         config.history_bytes = 1 << 20;
-        config.history_channel_bytes = 1 << 20;
+        config.history_channel_bytes = 1 << 30;
     });
     for conn in 0..100 {
         world.enter(conn, "a", &format!("{conn:03}"));
@@ -61,7 +61,7 @@ fn a_large_message_evicts_thousands() {
     let count = |world: &World| names().map(|n| world.kept(&n).len()).sum::<usize>();
     let mut before = count(&world) + 1;
     assert_eq!(before, 100 * 101 + 2);
-    let size = (1 << 20) - (256 + 3) - (1 + 64);
+    let size = (1 << 20) - (1024 + 3) - (1 + 64);
     assert_eq!(world.event(binary(100, &vec![0; size])), []); // M3.8: it fits only alone.
     loop {
         let now = count(&world);
@@ -73,11 +73,9 @@ fn a_large_message_evicts_thousands() {
         before = now;
         assert_eq!(world.event(Event::Timeout), []);
     }
-    // M3.7: the channels themselves have a cost, so in the end not even the message is left. M3.12:
-    // the announcement of its sender is.
-    assert_eq!(count(&world), 1);
-    let announcement = r#"{"uid":"a","channel":"big"}"#.len() as u64 + 1 + 64;
-    assert_eq!(world.node.stats().history_bytes, 101 * 259 + announcement);
+    // M3.7: the channels themselves have a cost, so in the end not even the message is left.
+    assert_eq!(count(&world), 0);
+    assert_eq!(world.node.stats().history_bytes, 101 * 1027);
 }
 
 #[test]
@@ -92,7 +90,7 @@ fn thousands_of_evictions_from_one_channel() {
     for _ in 0..10_000 {
         assert_eq!(world.event(binary(1, b"")), []);
     }
-    let large = vec![0; (1 << 20) - 257 - 65];
+    let large = vec![0; (1 << 20) - 1025 - 65];
     assert_eq!(world.event(binary(1, &large)), []);
     let first = world.node.stats().history_bytes;
     let steps = world.settle();
@@ -106,7 +104,7 @@ fn thousands_of_evictions_from_one_channel() {
 fn an_outdated_activity_index_is_updated_in_batches() {
     // M3.7: five thousand channels were active since the index was updated. The first eviction has
     // to sort them, but not in a single event.
-    let mut world = World::with(|config| config.history_bytes = 4 << 20);
+    let mut world = World::with(|config| config.history_bytes = 6 << 20);
     for conn in 0..5000 {
         world.enter(conn, "a", &format!("{conn:04}"));
     }
@@ -114,7 +112,7 @@ fn an_outdated_activity_index_is_updated_in_batches() {
         world.advance(Duration::from_millis(1));
         assert_eq!(world.event(binary(conn, b"")), []);
     }
-    let room = (4 << 20) - world.node.stats().history_bytes;
+    let room = (6 << 20) - world.node.stats().history_bytes;
     let over = vec![0; usize::try_from(room).unwrap() - 65 + 1];
     assert_eq!(world.event(binary(4999, &over)), []);
     assert_eq!(world.waits(), Some((Duration::ZERO, Timer::Relief)));
@@ -123,7 +121,7 @@ fn an_outdated_activity_index_is_updated_in_batches() {
     assert_eq!(steps.len(), 5000 / BATCH);
     assert_eq!(world.kept("0000").len(), 1, "the least active lost one");
     assert_eq!(world.kept("0001").len(), 2);
-    assert!(world.node.stats().history_bytes <= 4 << 20);
+    assert!(world.node.stats().history_bytes <= 6 << 20);
 }
 
 #[test]
@@ -148,7 +146,7 @@ fn a_replay_is_offered_before_it_is_ended() {
     // J3.5, L3.9: there is no room for a second announcement, and the replay pins the one that it
     // evicts.
     let config = Config {
-        history_bytes: 257 + 90 + 64 + 48,
+        history_bytes: 1025 + 90 + 64 + 48,
         history_channel_bytes: 1000,
         ..Config::default()
     };

@@ -168,7 +168,7 @@ fn group_ids_are_never_reused() {
 #[test]
 fn sequence_numbers_continue_after_a_channel_was_deleted() {
     // M3.11, S2.3: numbers are consecutive per origin and channel, and never used twice.
-    let mut world = World::with(|config| config.history_bytes = 500);
+    let mut world = World::with(|config| config.history_bytes = 1268);
     world.join(1, "alice", "room");
     world.event(text(1, "one"));
     world.event(lost(1));

@@ -114,8 +114,10 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 /// Low limits, so that they are reached often.
 fn config() -> impl Strategy<Value = Config> {
     let limit = prop_oneof![4 => 1..6_usize, 1 => Just(0), 2 => Just(200)];
-    let bytes = || prop_oneof![4 => 300..3000_u64, 1 => 0..300_u64, 2 => Just(1_000_000)];
-    (limit, bytes(), bytes()).prop_map(|(limit, channel, total)| Config {
+    let bytes = prop_oneof![4 => 300..3000_u64, 1 => 0..300_u64, 2 => Just(1_000_000)];
+    // Each of up to three channels costs 1026 bytes without its entries (M3.5).
+    let total = prop_oneof![4 => 1100..5000_u64, 1 => 0..1100_u64, 2 => Just(1_000_000)];
+    (limit, bytes, total).prop_map(|(limit, channel, total)| Config {
         history_limit: limit,
         history_channel_bytes: channel,
         history_bytes: total,
@@ -187,7 +189,7 @@ fn digests_distinguish_states() {
 fn random_lives_are_full() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut log = String::new();
-    for _ in 0..300 {
+    for _ in 0..400 {
         let tree = (config(), steps()).new_tree(&mut runner).unwrap();
         let (config, steps) = tree.current();
         let mut sim = Sim::new(config);

@@ -1,4 +1,4 @@
-//! Random bytes as inputs for a node: sessions, entries, keys, publishing and push together.
+//! Random bytes as inputs for a node: sessions, entries, keys, publishing, push and the archive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +15,10 @@ use mles_sansio::{
 use crate::common::{FAULTS, START, open};
 use crate::recording::inputs::{self, ENDPOINTS, KEYS, RIGHTS};
 use crate::recording::{Recorder, kinds};
+
+mod archive;
+
+use archive::Archive;
 
 const NAMES: [&str; 4] = ["a", "b", "ü", "\"\\\u{1}"];
 
@@ -37,11 +41,15 @@ fn record(data: &[u8]) -> Recorder {
 
 #[test]
 fn seeded_runs_reach_every_input_and_every_feature() {
-    let runs = (0..150).map(|run| {
+    let runs = (0..250).map(|run| {
         let blocks = (0..150).map(|index| Seed([run; 32]).block("input", index));
         record(&Vec::from_iter(blocks.flat_map(u64::to_le_bytes))).steps
     });
-    assert_eq!(kinds::unreached(runs), [""; 0]);
+    let runs: Vec<_> = runs.collect();
+    assert_eq!(kinds::unreached(runs.iter().cloned()), [""; 0]);
+    let reached = kinds::reached(runs.into_iter());
+    let unreached = archive::KINDS.iter().filter(|it| !reached.contains(**it));
+    assert_eq!(Vec::from_iter(unreached.copied()), [""; 0]);
 }
 
 struct Life<'a> {
@@ -54,6 +62,7 @@ struct Life<'a> {
     groups: BTreeMap<u64, GroupId>,
     /// All channel names so far.
     names: BTreeSet<&'static str>,
+    archive: Archive,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,15 +88,18 @@ impl<'a> Life<'a> {
             open: BTreeMap::new(),
             groups: BTreeMap::new(),
             names: BTreeSet::new(),
+            archive: Archive::default(),
         };
         let config = Config {
             history_limit: [0, 1, 2, 200][usize::from(life.byte() % 4)],
             history_channel_bytes: [0, 200, 1000, 8 << 20][usize::from(life.byte() % 4)],
-            history_bytes: [0, 300, 1500, 64 << 20][usize::from(life.byte() % 4)],
+            history_bytes: [0, 1100, 3000, 64 << 20][usize::from(life.byte() % 4)],
             store_history: life.byte() % 2 == 1,
             ..Config::default()
         };
         life.node = Recorder::new(config);
+        life.choose_retention();
+        life.enable_history();
         life.handle(life.node.enable_push());
         life
     }
@@ -141,6 +153,7 @@ impl<'a> Life<'a> {
         if let kind @ 3.. = self.byte() % 8 {
             fields += &inputs::push_field(self.pick(&ENDPOINTS), key, kind < 7);
         }
+        fields += self.rarely(&archive::FIELDS).unwrap_or_default();
         inputs::header(uid, channel, key, &fields)
     }
 
@@ -176,9 +189,13 @@ impl<'a> Life<'a> {
         let has_push = self.byte() % 8 < 7;
         self.open.clear();
         self.groups.clear();
-        for input in self.node.restart(has_push) {
+        let losses = self.node.losses().collect();
+        let inputs = self.node.restart(has_push);
+        self.enable_history();
+        for input in inputs {
             self.handle(input);
         }
+        self.restore_losses(losses);
     }
 
     fn payload(&mut self) -> Frame {
@@ -193,7 +210,7 @@ impl<'a> Life<'a> {
     }
 
     fn step(&mut self) {
-        match self.byte() % 34 {
+        match self.byte() % 40 {
             0..=2 => drop(self.connect()),
             3..=6 => {
                 let (conn, header) = (self.conn(), self.header());
@@ -273,6 +290,7 @@ impl<'a> Life<'a> {
                 let endpoint = self.pick(&ENDPOINTS).into();
                 self.handle(push::Input::Gone(endpoint));
             }
+            32..=37 => self.history_step(),
             _ => self.rare(),
         }
     }
@@ -330,7 +348,9 @@ impl<'a> Life<'a> {
                     assert_eq!(self.groups.insert(conn.0, group), None);
                 }
                 Output::Leave { conn, group } => {
-                    assert_eq!(self.groups.remove(&conn.0), Some(group));
+                    // A member can lag while it waits for the archive, before it is in a group.
+                    let own = self.groups.remove(&conn.0);
+                    assert!(own.map_or(self.archive.is_used(), |own| own == group));
                 }
                 Output::Resume { conn, .. } => {
                     let held = self.open.insert(conn.0, Reading::Read);
@@ -347,8 +367,11 @@ impl<'a> Life<'a> {
                 Output::Ping { conn } | Output::Discard { conn } | Output::Send { conn, .. } => {
                     assert!(self.open.contains_key(&conn.0));
                 }
-                Output::Store { .. }
-                | Output::CorrectDates(_)
+                Output::Store {
+                    channel, record, ..
+                } => self.archive.store(channel, record),
+                Output::History(output) => self.execute_history(output),
+                Output::CorrectDates(_)
                 | Output::Decision(_)
                 | Output::Push(_)
                 | Output::Identified(_)
@@ -365,7 +388,10 @@ impl<'a> Life<'a> {
         let stats = self.node.stats();
         let known = stats.sessions + stats.opening;
         assert_eq!(known, self.open.len() as u64);
-        assert_eq!(stats.sessions - stats.lagging, self.groups.len() as u64);
+        // A member that waits for the archive is not in its group yet (V4.3, V4.4).
+        let waiting = (stats.sessions - stats.lagging).checked_sub(self.groups.len() as u64);
+        assert!(waiting.is_some_and(|it| it == 0 || self.archive.is_used()));
+        self.check_deletions();
         assert_eq!(stats.breaches, 0);
         // M3.7: above the limit only if nothing is left to evict, or further evictions are due at
         // once.

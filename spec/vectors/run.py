@@ -86,17 +86,29 @@ def history(case):
     limits, steps = case["input"]["limits"], case["input"]["steps"]
     channels, joined, now, replays = {}, {}, 0, {}  # Channels by name: [members, entries, last ts].
 
-    def total():
-        return sum(256 + len(name.encode()) + sum(e["cost"] for e in c[1]) for name, c in channels.items())
+    def total(prefix=""):
+        names = (name for name in channels if name.startswith(prefix))
+        return sum(1024 + len(name.encode()) + sum(e["cost"] for e in channels[name][1]) for name in names)
+
+    def loser():
+        names = sorted((name for name in channels if channels[name][1]), key=lambda name: channels[name][2])
+        bulk = {name: sum(e["cost"] for e in channels[name][1] if is_large(e)) for name in names}
+        if 4 * sum(bulk.values()) > limits["history_bytes"]:
+            return max(names, key=bulk.get)
+        prefix = max((name[:name.index(".") + 1] for name in channels if "." in name), key=total, default="")
+        is_heavy = 4 * total(prefix) > limits["history_bytes"]
+        return next((name for name in names if is_heavy and name.startswith(prefix)), names[0])
 
     def tidy():
         for name, (members, entries, last) in list(channels.items()):
             if not members and (not entries or now - last >= 2_592_000_000):
                 del channels[name]
 
+    def is_large(entry):
+        return 2 * limits["limit"] * entry["cost"] > limits["channel_bytes"]
+
     def lose(entries):
-        large = (e for e in entries if 2 * limits["limit"] * e["cost"] > limits["channel_bytes"])
-        entries.remove(next(large, entries[0]))
+        entries.remove(next(filter(is_large, entries), entries[0]))
 
     def replay(members, entries):
         uids = [e["uid"] for e in entries if not e["said"]]
@@ -108,7 +120,7 @@ def history(case):
             del uids[:not e["said"]]
 
     def store(name, uid, step, kind, payload):
-        channel, own = channels[name], 256 + len(name.encode())
+        channel, own = channels[name], 1024 + len(name.encode())
         channel[2] = max(now, channel[2] + 0.001)
         said = kind == "text" and payload == canonical(uid, name).encode()
         entry = {"step": step, "uid": uid, "kind": kind, "cost": len(payload) + len(uid.encode()) + 64, "said": said}
@@ -120,7 +132,7 @@ def history(case):
             while sum(e["cost"] for e in entries) > limits["channel_bytes"]:
                 lose(entries)
         while total() > limits["history_bytes"] and any(c[1] for c in channels.values()):
-            lose(min((c for c in channels.values() if c[1]), key=lambda c: c[2])[1])
+            lose(channels[loser()][1])
             tidy()
 
     for number, step in enumerate(steps):  # Times in milliseconds.

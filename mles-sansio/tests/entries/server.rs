@@ -77,18 +77,20 @@ fn an_announcement_that_was_left_out_is_not_sent_later() {
     assert_eq!(words(&mut net, alice), "+bob a b +plain c");
 }
 
-/// E2.1, E2.2
+/// E2.1, V2.2, V2.3
 #[test]
-fn gap_is_left_out_only_if_the_history_reaches_back() {
+fn the_answer_has_a_gap_only_if_messages_may_be_missing() {
     // Bob's join has number 1, and his messages follow. The history has room for three.
+    // With the number 0, `since` has no id.
     for (messages, uid, since, expected) in [
         ("a b c d", "alice", Some(3), "K0 c d"),
-        ("a b c d", "alice", Some(2), "K0-gap b c d"),
+        ("a b c d", "alice", Some(2), "K0 b c d"),
+        ("a b c d", "alice", Some(1), "K0-gap b c d"),
         ("a b c d", "alice", None, "K0 +bob b c d"),
         ("a b c d", "bob", Some(0), "K0-gap +bob b c d"),
         ("a b", "alice", Some(1), "K0 a b"),
         ("a b", "alice", Some(0), "K0-gap +bob a b"),
-        ("a b", "bob", Some(0), "K0-gap +bob a b"),
+        ("a b", "bob", Some(0), "K0 +bob a b"),
         ("", "bob", Some(0), "K0 +bob"),
         ("", "alice", Some(0), "K0-gap +bob"),
     ] {

@@ -133,7 +133,7 @@ fn unexpected_replies() {
 #[test]
 fn joins_beyond_the_budget() {
     // C1.8, M3.5: with an exhausted budget no channel is created. Its cost is 100 bytes of name,
-    // 256, and 512 for the link.
+    // 1024, and 512 for the link.
     let mut world = World::new(open_peering_with(|it| it.history_bytes = 100_000));
     world.link_below(2, B);
     for count in 0..1000 {
@@ -142,16 +142,16 @@ fn joins_beyond_the_budget() {
     }
     let stats = world.node.stats();
     assert!(
-        (100_000..100_000 + 868).contains(&stats.history_bytes),
+        (100_000..100_000 + 1636).contains(&stats.history_bytes),
         "{stats:?}"
     );
-    assert_eq!(stats.channels, 100_000_u64.div_ceil(868));
+    assert_eq!(stats.channels, 100_000_u64.div_ceil(1636));
 }
 
 #[test]
 fn history_does_not_prevent_joins() {
     // C1.8: histories have filled the budget exactly. They are evicted for a new channel.
-    let exactly = 257 + 20 * (14 + 1 + 64);
+    let exactly = 1025 + 40 * (14 + 1 + 64);
     for full in [exactly - 1, exactly, exactly + 1] {
         let mut world = World::new(open_peering_with(|it| it.history_bytes = full));
         world.enter(1, "a", "c");

@@ -139,7 +139,7 @@ fn waiting_ends_when_evicted_history_exceeds_the_limit() {
 #[test]
 fn waiting_ends_when_the_budget_is_used_up() {
     // W1.5: what leaves the history is kept for bob, and frees nothing.
-    let mut node = bob_waits(open_peering_with(|it| it.history_bytes = 1200));
+    let mut node = bob_waits(open_peering_with(|it| it.history_bytes = 1968));
     let ts = node.world.now.unix;
     let mut replays = (1..10).map(|seq| {
         let actions = node.message(2, A, seq, ts + seq, &format!("message {seq}"));

@@ -11,27 +11,81 @@ impl Model {
     /// order.
     pub(crate) fn enforce_budget(&mut self, lags: &mut VecDeque<u64>) {
         while self.total() > self.config.history_bytes {
-            let holding = self.holding();
+            let mut holding = self.holding();
             let held: BTreeSet<String> = holding.values().map(|(_, name)| name.clone()).collect();
-            let active = self.channels.iter_mut();
-            let active = active.filter(|(name, c)| !c.history.is_empty() && !held.contains(*name));
-            if let Some((_, oldest)) = active.min_by_key(|(_, c)| (c.last, c.born)) {
-                lose(&mut oldest.history, &self.entries, &self.config); // M3.7
-                self.forget_empty();
+            let channels = self.channels.iter();
+            let free = channels.filter(|(name, c)| !c.history.is_empty() && !held.contains(*name));
+            let Some((idlest, _)) = free.min_by_key(|(_, c)| (c.last, c.born)) else {
+                let is_new = self.begun.iter().any(|conn| holding.contains_key(conn));
+                if holding.is_empty() || lags.is_empty() && is_new {
+                    break; // J3.5
+                }
+                self.end_first_replay(&holding, lags);
                 continue;
-            }
-            let Some(first) = holding.values().map(|(since, _)| *since).min() else {
-                break;
             };
-            if lags.is_empty() && self.begun.iter().any(|conn| holding.contains_key(conn)) {
-                break; // J3.5
+            let mut loser = idlest.clone(); // M3.7, step 3
+            if let Some(bulkiest) = self.bulkiest(&held) {
+                holding.retain(|conn, (_, name)| *name == bulkiest && !self.begun.contains(conn));
+                if !held.contains(&bulkiest) {
+                    loser = bulkiest; // M3.7, step 1
+                } else if !holding.is_empty() {
+                    self.end_first_replay(&holding, lags);
+                    continue;
+                }
             }
-            let conn = lags.pop_front().expect("L3.9: replays are dropped last");
-            let (since, _) = holding.get(&conn).expect("L3.9: its replay holds nothing");
-            assert_eq!(*since, first, "L3.9: not {conn}");
-            self.lag(conn);
+            let channel = self.channels.get_mut(&loser).expect("a channel");
+            lose(&mut channel.history, &self.entries, &self.config);
+            self.forget_empty();
         }
         assert!(lags.is_empty(), "L3.9: no reason for {lags:?} to lag");
+    }
+
+    /// L3.9: the next session that lags is the one among `holding` whose replay began first.
+    fn end_first_replay(
+        &mut self,
+        holding: &BTreeMap<u64, (Micros, String)>,
+        lags: &mut VecDeque<u64>,
+    ) {
+        let first = holding.values().map(|(since, _)| *since).min();
+        let conn = lags.pop_front().expect("L3.9: a replay has to end");
+        let (since, _) = holding.get(&conn).expect("L3.9: its replay may continue");
+        assert_eq!(Some(*since), first, "L3.9: not {conn}");
+        self.lag(conn);
+    }
+
+    /// The channel of step 1 of M3.7, if that applies. It is held only if all with bulk are.
+    fn bulkiest(&self, held: &BTreeSet<String>) -> Option<String> {
+        let bulks = self.channels.iter().map(|(name, channel)| {
+            let costs = channel.history.iter().map(|&n| self.entries[n].cost());
+            let large: u64 = costs.filter(|cost| *cost > share(&self.config)).sum();
+            let is_free = !held.contains(name);
+            let bulk = large + if is_free { 0 } else { self.replay_cost(name) };
+            (is_free, bulk, channel.born, name)
+        });
+        let bulks: Vec<_> = bulks.filter(|(_, bulk, ..)| *bulk > 0).collect();
+        let sum: u64 = bulks.iter().map(|(_, bulk, ..)| bulk).sum();
+        let (.., name) = bulks.into_iter().max()?;
+        (4 * sum > self.config.history_bytes).then(|| name.clone())
+    }
+
+    /// What the unfinished replays of a channel count (L3.9).
+    fn replay_cost(&self, name: &str) -> u64 {
+        let (mut lists, mut pinned) = (0, BTreeSet::<usize>::new());
+        for state in self.sessions.values() {
+            if let State::Member {
+                pair: (_, channel),
+                replay: Some(replay),
+                ..
+            } = state
+                && channel == name
+            {
+                // A server may count up to 64 bytes per entry of an unfinished replay.
+                lists += 48 * replay.frames as u64;
+                pinned.extend(&replay.held);
+            }
+        }
+        pinned.retain(|n| !self.channels[name].history.contains(n));
+        lists + pinned.iter().map(|&n| self.entries[n].cost()).sum::<u64>()
     }
 
     /// Sessions whose replays pin evicted entries: since when, and on which channel.
@@ -72,10 +126,9 @@ impl Model {
             channel_cost(name) + 64 * u64::from(channel.is_restored) // M3.5: for its origin.
         });
         let kept = self.channels.values().flat_map(|c| c.history.clone());
-        let entries = kept.chain(self.pinned()).map(|n| self.entries[n].cost());
-        // L3.9: a server may count up to 64 bytes per entry of an unfinished replay.
-        let lists = self.replays().map(|it| 48 * it.frames as u64);
-        names.chain(entries).chain(lists).sum()
+        let entries = kept.map(|n| self.entries[n].cost());
+        let replays = self.channels.keys().map(|name| self.replay_cost(name));
+        names.chain(entries).chain(replays).sum()
     }
 
     /// M3.9: deletes unused channels without history.
@@ -134,11 +187,16 @@ impl Model {
 
 /// M3.12: the oldest entry that costs more than its share leaves, or the oldest of all.
 pub(super) fn lose(history: &mut Vec<usize>, entries: &[Entry], config: &Config) {
-    let share = config.history_channel_bytes / (2 * config.history_limit as u64);
-    let large = history.iter().position(|&n| entries[n].cost() > share);
+    let large = history
+        .iter()
+        .position(|&n| entries[n].cost() > share(config));
     history.remove(large.unwrap_or(0));
 }
 
+fn share(config: &Config) -> u64 {
+    config.history_channel_bytes / (2 * config.history_limit as u64) // M3.12
+}
+
 pub(super) fn channel_cost(name: &str) -> u64 {
-    256 + name.len() as u64 // M3.5
+    1024 + name.len() as u64 // M3.5
 }

@@ -2,7 +2,8 @@
 //! it searches everything linearly, and recomputes whatever it can.
 //!
 //! The specification does not say which of two replays that began at the same time is ended first
-//! (L3.9). The model takes that choice from the node and checks it.
+//! (L3.9). The model takes that choice from the node and checks it. Of two channels with equal bulk
+//! (M3.7), it chooses the younger one. Its channels belong to no name group.
 
 pub(crate) mod clients;
 mod history;

@@ -1,6 +1,6 @@
 //! Checks the outputs that must come together in one step.
 
-use mles_sansio::{CloseReason, Config, Input, Notice, Output};
+use mles_sansio::{CloseReason, Config, Input, Notice, Output, history};
 
 use super::Step;
 
@@ -15,6 +15,12 @@ pub(super) fn check(step: &Step, config: &Config) {
         count(|it| matches!(it, Output::Published(_))),
         usize::from(matches!(step.input, Input::Publish { .. })),
         "one answer to each `Publish`"
+    );
+    let is_delete = matches!(step.input, Input::History(history::Input::Delete { .. }));
+    assert_eq!(
+        count(|it| matches!(it, Output::History(history::Output::Answer(_)))),
+        usize::from(is_delete),
+        "one answer to each `Delete`"
     );
     check_stored_first(step, config);
     check_refusals(&step.outputs);

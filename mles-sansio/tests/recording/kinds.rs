@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use mles_sansio::publish::Rejection;
-use mles_sansio::{Input, Output, push};
+use mles_sansio::{Input, Output, history, push};
 
 use super::Step;
 
@@ -53,6 +53,13 @@ const REQUIRED: [&str; 39] = [
 
 /// The required kinds that none of the runs contains.
 pub(crate) fn unreached(runs: impl Iterator<Item = Vec<Step>>) -> Vec<&'static str> {
+    let reached = reached(runs);
+    let required = REQUIRED.into_iter();
+    required.filter(|it| !reached.contains(*it)).collect()
+}
+
+/// The kinds of all inputs and outputs of the runs.
+pub(crate) fn reached(runs: impl Iterator<Item = Vec<Step>>) -> BTreeSet<String> {
     let mut reached = BTreeSet::new();
     for steps in runs {
         let mut has_rules = false;
@@ -68,8 +75,7 @@ pub(crate) fn unreached(runs: impl Iterator<Item = Vec<Step>>) -> Vec<&'static s
             }
         }
     }
-    let required = REQUIRED.into_iter();
-    required.filter(|it| !reached.contains(*it)).collect()
+    reached
 }
 
 fn input_kind(input: &Input) -> String {
@@ -77,6 +83,8 @@ fn input_kind(input: &Input) -> String {
         "Enable with subscriptions".into()
     } else if matches!(input, Input::Restore { record, .. } if record.sent.is_some()) {
         "Restore with sent".into()
+    } else if let Input::History(input) = input {
+        format!("history {}", variant(input))
     } else if let Input::Push(input) = input {
         variant(input)
     } else {
@@ -98,6 +106,10 @@ fn output_kind(output: &Output) -> String {
         }
     } else if let Output::Push(push::Output::Ended(_, cause)) = output {
         format!("Ended {cause:?}")
+    } else if let Output::History(history::Output::Answer(Err(why))) = output {
+        format!("history Answer {}", variant(why))
+    } else if let Output::History(output) = output {
+        format!("history {}", variant(output))
     } else if let Output::Push(output) = output {
         variant(output)
     } else {

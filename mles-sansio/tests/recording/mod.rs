@@ -14,6 +14,7 @@ mod permissions;
 use permissions::Permissions;
 
 /// One call of [`Node::step`].
+#[derive(Clone)]
 pub(crate) struct Step {
     now: Now,
     input: Input,

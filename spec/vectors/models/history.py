@@ -4,7 +4,7 @@ from models.headers import canonical
 
 class Channel:
     def __init__(self, name):
-        self.cost = 256 + len(name.encode())  # M3.5
+        self.cost = 1024 + len(name.encode())  # M3.5
         self.members, self.entries = {}, []
         self.last_ts = 0
 
@@ -23,6 +23,25 @@ class Server:
         share = self.channel_bytes / (2 * self.limit)
         above = [e for e in channel.entries if e["cost"] > share]
         channel.entries.remove((above or channel.entries)[0])
+
+    def choose(self):  # M3.7
+        def bulk(channel):
+            return sum(e["cost"] for e in channel.entries if e["cost"] > self.channel_bytes / (2 * self.limit))
+
+        def cost(group):
+            return sum(c.cost + sum(e["cost"] for e in c.entries) for c in group)
+
+        candidates = [c for c in self.channels.values() if c.entries]
+        if sum(map(bulk, candidates)) > self.bytes / 4:
+            return max(candidates, key=bulk)
+        groups = {}
+        for name, channel in self.channels.items():
+            if "." in name:
+                groups.setdefault(name.split(".")[0], []).append(channel)
+        heaviest = max(groups.values(), key=cost, default=[])
+        if cost(heaviest) > self.bytes / 4:
+            candidates = [c for c in heaviest if c.entries] or candidates
+        return min(candidates, key=lambda c: c.last_ts)
 
     def replay(self, channel):  # J2.1
         messages = [e for e in channel.entries if not e["announcement"]]
@@ -57,7 +76,7 @@ class Server:
             while sum(e["cost"] for e in entries) > self.channel_bytes:  # M3.6
                 self.lose(channel)
         while self.total() > self.bytes and any(c.entries for c in self.channels.values()):  # M3.7
-            self.lose(min((c for c in self.channels.values() if c.entries), key=lambda c: c.last_ts))
+            self.lose(self.choose())
             self.tidy()
 
     def step(self, number, step):  # Gives what a join replays, else None.

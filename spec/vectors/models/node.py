@@ -288,7 +288,7 @@ class Node(Links, Tree):
                 del self.channels[channel.name]
 
     def cost(self, channel):  # M3.5
-        own = 256 + len(channel.name.encode()) + 64 * len(channel.seen) + 512 * self.is_joined(channel)
+        own = 1024 + len(channel.name.encode()) + 64 * len(channel.seen) + 512 * self.is_joined(channel)
         return own + sum(entry.cost for entry in channel.entries)
 
     def total(self):
@@ -304,7 +304,7 @@ class Node(Links, Tree):
     def store(self, channel, entry):
         """M3.10; gives what is not stored, or not any more."""
         channel.last_ts = max(channel.last_ts, entry.ts)
-        own = 256 + len(channel.name.encode()) + 512 * self.is_joined(channel)
+        own = 1024 + len(channel.name.encode()) + 512 * self.is_joined(channel)
         if not self.limit or entry.cost > self.channel_bytes or entry.cost + own > self.history_bytes:
             return [entry]  # M3.4, M3.8
         before = channel.entries + [entry]
@@ -321,7 +321,7 @@ class Node(Links, Tree):
         while sum(e.cost for e in entries) > self.channel_bytes:  # M3.6
             self.lose(entries)
         channel.entries = entries
-        while self.total() > self.history_bytes and any(c.entries for c in self.channels.values()):  # M3.7
+        while self.total() > self.history_bytes and any(c.entries for c in self.channels.values()):  # M3.7, step 3
             quietest = min((c for c in self.channels.values() if c.entries), key=lambda c: c.last_ts)
             lost = self.lose(quietest.entries)
             if quietest is not channel:

@@ -177,6 +177,12 @@ impl Case {
         self
     }
 
+    /// Marks the case as a test of a SHOULD in a clause that also has a MUST.
+    pub(crate) fn should(mut self) -> Self {
+        self.is_should = true;
+        self
+    }
+
     /// The same, which runs by itself.
     pub(crate) fn alone(self) -> Self {
         self.isolation(Isolation::Alone)

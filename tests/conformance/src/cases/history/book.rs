@@ -7,7 +7,7 @@ use crate::session::{Message, Session, listed};
 /// What an entry costs besides its bytes (M3.5).
 pub(super) const FLAT: u64 = 64;
 
-/// What a channel costs besides its name (M3.5).
+/// What a channel costs at least besides its name (M3.5).
 pub(super) const CHANNEL_FLAT: u64 = 256;
 
 #[derive(Clone)]

@@ -1,6 +1,6 @@
 //! The bound of all histories (client.md, M3.7 and M3.9).
 
-use super::book::{Book, bound};
+use super::book::{Book, FLAT, bound};
 use crate::case::{Case, Isolation, Judged, Stop, case, holds};
 use crate::server_test::{ServerTest, skip_if};
 use crate::session::listed;
@@ -8,6 +8,7 @@ use crate::session::listed;
 pub(super) fn cases() -> Vec<Case> {
     vec![
         case("M3.7/least-active-first", least_active_first)
+            .should()
             .title("above the total bound, the channels without activity for longest lose their entries, and the others none")
             .connections(6)
             .isolation(Isolation::Disruptive),
@@ -18,23 +19,30 @@ pub(super) fn cases() -> Vec<Case> {
     ]
 }
 
+/// All entries are within their share and no name has a dot, so that only step 3 of M3.7 applies.
 fn least_active_first(test: &mut ServerTest) -> Judged {
-    // Room in each channel for what little comes later.
-    const LEAVING: u64 = 2000;
+    // Allowance for a channel's own cost and its first entries, in bytes.
+    const OVERHEAD: u64 = 2000;
     let bound = bound(test)?;
-    let total = test.limits().history_bytes;
-    let fit = total / bound;
+    let limits = test.limits().clone();
+    let (total, messages) = (limits.history_bytes, limits.limit - 6);
+    let cost = (bound / (2 * limits.limit)).min(limits.max_message); // M3.12
+    let why = format!("an entry within its share costs at most {cost} bytes; this needs 200");
+    skip_if(cost < 200, why)?;
+    let full = messages * cost;
+    let fit = total / full;
     let why = format!(
         "this is tried with a total bound of up to 256 MiB that holds five full channels or more; \
-             it is {total} bytes, and the bound of a channel {bound}"
+             it is {total} bytes, and a channel full of small messages costs {full}"
     );
-    let is_unfit = total > 256 << 20 || fit < 5 || (fit + 3) * LEAVING > bound / 2;
+    let overhead = (fit + 3) * OVERHEAD + limits.limit * FLAT; // L3.9
+    let is_unfit = total > 256 << 20 || fit < 5 || overhead > full / 2;
     skip_if(is_unfit, why)?;
     // What is above the total is more than one channel and less than three.
-    let count = fit + if total % bound > bound / 2 { 3 } else { 2 };
+    let count = fit + if total % full > full / 2 { 3 } else { 2 };
     let quiet = test.another_channel();
     let mut first = Book::open(test, "alice")?;
-    first.fill(test, LEAVING)?;
+    first.say_many(messages, cost)?;
     let mut last = None;
     for nth in 1..count {
         let channel = match nth {
@@ -45,7 +53,7 @@ fn least_active_first(test: &mut ServerTest) -> Judged {
             Book::leave(before);
         }
         let mut book = Book::open_on(test, "alice", &channel)?;
-        book.fill(test, LEAVING)?;
+        book.say_many(messages, cost)?;
         last = Some(book);
         // The channel that was filled first is not one of those that were quiet for longest.
         if nth == 3 {

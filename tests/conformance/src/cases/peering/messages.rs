@@ -59,9 +59,13 @@ fn announced_again(test: &mut ServerTest) -> Judged {
 /// Has others fill all the room that there is for histories.
 fn fill(test: &ServerTest) -> Judged {
     let limits = test.limits();
-    let size = (limits.history_channel_bytes / 2)
-        .min(limits.max_message)
-        .clamp(1, 1 << 20);
+    // Entries above their share may evict only each other (M3.7). 100 bytes are for the uid and M3.5.
+    let share = limits.history_channel_bytes / (2 * limits.limit.max(1));
+    let size = match share {
+        ..1000 => limits.history_channel_bytes / 2,
+        1000.. => share - 100,
+    };
+    let size = size.min(limits.max_message).clamp(1, 1 << 20);
     let frame = Message::filler(size).frame();
     let each = (limits.history_channel_bytes / (size + 1000))
         .max(1)

@@ -7,7 +7,7 @@ use super::stall::{
     Before, flooded_in_a_replay, history, outbox, overflow, payloads, read_again, tell,
 };
 use crate::Limits;
-use crate::case::{Case, Isolation, Judged, Stop, case, holds};
+use crate::case::{Case, Isolation, Judged, Stop, case};
 use crate::server_test::{ServerTest, skip_if};
 use crate::session::{Event, Session};
 
@@ -32,7 +32,7 @@ pub(super) fn cases() -> Vec<Case> {
     .into();
     cases.push(
         case("L3.9/slowest-joiners-give-way", slowest_joiners)
-            .title("if replays alone hold more than the total bound, the sessions whose replays began first become lagging, and the others get theirs")
+            .title("if replays alone hold more than the total bound, a session that does not take its replay becomes lagging")
             .connections(CHANNELS + 4)
             .isolation(Isolation::Disruptive),
     );
@@ -156,17 +156,19 @@ fn slowest_joiners(test: &mut ServerTest) -> Judged {
         bob.leave();
         carol.leave();
     }
-    let Some(((mut last, _), (mut first, _))) = stalls.pop().zip(stalls.into_iter().next()) else {
-        return Err(Stop::Inconclusive("there are no joiners".into()));
-    };
-    let end = read_again(&mut first, test.patience())?;
-    holds(
-        matches!(end, Some(Event::Close(close)) if close.code == Some(4008)),
-        "who did not take the replay that began first becomes lagging, \
-         for replays hold more than the total bound",
-        "it was not closed with 4008 when it read again",
-    )?;
-    let expected = "the last joiner stays connected, because earlier ones are closed first";
-    read_again(&mut last, test.patience())?
-        .map_or(Ok(()), |end| Err(Stop::fail(expected, end.to_string())))
+    // By step 1 of M3.7, a server may end any of these replays first.
+    for (mut joiner, _) in stalls {
+        match read_again(&mut joiner, test.patience())? {
+            None => {}
+            Some(Event::Close(close)) if close.code == Some(4008) => return Ok(()),
+            Some(end) => {
+                let expected = "a joiner stays connected, or is closed with 4008";
+                return Err(Stop::fail(expected, end.to_string()));
+            }
+        }
+    }
+    Err(Stop::fail(
+        "a joiner becomes lagging, because replays hold more than the total bound",
+        "none was closed with 4008 when it read again",
+    ))
 }

@@ -164,6 +164,9 @@ pub struct Window {
     pub messages: Vec<Record>,
     /// What the window has lost, without hidden messages.
     pub losses: Vec<Loss>,
+    /// The channel's deleted ids, which an archive may still have. They are sorted, and no range
+    /// contains another.
+    pub deleted: Vec<IdRange>,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

@@ -32,10 +32,6 @@ pub(crate) mod erase;
 )]
 mod queue;
 mod recorder;
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "the file's reader is not there")
-)]
 pub(crate) mod shared;
 
 #[cfg(feature = "history")]

@@ -161,6 +161,12 @@ impl Node {
         Ok(Window {
             messages,
             losses: losses.filter(|loss| loss.ts >= from).collect(), // V4.5
+            deleted: self
+                .cx
+                .deletions
+                .of(&caller.channel)
+                .map(|it| it.range)
+                .collect(),
             from,
             expired_before,
         })

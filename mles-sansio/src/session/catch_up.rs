@@ -4,7 +4,7 @@
 //! It repeats this until the window has everything else. Then the ordinary replay follows.
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -32,6 +32,9 @@ pub(super) struct CatchUps {
     /// Sessions that wait for their turn. Some may have ended.
     queue: VecDeque<ConnId>,
     fetches: usize,
+    /// The deadlines of unanswered requests whose sessions have ended. They still count, because the
+    /// archive still works on them.
+    pub(super) orphans: BTreeMap<ConnId, Instant>,
     unsent: u64,
 }
 
@@ -82,7 +85,7 @@ impl Sessions {
     #[inline]
     pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
         while !self.catch_ups.queue.is_empty()
-            && self.catch_ups.fetches < FETCHES_MAX
+            && self.catch_ups.fetches + self.catch_ups.orphans.len() < FETCHES_MAX
             && self.catch_ups.unsent < UNSENT_MAX
             && let Some(conn) = self.catch_ups.queue.pop_front()
         {
@@ -117,6 +120,7 @@ impl Sessions {
 
     /// Sends a batch. An answer that comes too late is ignored.
     pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, fetched: Fetched) {
+        self.catch_ups.forget_orphan(cx, conn);
         let stage = self.session(conn).and_then(Session::catch_up);
         if let Some(Stage::Fetching { losses, .. }) = stage.map(|it| &it.stage) {
             let losses = losses.clone();
@@ -126,10 +130,12 @@ impl Sessions {
 
     pub(crate) fn is_catching_up(&self, conn: ConnId) -> bool {
         self.session(conn).and_then(Session::catch_up).is_some()
+            || self.catch_ups.orphans.contains_key(&conn)
     }
 
     /// The archive has not answered in time. No session waits for it any longer.
     pub(crate) fn abandon_fetches(&mut self, cx: &mut Context, conn: ConnId) {
+        self.catch_ups.forget_orphan(cx, conn);
         let queued = core::mem::take(&mut self.catch_ups.queue);
         for conn in [conn].into_iter().chain(queued) {
             let fetched = Fetched {
@@ -227,8 +233,24 @@ impl Sessions {
 }
 
 impl CatchUps {
+    /// Ends the catch-up of a session that leaves.
+    pub(super) fn leave(&mut self, cx: &mut Context, conn: ConnId, session: &mut Session) {
+        if let Some(Stage::Fetching { deadline, .. }) =
+            self.release(cx, conn, session).map(|it| it.stage)
+        {
+            self.orphans.insert(conn, deadline);
+            cx.out.timers.arm(deadline, Timer::History(conn));
+        }
+    }
+
+    fn forget_orphan(&mut self, cx: &mut Context, conn: ConnId) {
+        if let Some(deadline) = self.orphans.remove(&conn) {
+            cx.out.timers.disarm(deadline, Timer::History(conn));
+        }
+    }
+
     /// Takes a session's catch-up, and frees its timer and its share of the limits.
-    pub(super) fn release(
+    fn release(
         &mut self,
         cx: &mut Context,
         conn: ConnId,

@@ -61,7 +61,7 @@ impl Sessions {
     #[cfg(debug_assertions)]
     pub(crate) fn check(&self, cx: &crate::context::Context) -> usize {
         let mut sessions = 0;
-        let mut timers = 0;
+        let mut timers = self.catch_ups.orphans.len();
         for (&conn, state) in &self.conns {
             match state {
                 Conn::AwaitHeader { .. } => timers += 1,

@@ -121,7 +121,7 @@ impl Sessions {
         self.ended.push(conn);
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
-        self.catch_ups.release(cx, conn, &mut session);
+        self.catch_ups.leave(cx, conn, &mut session);
         self.slowdown.forget(conn);
         cx.out
             .timers

@@ -14,10 +14,10 @@ use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
-use crate::history::backlog::Turn;
+use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
 use crate::history::database::Trouble;
-use crate::history::queue::Changes;
+use crate::history::queue::{Changes, Stored};
 
 mod adopt;
 mod fetch;
@@ -95,15 +95,21 @@ impl Archive {
         connection: &Connection,
         turn: &Turn,
         changes: &Changes,
+        is_forgotten: impl Fn(&Stored) -> bool,
     ) -> Result<(), Trouble> {
         self.with_tables(connection, |tables| {
-            for hole in changes.holes.iter().chain(&turn.holes) {
+            for hole in changes
+                .holes
+                .iter()
+                .chain(turn.missed.iter().map(|it| &it.last))
+            {
                 tables.add_new_hole(hole)?;
             }
             if turn.has_unknown_hole {
                 tables.add_unknown_hole()?;
             }
-            turn.messages.iter().try_for_each(|it| tables.insert(it))?;
+            let mut messages = turn.messages.iter().filter(|it| !is_forgotten(it));
+            messages.try_for_each(|it| tables.insert(it))?;
             let correct = |it: &DateCorrection| tables.correct_dates(it);
             changes.corrections.iter().try_for_each(correct)
         })
@@ -120,8 +126,17 @@ impl Archive {
     }
 
     /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.
-    pub(crate) fn fill_holes(&mut self, connection: &Connection) -> Result<(), Trouble> {
-        self.with_tables(connection, |tables| adopt::adopt(tables, false))
+    pub(crate) fn fill_holes(
+        &mut self,
+        connection: &Connection,
+        missed: &[Missed],
+    ) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| {
+            adopt::adopt(tables, false)?;
+            missed
+                .iter()
+                .try_for_each(|it| adopt::narrow_hole(tables, it))
+        })
     }
 
     /// Removes up to this many messages that the settings no longer allow. Returns the channels whose older messages

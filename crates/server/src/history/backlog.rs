@@ -28,7 +28,7 @@ const TURN: u64 = 1 << 20;
 const STALL: Duration = Duration::from_secs(10);
 
 /// Limit on the channels and origins with missed messages that are recorded one by one.
-const MISSED_MAX: usize = 65_536;
+pub(crate) const MISSED_MAX: usize = 65_536;
 
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
@@ -38,8 +38,7 @@ pub(crate) struct Backlog {
     /// Includes the turn that the writer has not committed yet.
     cost: u64,
     waiters: usize,
-    /// The newest message of each channel and origin that found no room.
-    missed: HashMap<(Name, NodeId), (u64, u64)>,
+    missed: HashMap<(Name, NodeId), Missed>,
     has_missed_more: bool,
     pub(crate) writer: WriterState,
     progress_at: Option<Instant>,
@@ -67,11 +66,19 @@ enum Item {
     Waiter(SyncSender<()>),
 }
 
+/// Messages of one channel and origin that found no room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Missed {
+    /// The number of the first one.
+    pub(crate) first: u64,
+    pub(crate) last: Loss,
+}
+
 /// What one transaction adds to the archive.
 #[derive(Debug, Default)]
 pub(crate) struct Turn {
     pub(crate) messages: Vec<Stored>,
-    pub(crate) holes: Vec<Loss>,
+    pub(crate) missed: Vec<Missed>,
     /// Whether messages of unknown channels were missed.
     pub(crate) has_unknown_hole: bool,
     pub(crate) cost: u64,
@@ -82,14 +89,17 @@ impl Backlog {
     pub(crate) fn push(&mut self, stored: Stored, is_local: bool) {
         let cost = stored.record.cost();
         if self.cost >= FULL && self.cost >= self.limit_for(&stored.channel, cost, is_local) {
-            let key = (stored.channel, stored.record.origin);
-            match self.missed.len() < MISSED_MAX || self.missed.contains_key(&key) {
-                true => {
-                    _ = self
-                        .missed
-                        .insert(key, (stored.record.seq, stored.record.ts))
-                }
-                false => self.has_missed_more = true,
+            let (record, key) = (
+                &stored.record,
+                (stored.channel.clone(), stored.record.origin),
+            );
+            let first = self.missed.get(&key).map(|it| it.first);
+            if first.is_some() || self.missed.len() < MISSED_MAX {
+                let last = Loss::new(stored.channel, record.origin, record.seq, record.ts);
+                let first = first.unwrap_or(record.seq);
+                self.missed.insert(key, Missed { first, last });
+            } else {
+                self.has_missed_more = true;
             }
             return;
         }
@@ -132,9 +142,8 @@ impl Backlog {
 
     /// Takes an equal share from each channel, and the waiters that have reached the front.
     pub(crate) fn take_turn(&mut self, waiters: &mut Vec<SyncSender<()>>) -> Turn {
-        let hole = |((channel, origin), (seq, ts))| Loss::new(channel, origin, seq, ts);
         let mut turn = Turn {
-            holes: self.missed.drain().map(hole).collect(),
+            missed: self.missed.drain().map(|(_, missed)| missed).collect(),
             has_unknown_hole: std::mem::take(&mut self.has_missed_more),
             ..Turn::default()
         };

@@ -6,24 +6,20 @@ use std::fs::Metadata;
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Input, Kind, Name};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 
-use crate::history::archive::files::Files;
-use crate::history::archive::readers::{Open, Readers};
+use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
-use crate::history::backlog::Turn;
-use crate::history::config::ArchiveSettings;
 use crate::history::flusher::Flusher;
 use crate::history::lock::Lock;
-use crate::history::queue::{Changes, Stored};
+use crate::history::queue::Stored;
 
+mod changes;
 pub(crate) mod deletions;
 mod trim;
 mod vacuum;
@@ -74,8 +70,8 @@ pub(crate) struct Database {
     readers: Option<Open>,
     pub(crate) flusher: Flusher,
     archive: Option<Archive>,
-    /// Whether the log may contain deleted messages.
-    has_deleted: bool,
+    /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
+    empty_log_at: Option<(Instant, Duration)>,
     /// Whether it replaces a damaged file, and so lacks that one's archive.
     pub(crate) is_replacement: bool,
     connection: Connection,
@@ -149,7 +145,7 @@ impl Database {
             readers: None,
             flusher: Flusher::new(path)?,
             archive: None,
-            has_deleted: false,
+            empty_log_at: None,
             is_replacement: false,
             connection,
             lock,
@@ -163,27 +159,6 @@ impl Database {
             window_bytes: 0,
             hasher: RandomState::new(),
         })
-    }
-
-    /// Opens or creates the archive, and lets other threads read.
-    pub(crate) fn open_archive(
-        &mut self,
-        settings: &ArchiveSettings,
-        readers: &Arc<Readers>,
-    ) -> Result<(), Trouble> {
-        if self.readers.is_none() {
-            let files = Files::new(&self.path, readers.is_short_of_space.clone());
-            let opened = Archive::open(&self.connection, files, settings);
-            self.archive = opened.inspect_err(|_| self.roll_back())?;
-            self.measure_window()?;
-            self.readers = Some(readers.open());
-        }
-        Ok(())
-    }
-
-    /// When the archive has to remove messages, even if no new ones arrive.
-    pub(crate) fn next_upkeep(&self) -> Option<Instant> {
-        self.archive.as_ref().map(Archive::next_upkeep)
     }
 
     /// Whether it has never had an entry.
@@ -241,8 +216,7 @@ impl Database {
 
     /// Whether users have deleted the channel after this entry.
     pub(crate) fn is_forgotten(&self, stored: &Stored) -> bool {
-        let until = self.forgotten.get(&*stored.channel);
-        until.is_some_and(|until| stored.record.ts as i64 <= *until)
+        is_forgotten(&self.forgotten, stored)
     }
 
     /// Adds entries, in this order. One statement for many rows costs less than one for each.
@@ -331,65 +305,8 @@ impl Database {
         Ok(id)
     }
 
-    /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
-    pub(crate) fn apply(&mut self, turn: &Turn, changes: &Changes) -> Result<(), Trouble> {
-        let connection = &self.connection;
-        deletions::record_losses(connection, &changes.losses)?;
-        let mut expired = Vec::new();
-        if let Some(archive) = &mut self.archive {
-            archive.add(connection, turn, changes)?;
-            expired = archive.keep_up(connection, UPKEEP_ROWS + turn.messages.len())?;
-            deletions::remove_expired(connection, &expired)?;
-        }
-        if !changes.deletions.is_empty() {
-            self.has_deleted = true;
-            connection.execute_batch("PRAGMA secure_delete = ON")?;
-            deletions::record(connection, &changes.deletions)?;
-            deletions::remove_deleted(connection, &changes.deletions)?;
-            if let Some(archive) = &mut self.archive {
-                archive.delete(connection, &changes.deletions)?;
-            }
-            connection.execute_batch("PRAGMA secure_delete = OFF")?;
-        }
-        if !changes.deletions.is_empty() || !expired.is_empty() {
-            self.measure_window()?;
-        }
-        Ok(())
-    }
-
-    /// Adds deletions to the log, whose messages the file does not have.
-    pub(crate) fn record_deletions(&self, log: &[Deletion]) -> Result<(), Trouble> {
-        deletions::record(&self.connection, log)
-    }
-
-    /// Adds the rows of the window's table that the archive has missed. The backlog must be empty.
-    pub(crate) fn fill_holes(&mut self) -> Result<(), Trouble> {
-        let archive = self.archive.as_mut();
-        archive.map_or(Ok(()), |archive| archive.fill_holes(&self.connection))
-    }
-
     pub(crate) fn commit(&self) -> Result<(), Trouble> {
         Ok(self.connection.execute_batch("COMMIT")?)
-    }
-
-    /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
-    pub(crate) fn tidy(&mut self) -> Result<(), Trouble> {
-        if let Some(archive) = &mut self.archive {
-            archive.files.settle(&self.connection)?;
-        }
-        if self.has_deleted {
-            // A reader may prevent it. It must not hold up new messages, so the next commit tries again.
-            self.connection.busy_timeout(READER_PATIENCE)?;
-            self.has_deleted = vacuum::empty_log(&self.connection).is_err();
-            self.connection.busy_timeout(BUSY_TIMEOUT)?;
-        }
-        Ok(())
-    }
-
-    /// Rewrites the file, so that no copy of a deleted message remains in it.
-    pub(crate) fn vacuum(&mut self) -> Result<(), Trouble> {
-        self.flusher.wait()?;
-        vacuum::vacuum(&self.connection, &self.path)
     }
 
     /// Ends a transaction without its changes, if there is one.
@@ -400,6 +317,11 @@ impl Database {
             archive.forget_transaction(&self.connection);
         }
     }
+}
+
+fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
+    let until = forgotten.get(&*stored.channel);
+    until.is_some_and(|until| stored.record.ts as i64 <= *until)
 }
 
 /// A payload as a value of SQLite, which tells text from binary data.
@@ -487,12 +409,6 @@ const APPLICATION: i64 = 0x4d6c_6573;
 
 /// The newest version of the tables. A file has version 1 until it gets an archive.
 const VERSION: i64 = 2;
-
-/// Old messages that one transaction removes from the archive, besides as many as it adds.
-const UPKEEP_ROWS: usize = 1000;
-
-/// How long emptying the log waits for readers after a deletion.
-const READER_PATIENCE: Duration = Duration::from_millis(200);
 
 /// Entries that one statement adds.
 const ROWS: usize = 16;

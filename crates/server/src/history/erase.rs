@@ -57,13 +57,18 @@ pub(crate) struct Eraser(pub(crate) History);
 
 impl Eraser {
     pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
-        Ok(self.select(filter)?.count())
+        Ok(self.select(filter)?.0.count())
     }
 
     /// It can take minutes, because it rewrites the history file.
     pub(crate) fn erase(&self, filter: &Filter) -> Result<Erased, String> {
-        let selection = self.select(filter)?;
-        let (count, mut stored) = (selection.count(), Ok(()));
+        let (selection, is_complete) = self.select(filter)?;
+        let count = selection.count();
+        let mut stored = if is_complete {
+            Ok(())
+        } else {
+            Err(NOT_WRITABLE.to_owned())
+        };
         let deletions = selection.into_deletions(filter);
         for part in deletions.chunks(PART) {
             let commit = self.0.ask(|reply| Question::Erase(part.to_vec(), reply));
@@ -85,19 +90,20 @@ impl Eraser {
         })
     }
 
-    fn select(&self, filter: &Filter) -> Result<Selection, String> {
+    /// Also returns whether the selection is complete. It is not while messages wait for the archive.
+    fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
         let selection = self.0.ask(|reply| Question::Select(filter.clone(), reply));
         let mut selection = selection.ok_or(STOPPING)?;
+        let mut is_complete = true;
         if let Some((queue, reader)) = &self.0.file {
-            // If a commit fails, so does the deletion's, and the operator is told to repeat the command.
-            let _ = queue
-                .commit_all()
+            let commits = queue.commit_all();
+            is_complete = commits
                 .iter()
-                .try_for_each(|it| it.recv_timeout(COMMIT_TIMEOUT));
+                .all(|it| it.recv_timeout(COMMIT_TIMEOUT).is_ok());
             let found = reader.select(filter, &mut |message| selection.add(filter, &message));
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
         }
-        Ok(selection)
+        Ok((selection, is_complete))
     }
 }
 

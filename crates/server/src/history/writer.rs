@@ -12,9 +12,9 @@ use crate::observe::metrics::HistoryFile;
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::{BATCH, Input};
 
-use crate::history::archive::files::incomplete_mark;
+use crate::history::archive::files::{incomplete_mark, incomplete_marks};
 use crate::history::archive::readers::{READERS, Readers};
-use crate::history::backlog::{Turn, WriterState};
+use crate::history::backlog::{MISSED_MAX, Missed, Turn, WriterState};
 use crate::history::config::ArchiveSettings;
 use crate::history::database::{Database, LOG_KEPT, Trouble};
 use crate::history::queue::{Batch, Changes, Queue, Stored, Waiting};
@@ -35,7 +35,7 @@ pub(crate) fn start(
     let queue = Arc::new(Queue::new(inbox.clone()));
     let readers = Arc::new(Readers::new(&path));
     let is_keeping = !settings.retentions.keeps_nothing();
-    let mark = is_keeping.then(|| incomplete_mark(&path));
+    let mark = incomplete_mark(&path, node.uid());
     let now = Instant::now();
     let mut writer = Writer {
         path,
@@ -49,8 +49,9 @@ pub(crate) fn start(
         missed: 0,
         changes: Changes::default(),
         turn: Turn::default(),
-        has_missed_kept: false,
-        is_marked: false,
+        missed_kept: None,
+        own_mark: mark.clone(),
+        marks: Vec::new(),
         waiters: Vec::new(),
         vacuums: Vec::new(),
         next_commit: now,
@@ -104,7 +105,7 @@ pub(crate) fn start(
         no_warning_before: None,
         config: node.config().clone(),
         retentions: settings.retentions.clone(),
-        mark,
+        mark: is_keeping.then_some(mark),
     };
     if is_keeping {
         let requested = Arc::new(Mutex::new(requested));
@@ -135,10 +136,12 @@ struct Writer {
     /// Since the last commit. A file that failed gets them when it is completed.
     changes: Changes,
     turn: Turn,
-    /// Whether the window's table may have messages that the archive has missed.
-    has_missed_kept: bool,
-    /// Whether the file of [`incomplete_mark`] exists, and its hole is recorded or not needed yet.
-    is_marked: bool,
+    /// Present if the window's table may have messages that the archive has missed. It lists those that are known.
+    missed_kept: Option<Vec<Missed>>,
+    /// See [`incomplete_mark`].
+    own_mark: PathBuf,
+    /// The marks to remove when the archive has all messages, and the hole of earlier servers.
+    marks: Vec<PathBuf>,
     /// Those who wait for the next commit.
     waiters: Vec<SyncSender<()>>,
     vacuums: Vec<SyncSender<Result<(), String>>>,
@@ -196,7 +199,15 @@ impl Writer {
             let mut taken = self.queue.take(self.next_commit, until, with_turn);
             if self.is_complete {
                 turn.has_unknown_hole |= self.turn.has_unknown_hole;
-                self.has_missed_kept |= !turn.holes.is_empty() || turn.has_unknown_hole;
+                if !turn.missed.is_empty() || turn.has_unknown_hole {
+                    let known = self.missed_kept.get_or_insert_default();
+                    known.extend(
+                        turn.missed
+                            .iter()
+                            .take(MISSED_MAX.saturating_sub(known.len()))
+                            .cloned(),
+                    );
+                }
                 self.turn = turn;
             }
             if taken.oldest.is_some() {
@@ -249,27 +260,27 @@ impl Writer {
 
     /// Marks the archive as incomplete while the end of the process would lose messages without a trace.
     fn update_mark(&mut self) {
-        if self.is_marked
-            && self.is_complete
-            && !self.turn.has_unknown_hole
-            && self.queue.is_saved()
-        {
-            self.is_marked = false;
-            let _ = std::fs::remove_file(incomplete_mark(&self.path)); // Otherwise the next start reports a hole.
+        let is_current = self.is_complete && !self.turn.has_unknown_hole;
+        if !self.marks.is_empty() && is_current && self.queue.is_saved() {
+            for mark in self.marks.drain(..) {
+                let _ = std::fs::remove_file(mark); // Otherwise the next start reports a hole.
+            }
         } else if !self.is_complete && !self.queue.is_saved() {
             self.mark();
         }
     }
 
-    /// The mark of another server belongs to that server, until this one opens the file.
     fn mark(&mut self) {
-        self.is_marked =
-            self.is_marked || std::fs::File::create_new(incomplete_mark(&self.path)).is_ok();
+        if !self.marks.contains(&self.own_mark) && std::fs::File::create(&self.own_mark).is_ok() {
+            self.marks.push(self.own_mark.clone());
+        }
     }
 
     fn vacuum(&mut self) -> Result<(), String> {
         // A kill during the rewrite loses the messages that wait.
-        self.mark();
+        if !self.settings.retentions.keeps_nothing() {
+            self.mark();
+        }
         let database = self.database.as_mut().filter(|_| self.is_complete);
         let database = database.ok_or("the server can't write to the history file")?;
         self.queue.set_writer(WriterState::Vacuuming);
@@ -284,7 +295,8 @@ impl Writer {
             return Ok(());
         };
         let turn = &self.turn;
-        let has_turn = !turn.messages.is_empty() || !turn.holes.is_empty() || turn.has_unknown_hole;
+        let has_turn =
+            !turn.messages.is_empty() || !turn.missed.is_empty() || turn.has_unknown_hole;
         let needs_upkeep = database
             .next_upkeep()
             .is_some_and(|at| at <= Instant::now());
@@ -295,14 +307,14 @@ impl Writer {
             database.insert(&new)?;
             self.commit()?;
         }
-        if self.has_missed_kept
+        if let Some(missed) = &self.missed_kept
             && self.queue.is_saved()
             && let Some(database) = &mut self.database
         {
             database.begin(&[])?;
-            database.fill_holes()?;
+            database.fill_holes(missed)?;
             self.commit()?;
-            self.has_missed_kept = false;
+            self.missed_kept = None;
         }
         Ok(())
     }
@@ -315,7 +327,7 @@ impl Writer {
         }
         self.changes = Changes::default();
         let turn = std::mem::take(&mut self.turn);
-        if !turn.holes.is_empty() || turn.has_unknown_hole {
+        if !turn.missed.is_empty() || turn.has_unknown_hole {
             tracing::warn!(
                 "--keep: the archive lacks some messages, because the disk has failed or was too slow; clients that \
                  ask for them get a gap notice"
@@ -339,10 +351,13 @@ impl Writer {
         if self.settings.retentions.keeps_nothing() {
             return Ok(());
         }
-        let is_marked = !self.is_marked && incomplete_mark(&self.path).exists();
-        self.is_marked |= is_marked;
-        self.turn.has_unknown_hole |= is_marked || is_replacement;
-        self.has_missed_kept |= database.is_new();
+        if database.is_new() {
+            self.missed_kept.get_or_insert_default();
+        }
+        let mut marks = incomplete_marks(&self.path)?;
+        marks.retain(|mark| !self.marks.contains(mark));
+        self.turn.has_unknown_hole |= !marks.is_empty() || is_replacement;
+        self.marks.extend(marks);
         Ok(())
     }
 

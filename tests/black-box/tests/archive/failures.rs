@@ -163,6 +163,7 @@ fn a_full_disk_stops_no_delivery(binary: &Binary) {
     let server = site.start("--keep 1y --limit 2");
     // With less than 256 MiB free, a photo is only a stub in the archive.
     post_with(&server, ALICE, "open.room", &photo("sunset", 20_000), 202);
+    post(&server, ALICE, "open.room", "to be deleted");
     fill();
     let mut reader = server.join("reader", "open.room");
     let texts = (0..5).map(|number| format!("{number} {}", "x".repeat(5000)));
@@ -170,6 +171,17 @@ fn a_full_disk_stops_no_delivery(binary: &Binary) {
     for text in &texts {
         post_with(&server, ALICE, "open.room", text.as_bytes(), 202);
         reader.recv_until(&**text);
+    }
+    let mistake = post_with(&server, ALICE, "open.room", b"mistake", 202);
+    let archived = column(&pages(&server, ALICE, "open.room", ""), "id").remove(1);
+    for id in [mistake["id"].as_str().unwrap(), &archived] {
+        let deleted = ask(&server, ALICE, &format!("DELETE open.room/messages/{id}"));
+        assert_eq!(deleted.status, 202);
+        assert!(
+            !column(&pages(&server, ALICE, "open.room", ""), "id")
+                .iter()
+                .any(|it| it == id)
+        );
     }
     free();
     server.log().wait_for("it is complete again");

@@ -5,11 +5,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use mles_sansio::history::Retention;
+use mles_sansio::history::{Loss, Retention};
 use mles_sansio::{EntryId, Name, NodeId};
+use rusqlite::{OptionalExtension, params};
 
 use super::read::channel_id;
-use super::write::Tables;
+use super::write::{Tables, key};
+use crate::history::backlog::Missed;
 use crate::history::database::Trouble;
 use crate::history::read::{read_losses, stored};
 
@@ -30,9 +32,10 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         }
     }
     let mut select =
-        connection.prepare("SELECT id, channel, origin, seq FROM entry ORDER BY id")?;
+        connection.prepare("SELECT id, channel, origin, seq, ts FROM entry ORDER BY id")?;
     let mut rows = select.query([])?;
     let mut uids = HashSet::new();
+    let mut unseen: HashSet<_> = new_channels.iter().map(|(name, _)| name.clone()).collect();
     while let Some(row) = rows.next()? {
         // Rows that no server has written are left out.
         let (Ok(channel), Ok(origin), Ok(seq)) = (row.get(1), row.get(2), row.get::<_, i64>(3))
@@ -44,6 +47,19 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         };
         let id = EntryId::new(NodeId(u128::from_be_bytes(origin)), seq as u64);
         let channel = tables.channel(name)?;
+        // Earlier versions have trimmed the table without recording losses.
+        if unseen.remove(name) && adds_holes && id.number > 1 {
+            let (origin, ts) = (
+                NodeId(u128::from_be_bytes(origin)),
+                row.get::<_, i64>(4)? as u64,
+            );
+            tables.add_hole(&Loss::new(
+                name.clone(),
+                origin,
+                id.number - 1,
+                ts.saturating_sub(1),
+            ))?;
+        }
         if !tables.accounts_for(channel, name, id)?
             && let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)?
             && !stored.is_announcement()
@@ -65,4 +81,30 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         }
     }
     Ok(())
+}
+
+/// Reduces a hole to the messages that the window's table lacks too. Call it after [`adopt`].
+pub(super) fn narrow_hole(tables: &mut Tables<'_>, missed: &Missed) -> Result<(), Trouble> {
+    let (mut hole, connection) = (missed.last.clone(), tables.connection);
+    let mut select =
+        connection.prepare_cached("SELECT seq, ts FROM lost WHERE channel = ? AND origin = ?")?;
+    let lost = select.query_row(
+        params![&*hole.channel, hole.origin.0.to_be_bytes()],
+        |row| Ok((row.get::<_, i64>(0)? as u64, row.get::<_, i64>(1)? as u64)),
+    );
+    let (seq, ts) = lost.optional()?.unwrap_or_default();
+    let (channel, id) = (
+        tables.channel(&hole.channel)?,
+        EntryId::new(hole.origin, hole.seq),
+    );
+    if seq >= hole.seq || !tables.accounts_for(channel, &hole.channel, id)? {
+        return Ok(());
+    }
+    let delete = "DELETE FROM hole WHERE channel = ? AND kind = 0 AND server = ? AND seq = ?";
+    tables.execute(delete, key(channel, id))?;
+    (hole.seq, hole.ts) = (seq, ts);
+    match seq >= missed.first {
+        true => tables.insert_missed(channel, &hole),
+        false => Ok(()),
+    }
 }

@@ -98,10 +98,13 @@ impl Fixture {
         self.database.begin(&[]).unwrap();
         let turn = Turn {
             messages,
-            holes,
             ..Turn::default()
         };
-        self.database.apply(&turn, &Changes::default()).unwrap();
+        let changes = Changes {
+            holes,
+            ..Changes::default()
+        };
+        self.database.apply(&turn, &changes).unwrap();
     }
 
     /// Commits messages, and further transactions until the upkeep is done. Returns the number of transactions.
@@ -312,4 +315,27 @@ fn a_fetch_merges_servers_from_each_position() {
         (ids(&fetched), fetched.progress),
         (vec![(1, 60), (1, 70)], Progress::End)
     );
+}
+
+/// V4.6: the window's table has the numbers 4 and 5 of those that the backlog has missed, or all of them.
+#[test]
+fn a_hole_shrinks_to_what_the_window_lacks_too() {
+    for (lost, expected) in [(3, vec![3]), (1, vec![])] {
+        let mut archive = Fixture::new(&[("", "forever")], 1 << 30);
+        let numbered = |seq| message("room", (1, seq), seq, 10);
+        let last = Loss::new("room".into(), origin(1), 5, 5);
+        archive.add(vec![numbered(1)], vec![last.clone()]);
+        let (database, mut changes) = (&mut archive.database, Changes::default());
+        changes.add_loss("room".into(), origin(1), (lost, lost));
+        database.begin(&[]).unwrap();
+        database
+            .insert(&Vec::from_iter((lost + 1..=5).map(numbered)))
+            .unwrap();
+        database.apply(&Turn::default(), &changes).unwrap();
+        database.fill_holes(&[Missed { first: 2, last }]).unwrap();
+        database.commit().unwrap();
+        let holes = archive.read("room", |channel| channel.holes());
+        assert_eq!(Vec::from_iter(holes.iter().map(|it| it.ts)), expected);
+        assert_eq!(archive.numbers("room").len() as u64, 6 - lost);
+    }
 }

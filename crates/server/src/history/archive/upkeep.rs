@@ -17,6 +17,9 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// An archive above its limit shrinks to this much below it, so that not every commit has to choose channels.
 const SLACK_PART: i64 = 256;
 
+/// How long a channel without messages keeps its holes.
+const HOLE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
 /// Removing a file counts as this many rows.
 const FILE_WORK: usize = 20;
 
@@ -110,6 +113,7 @@ impl Upkeep {
             .counted_until
             .replace(now)
             .map_or(Duration::ZERO, |at| now - at);
+        forget_empty_channels(tables)?;
         let mut channels = kept_channels(tables)?;
         let waits =
             |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));
@@ -203,6 +207,21 @@ impl Kept {
     fn counts(&self) -> bool {
         self.wanted.is_some()
     }
+}
+
+/// Removes the channels without messages whose holes are old. A client that returns later still gets a gap notice,
+/// because the archive does not know its position (V2.3).
+fn forget_empty_channels(tables: &Tables<'_>) -> Result<(), Trouble> {
+    let empty = "SELECT id FROM kept WHERE bytes = 0 \
+                 AND NOT EXISTS (SELECT 1 FROM hole WHERE channel = kept.id AND found > ?)";
+    let recent = [tables.now.saturating_sub(HOLE_LIFETIME.as_micros() as u64) as i64];
+    tables.execute(
+        &format!("DELETE FROM hole WHERE channel IN ({empty})"),
+        recent,
+    )?;
+    tables
+        .execute(&format!("DELETE FROM kept WHERE id IN ({empty})"), recent)
+        .map(drop)
 }
 
 fn kept_channels(tables: &Tables<'_>) -> Result<Vec<Kept>, Trouble> {

@@ -14,6 +14,9 @@ use crate::history::queue::Stored;
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
 const ROW_COST: i64 = 100;
 
+/// Limit on the older messages of a `latest` channel that one transaction removes. A turn has fewer.
+const REPLACED_MAX: i64 = 20_000;
+
 /// The column `kind` of a hole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HoleKind {
@@ -72,7 +75,7 @@ impl<'a> Tables<'a> {
         for (name, channel) in std::mem::take(&mut self.channels) {
             let is_latest = self.retentions.kept(&name) == Some(Retention::Latest);
             if is_latest && self.connection.prepare_cached(latest)?.exists([channel])? {
-                self.expire_all_but_newest(channel, i64::MAX)?;
+                self.expire_all_but_newest(channel, REPLACED_MAX)?;
             }
         }
         self.files.sync()?;
@@ -195,9 +198,14 @@ impl<'a> Tables<'a> {
             EntryId::new(loss.origin, loss.seq),
         );
         if !self.accounts_for(channel, &loss.channel, id)? {
-            self.insert_hole(channel, HoleKind::Missed, id, loss.ts as i64)?;
+            self.insert_missed(channel, loss)?;
         }
         Ok(())
+    }
+
+    pub(super) fn insert_missed(&self, channel: i64, loss: &Loss) -> Result<(), Trouble> {
+        let id = EntryId::new(loss.origin, loss.seq);
+        self.insert_hole(channel, HoleKind::Missed, id, loss.ts as i64)
     }
 
     /// Records that any channel may lack messages from before now.

@@ -65,7 +65,7 @@ fn senders_are_paused_only_while_the_writer_makes_progress() {
 /// V4.6
 #[test]
 fn what_finds_no_room_becomes_a_hole() {
-    assert_eq!(flooded(50, true).take_turn(&mut Vec::new()).holes, []);
+    assert_eq!(flooded(50, true).take_turn(&mut Vec::new()).missed, []);
     let mut backlog = flooded(50, false);
     backlog.push(message("family", 1, 100), false);
     let (waiter, signal) = sync_channel(1);
@@ -76,10 +76,16 @@ fn what_finds_no_room_becomes_a_hole() {
         let turn = backlog.take_turn(&mut Vec::new());
         backlog.finish_turn(turn.cost);
         stored += turn.messages.len();
-        holes.extend(turn.holes);
+        holes.extend(turn.missed);
     }
     assert_eq!(
         (stored, holes),
-        (32 + 1, vec![Loss::new("cam".into(), NodeId(1), 50, 50)])
+        (
+            32 + 1,
+            vec![Missed {
+                first: 33,
+                last: Loss::new("cam".into(), NodeId(1), 50, 50)
+            }]
+        )
     );
 }

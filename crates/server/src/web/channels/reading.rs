@@ -111,6 +111,15 @@ impl Reading<'_> {
             .any(|(it, ts)| *it == id && ts.is_some())
     }
 
+    /// The archive keeps a deleted message until the writer has stored the deletion.
+    fn was_deleted(&self, id: EntryId) -> bool {
+        let ranges = &self.window.deleted;
+        let later = ranges.partition_point(|it| (it.server, it.low) <= (id.server, id.number));
+        ranges[..later]
+            .last()
+            .is_some_and(|range| range.contains(id))
+    }
+
     /// Passes the readable messages before a position to `visit`, newest first, until it returns false. Returns the
     /// times of the holes among the readable messages.
     pub(super) fn scan_back(
@@ -134,7 +143,8 @@ impl Reading<'_> {
                         is_in_both = Position::of(it) == position;
                         goes_on = visit(it.clone().into());
                     }
-                    goes_on = goes_on && (is_in_both || visit(message));
+                    goes_on =
+                        goes_on && (is_in_both || self.was_deleted(position.id) || visit(message));
                     goes_on
                 };
                 let holes = archive.scan_back(&self.caller.channel, (before, floor), &mut merge);

@@ -1,0 +1,105 @@
+//! The part of a transaction beyond the window's rows: the archive, losses and deletions.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mles_sansio::history::Deletion;
+
+use super::{BUSY_TIMEOUT, Database, Trouble, deletions, is_forgotten, vacuum};
+use crate::history::archive::Archive;
+use crate::history::archive::files::Files;
+use crate::history::archive::readers::Readers;
+use crate::history::backlog::{Missed, Turn};
+use crate::history::config::ArchiveSettings;
+use crate::history::queue::Changes;
+
+/// Old messages that one transaction removes from the archive, besides as many as it adds.
+const UPKEEP_ROWS: usize = 1000;
+
+/// How long emptying the log waits for readers after a deletion.
+const READER_PATIENCE: Duration = Duration::from_millis(200);
+
+impl Database {
+    /// Opens or creates the archive, and lets other threads read.
+    pub(crate) fn open_archive(
+        &mut self,
+        settings: &ArchiveSettings,
+        readers: &Arc<Readers>,
+    ) -> Result<(), Trouble> {
+        if self.readers.is_none() {
+            let files = Files::new(&self.path, readers.is_short_of_space.clone());
+            let opened = Archive::open(&self.connection, files, settings);
+            self.archive = opened.inspect_err(|_| self.roll_back())?;
+            self.measure_window()?;
+            self.readers = Some(readers.open());
+        }
+        Ok(())
+    }
+
+    /// When the archive has to remove messages, even if no new ones arrive.
+    pub(crate) fn next_upkeep(&self) -> Option<Instant> {
+        self.archive.as_ref().map(Archive::next_upkeep)
+    }
+
+    /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
+    pub(crate) fn apply(&mut self, turn: &Turn, changes: &Changes) -> Result<(), Trouble> {
+        let connection = &self.connection;
+        deletions::record_losses(connection, &changes.losses)?;
+        let mut expired = Vec::new();
+        if let Some(archive) = &mut self.archive {
+            archive.add(connection, turn, changes, |it| {
+                is_forgotten(&self.forgotten, it)
+            })?;
+            expired = archive.keep_up(connection, UPKEEP_ROWS + turn.messages.len())?;
+            deletions::remove_expired(connection, &expired)?;
+        }
+        if !changes.deletions.is_empty() {
+            self.empty_log_at = Some((Instant::now(), READER_PATIENCE));
+            connection.execute_batch("PRAGMA secure_delete = ON")?;
+            deletions::record(connection, &changes.deletions)?;
+            deletions::remove_deleted(connection, &changes.deletions)?;
+            if let Some(archive) = &mut self.archive {
+                archive.delete(connection, &changes.deletions)?;
+            }
+            connection.execute_batch("PRAGMA secure_delete = OFF")?;
+        }
+        if !changes.deletions.is_empty() || !expired.is_empty() {
+            self.measure_window()?;
+        }
+        Ok(())
+    }
+
+    /// Adds deletions to the log, whose messages the file does not have.
+    pub(crate) fn record_deletions(&self, log: &[Deletion]) -> Result<(), Trouble> {
+        deletions::record(&self.connection, log)
+    }
+
+    /// Adds the rows of the window's table that the archive has missed. The backlog must be empty.
+    pub(crate) fn fill_holes(&mut self, missed: &[Missed]) -> Result<(), Trouble> {
+        let archive = self.archive.as_mut();
+        archive.map_or(Ok(()), |archive| {
+            archive.fill_holes(&self.connection, missed)
+        })
+    }
+
+    /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
+    pub(crate) fn tidy(&mut self) -> Result<(), Trouble> {
+        if let Some(archive) = &mut self.archive {
+            archive.files.settle(&self.connection)?;
+        }
+        if let Some((_, patience)) = self.empty_log_at.filter(|(at, _)| *at <= Instant::now()) {
+            // A reader may prevent it. That must not hold up new messages, so later commits try again without waiting.
+            self.connection.busy_timeout(patience)?;
+            let retry = (Instant::now() + Duration::from_secs(1), Duration::ZERO);
+            self.empty_log_at = vacuum::empty_log(&self.connection).err().map(|_| retry);
+            self.connection.busy_timeout(BUSY_TIMEOUT)?;
+        }
+        Ok(())
+    }
+
+    /// Rewrites the file, so that no copy of a deleted message remains in it.
+    pub(crate) fn vacuum(&mut self) -> Result<(), Trouble> {
+        self.flusher.wait()?;
+        vacuum::vacuum(&self.connection, &self.path)
+    }
+}

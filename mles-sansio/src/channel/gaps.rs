@@ -38,8 +38,8 @@ impl Comparison<'_> {
             let is_recent = mark.ts >= left_at;
             let is_wanted = self.has_start || is_recent || named(mark.id().server).is_some(); // V2.2
             let is_news = match mark.noticed {
-                Noticed::After(seq) => latest_own.is_none_or(|latest| latest <= seq), // V2.2
-                Noticed::Earlier => is_recent,
+                Noticed::After(seq) => latest_own.is_none_or(|latest| latest <= seq),
+                Noticed::Earlier => is_recent || latest_own.is_none(),
             };
             is_wanted && is_news
         };
@@ -100,8 +100,9 @@ impl Comparison<'_> {
             return false;
         };
         let starts_earlier = self.floor < self.channel.known_from;
+        let is_stranger = self.joined_before.is_none() && starts_earlier; // V2.3
         if since.first().is_none() {
-            return self.joined_before.is_none() && starts_earlier; // V2.3
+            return is_stranger;
         }
         let skips = |id: EntryId| {
             let seen = self.channel.numbers_seen(self.own, id.server);

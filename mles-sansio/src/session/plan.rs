@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::Session;
 use super::receipts::EndedSenders;
 use crate::api::limits::NUMBER_MAX;
-use crate::api::{ConnId, EntryId, Frame, NodeId, Output, Record};
+use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
 use crate::channel::{Channel, Comparison, Form};
 use crate::context::Context;
 use crate::history::{Retention, Stub};
@@ -18,6 +18,7 @@ use crate::wire::replay::{self, GAP_NOTICE, Request};
 /// A joiner's request, with the limits that the server adds to it.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Plan {
+    channel: Name,
     /// The joiner's own entries have higher sequence numbers.
     pub(super) seq_at_join: u64,
     /// The frame that marks the end of the replay (J2.7).
@@ -74,7 +75,9 @@ impl Plan {
         }
         let start = request.as_ref().and_then(|it| it.start);
         let keep = cx.retention(session.group);
+        let channel = cx.channels.get(session.group).map(|it| it.name.clone());
         let plan = Self {
+            channel: channel.unwrap_or_default(),
             seq_at_join,
             mark: extensions.mark,
             watch: extensions.watch,
@@ -134,7 +137,8 @@ impl Plan {
             return Form::Omitted;
         }
         let size = record.frame.payload.len() as u64;
-        match self.stubs() {
+        let is_message = |_: &u64| !announces(&record.frame, &record.uid, &self.channel);
+        match self.stubs().filter(is_message) {
             Some(most) if size > most => Form::Stub(Stub::new(size, false)), // V1.3
             Some(_) | None => Form::Entry,
         }

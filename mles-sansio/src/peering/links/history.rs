@@ -112,7 +112,6 @@ impl Links {
         let channel = cx.channels.get(group)?;
         let next = channel.versions.highest(origin)? + 1;
         let deletion = || cx.deletions.find(&channel.name, EntryId::new(origin, next));
-        // V5.4
         if seq <= next || deletion().is_some_and(|it| it.range.high + 1 >= seq) {
             return None;
         }

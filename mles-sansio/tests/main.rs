@@ -18,7 +18,9 @@ mod digest;
 #[path = "../../crates/backbone/tests/model/mod.rs"]
 mod engine;
 mod entries;
+mod eviction;
 mod fuzz_bodies;
+mod history;
 mod large_networks;
 mod links;
 mod model;

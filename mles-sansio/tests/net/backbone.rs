@@ -251,7 +251,7 @@ impl Net {
         };
         let adapter = new(Opening {
             backbone: shared.id,
-            peer_key: None,
+            peer_key: self.hosts[host].node.config().peering.key.clone(),
             nonces,
             clock: START + self.time,
             max_payload: 16 << 20,

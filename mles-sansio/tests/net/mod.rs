@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use mles_sansio::{
     Action, Config, ConnId, DialFault, DialId, Ending, Entry, Event, Frame, GroupId, Instant, Name,
-    Node, NodeId, Nonces, Notice, Now, PeerId, Record, Role, Seed, Sent, Source,
+    Node, NodeId, Nonces, Notice, Now, Output, PeerId, Record, Role, Seed, Sent, Source,
 };
 
 use crate::common::{START, text_of};
@@ -19,6 +19,7 @@ pub(crate) mod backbone;
 mod callers;
 mod older;
 mod states;
+mod steps;
 mod trees;
 mod wires;
 
@@ -114,6 +115,8 @@ pub(crate) struct Net {
     pub(crate) stored: Vec<(usize, u64, Record)>,
     pub(crate) notices: Vec<(usize, Notice)>,
     pub(crate) log: Option<Vec<String>>,
+    /// If present, events go through [`Node::step`], and this collects all outputs by host.
+    pub(crate) outputs: Option<Vec<(usize, Output)>>,
 }
 
 /// Seeds whose node ids are ascending.
@@ -176,6 +179,9 @@ impl Net {
 
     /// Passes an event to a node and executes its actions.
     pub(crate) fn event(&mut self, host: usize, event: Event) {
+        if self.outputs.is_some() {
+            return self.step(host, event);
+        }
         if let Some(log) = &mut self.log {
             log.push(format!("{:>9} n{host} <- {event}", self.time));
         }

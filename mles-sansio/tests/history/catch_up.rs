@@ -1,0 +1,215 @@
+//! Replays that start in the archive (spec: V4.3, V4.6).
+
+use mles_sansio::history::{Progress, Retention, Stub};
+use serde_json::json;
+
+use super::harness::{A, B, SECOND, Server, config, erase, id, record};
+use crate::common::{lost, replayed, text};
+
+/// Five messages are archived, and a client asks for all. The test answers for the archive.
+fn catching_up() -> (Server, u64) {
+    let mut server = Server::kept(2);
+    server.post("m1 m2 m3 m4 m5");
+    server.hold_fetches();
+    let conn = server.join(json!({"start": 1}));
+    (server, conn)
+}
+
+/// The archive answers with up to `batch` messages, and with this progress.
+fn answer(server: &mut Server, batch: usize, progress: Progress) {
+    let mut fetched = server.read(batch);
+    fetched.progress = progress;
+    server.deliver(fetched);
+}
+
+#[test]
+fn the_archive_precedes_the_window_and_live_messages() {
+    let mut server = Server::kept(2);
+    server.post("m1 m2 m3 m4 m5");
+    let conn = server.join(json!({"start": 1}));
+    server.post("m6");
+    assert_eq!(server.take(conn), "answer m1 m2 m3 m4 m5 m6");
+    let bare = json!({"last": 4, "entries": null});
+    assert_eq!(server.replay(bare), "m3 m4 m5 m6");
+}
+
+#[test]
+fn the_archive_is_read_only_if_the_window_may_lack_something() {
+    let mut server = Server::kept(2);
+    let posted = server.post("m1 m2");
+    let (start, since) = (posted[0].ts, posted[0].id().to_string());
+    assert_eq!(server.replay(json!({"start": start})), "answer m1 m2");
+    assert_eq!(server.fetches(), (0, 0));
+    let unknown = json!({"start": start, "since": id(A, 1)});
+    assert_eq!(server.replay(unknown), "answer+gap m1 m2");
+    assert_eq!(server.fetches(), (1, 0));
+    server.post("m3 m4");
+    assert_eq!(server.replay(json!({})), "answer m3 m4");
+    assert_eq!(server.replay(json!({"since": since})), "answer+gap m3 m4");
+    assert_eq!(server.replay(json!({"last": 2})), "answer m3 m4");
+    assert_eq!(server.fetches(), (1, 0));
+    let fields = json!({"start": start, "since": since});
+    assert_eq!(server.replay(fields), "answer m2 m3 m4");
+}
+
+#[test]
+fn the_archive_may_be_older_than_a_window_without_losses() {
+    let mut server = Server::kept(1);
+    server.store.records = vec![record(A, 1, 10), record(B, 1, 20)];
+    server.restore(record(B, 1, 20));
+    assert_eq!(server.replay(json!({"start": 1})), "answer a1 b1");
+}
+
+#[test]
+fn other_channels_have_only_their_window() {
+    for keep in [Retention::Off, Retention::Latest] {
+        let mut server = Server::with(config(1), keep);
+        server.post("m1 m2");
+        assert_eq!(server.replay(json!({"start": 1})), "answer+gap m2");
+        assert_eq!(server.fetches(), (0, 0));
+    }
+}
+
+#[test]
+fn messages_that_pass_through_the_window_meanwhile_are_fetched() {
+    let (mut server, conn) = catching_up();
+    let fetched = server.read(9);
+    server.step(text(conn, "own"));
+    server.post("m6 m7 m8");
+    assert_eq!(server.take(conn), "");
+    server.held = None;
+    server.deliver(fetched);
+    let expected = "answer m1 m2 m3 m4 m5 receipt(1) m6 m7 m8";
+    assert_eq!(server.take(conn), expected);
+}
+
+#[test]
+fn a_message_that_is_deleted_after_it_was_read_is_not_sent() {
+    // V3.1
+    let (mut server, conn) = catching_up();
+    let fetched = server.read(9);
+    server.step(erase(&fetched.messages[1].record));
+    server.deliver(fetched);
+    assert_eq!(server.take(conn), "answer deleted() m1 m3 m4 m5");
+}
+
+#[test]
+fn a_slow_archive_is_asked_until_the_window_has_the_rest() {
+    let (mut server, conn) = catching_up();
+    for batch in [1, 0, 2] {
+        answer(&mut server, batch, Progress::Behind);
+    }
+    assert_eq!(server.take(conn), "answer m1 m2 m3 m4 m5");
+}
+
+#[test]
+fn an_archive_without_progress_is_given_up_after_a_minute() {
+    let (mut server, conn) = catching_up();
+    for expected in ["answer", "gap m4 m5"] {
+        server.wait(30 * SECOND);
+        answer(&mut server, 0, Progress::Behind);
+        assert_eq!(server.take(conn), expected);
+    }
+}
+
+#[test]
+fn a_failed_archive_leaves_a_gap_only_before_the_window() {
+    for (batch, expected) in [(1, "answer m1 gap m4 m5"), (3, "answer m1 m2 m3 m4 m5")] {
+        let (mut server, conn) = catching_up();
+        answer(&mut server, batch, Progress::More);
+        answer(&mut server, 0, Progress::Failed);
+        assert_eq!(server.take(conn), expected);
+    }
+}
+
+#[test]
+fn a_silent_archive_is_given_up_after_a_minute() {
+    let (mut server, first) = catching_up();
+    let others = [(); 3].map(|()| server.join(json!({"start": 1})));
+    server.wait(59 * SECOND);
+    assert_eq!(server.take(first), "");
+    server.wait(SECOND);
+    let late = server.read(9);
+    server.deliver(late);
+    for conn in others.into_iter().chain([first]) {
+        assert_eq!(server.take(conn), "answer+gap m4 m5");
+    }
+}
+
+#[test]
+fn the_request_of_a_client_that_has_left_counts_until_its_answer() {
+    let (mut server, first) = catching_up();
+    let [_, third] = [(); 2].map(|()| server.join(json!({"start": 1})));
+    server.step(lost(first));
+    assert_eq!(server.fetches(), (2, 0));
+    let fetched = server.read(9);
+    server.held = None;
+    server.deliver(fetched);
+    assert_eq!(server.take(third), "answer m1 m2 m3 m4 m5");
+}
+
+#[test]
+fn each_batch_has_the_time_of_a_replay() {
+    // L3.7
+    let mut server = Server::kept(2);
+    server.post("m1 m2 m3 m4 m5 m6 m7");
+    server.stalled.insert(server.next_conn());
+    let conn = server.join(json!({"start": 1}));
+    server.wait(59 * SECOND);
+    server.step(replayed(conn));
+    server.step(text(conn, "alive"));
+    server.wait(59 * SECOND);
+    assert_eq!(server.take(conn), "answer m1 m2 m3 m4");
+    assert_eq!(server.world.node.stats().lagging, 0);
+    server.wait(SECOND);
+    assert_eq!(server.world.node.stats().lagging, 1);
+}
+
+#[test]
+fn a_hole_is_reported_once() {
+    // V2.4, V4.6
+    let mut server = Server::kept(1);
+    let peer = server.joined_link(A);
+    server.forward(peer, &record(A, 1, 1));
+    server.report_lost(peer, &record(A, 2, 2));
+    (3..=4).for_each(|seq| server.forward(peer, &record(A, seq, seq)));
+    for (fields, expected) in [
+        (json!({"start": 1}), "answer+gap a1 a3 a4"),
+        (json!({"start": 1, "sent": null}), "a1 gap a3 a4"),
+        (json!({"start": 1, "since": id(A, 1)}), "answer+gap a3 a4"),
+        (json!({"last": 2}), "answer a3 a4"),
+    ] {
+        assert_eq!(server.replay(fields), expected);
+    }
+}
+
+#[test]
+fn a_hole_during_a_catch_up_is_reported_at_its_end() {
+    // V2.4
+    let (mut server, conn) = catching_up();
+    let peer = server.joined_link(A);
+    answer(&mut server, 2, Progress::More);
+    let fetched = server.read(9);
+    server.report_lost(peer, &record(A, 1, 1));
+    server.held = None;
+    server.deliver(fetched);
+    assert_eq!(server.take(conn), "answer m1 m2 m3 m4 m5 gap");
+}
+
+#[test]
+fn an_expired_payload_is_a_stub_or_a_gap() {
+    // V1.3
+    for (stubs, expected) in [(Some(99), "answer stub(7) m2"), (None, "answer gap m2")] {
+        let mut server = Server::kept(1);
+        server.post("m1 m2");
+        server.hold_fetches();
+        let conn = server.join(json!({"start": 1, "stubs": stubs}));
+        let mut fetched = server.read(9);
+        fetched.messages[0].stub = Some(Stub::new(7, true));
+        fetched.messages[0].record.entry.frame.payload.clear();
+        server.deliver(fetched);
+        let marked = server.envelopes_with(conn, "expired");
+        assert_eq!(marked.len(), usize::from(stubs.is_some()));
+        assert_eq!(server.take(conn), expected);
+    }
+}

@@ -1,0 +1,174 @@
+//! Losses, and who is told of them (spec: V2).
+
+use mles_sansio::NodeId;
+use mles_sansio::history::{Loss, Retention};
+use serde_json::{Value, json};
+
+use super::harness::{A, B, C, Server, config, erase, id, record};
+use super::store::ROOM;
+use crate::common::{START, lost};
+
+/// A server with a window of two messages, to which a peer has sent these, 10 microseconds apart.
+fn after(messages: &[(NodeId, u64)]) -> Server {
+    let mut server = Server::new(2);
+    let peer = server.joined_link(C);
+    for (&(origin, seq), place) in messages.iter().zip(1..) {
+        server.forward(peer, &record(origin, seq, 10 * place));
+    }
+    server
+}
+
+fn has_gap(server: &mut Server, fields: Value) -> bool {
+    server.answer(fields)["gap"] == true
+}
+
+#[test]
+fn evicted_and_oversized_messages_are_losses() {
+    // V2.1
+    let mut config = config(2);
+    config.history_channel_bytes = 1000;
+    let mut server = Server::with(config, Retention::Off);
+    for words in ["m1 m2 m3".to_owned(), "x".repeat(2000)] {
+        let first = server.post(&words).remove(0);
+        let loss = Loss::new(ROOM.into(), first.origin, first.seq, first.ts);
+        assert_eq!(Vec::from_iter(server.world.node.losses()), [loss]);
+    }
+}
+
+#[test]
+fn announcements_and_deleted_messages_are_no_losses() {
+    // V2.1
+    let mut server = Server::new(2);
+    let posted = server.post("m1 m2");
+    server.step(erase(&posted[1]));
+    for _ in 0..4 {
+        server.join(json!({}));
+    }
+    assert_eq!(server.world.node.losses().count(), 0);
+    for it in posted {
+        assert!(!has_gap(&mut server, json!({"since": it.id().to_string()})));
+    }
+}
+
+#[test]
+fn a_loss_counts_if_the_client_asks_for_its_time() {
+    // V2.2
+    let mut server = after(&[(A, 1), (B, 1), (B, 2)]);
+    for (fields, expected) in [
+        (json!({}), false),
+        (json!({"last": 2}), false),
+        (json!({"start": START + 10}), true),
+        (json!({"start": START + 11}), false),
+        (json!({"since": id(B, 1)}), false),
+        (json!({"since": id(B, 1), "start": START}), true),
+        (json!({"since": id(A, 1), "start": START}), false),
+    ] {
+        assert_eq!(has_gap(&mut server, fields.clone()), expected, "{fields}");
+    }
+}
+
+#[test]
+fn an_unnamed_origin_counts_from_the_first_id() {
+    // V2.2
+    let mut server = after(&[(B, 1), (A, 1), (B, 2), (B, 3)]);
+    assert!(has_gap(&mut server, json!({"since": id(B, 1)})));
+    assert!(!has_gap(&mut server, json!({"since": id(B, 2)})));
+}
+
+#[test]
+fn a_named_origin_counts_from_its_number() {
+    // V2.2
+    let mut server = after(&[(A, 1), (A, 2), (B, 1), (B, 2)]);
+    let since = |seq| json!({"since": format!("{} {}", id(B, 1), id(A, seq))});
+    assert!(has_gap(&mut server, since(1)));
+    assert!(!has_gap(&mut server, since(2)));
+}
+
+#[test]
+fn a_loss_does_not_count_again_after_a_later_entry() {
+    // V2.2
+    let mut server = Server::new(9);
+    let peer = server.joined_link(A);
+    let before = server.post("m1").remove(0);
+    server.report_lost(peer, &record(A, 1, 10));
+    let later = server.post("m2").remove(0);
+    for (it, expected) in [(before, true), (later, false)] {
+        let fields = json!({"since": it.id().to_string(), "start": 1});
+        assert_eq!(has_gap(&mut server, fields), expected);
+    }
+}
+
+#[test]
+fn a_restored_loss_counts_although_the_client_has_a_newer_message() {
+    // V2.2: the client has received b1 at another server, which a1 had not reached.
+    let mut server = Server::new(1);
+    server.restore(record(A, 1, 10));
+    server.restore(record(B, 1, 20));
+    assert!(has_gap(&mut server, json!({"since": id(B, 1), "start": 1})));
+    let since = server.post("m1")[0].id().to_string();
+    let since = format!("{since} {}", id(B, 1));
+    assert!(!has_gap(&mut server, json!({"since": since, "start": 1})));
+}
+
+#[test]
+fn a_client_without_an_id_counts_from_its_previous_announcement() {
+    // V2.2, V2.3
+    let mut server = Server::new(2);
+    let ts = server.post("m1")[0].ts;
+    assert!(!has_gap(&mut server, json!({"since": "", "start": ts})));
+    for (words, expected) in [("m2", true), ("m3 m4 m5", false), ("m6", true)] {
+        let bob = server.join(json!({"uid": "bob", "since": ""}));
+        assert_eq!(server.take(bob).contains("gap"), expected, "before {words}");
+        server.step(lost(bob));
+        server.post(words);
+    }
+}
+
+#[test]
+fn a_server_that_cannot_place_the_client_reports_a_gap() {
+    // V2.3
+    let mut server = after(&[(A, 5), (B, 1)]);
+    let both = |seq| format!("{} {}", id(B, 1), id(A, seq));
+    for (fields, expected) in [
+        (json!({"since": id(C, 1)}), true),
+        (json!({"since": id(A, 6)}), true),
+        (json!({"since": id(A, 5)}), false),
+        (json!({"since": both(3)}), true),
+        (json!({"since": both(4)}), false),
+        (json!({"since": both(3), "start": START + 10}), false),
+    ] {
+        assert_eq!(has_gap(&mut server, fields.clone()), expected, "{fields}");
+    }
+}
+
+#[test]
+fn a_notice_replaces_the_answer() {
+    // V2.4
+    let mut server = after(&[(A, 1), (A, 2), (A, 3)]);
+    for (fields, expected) in [
+        (json!({"start": 1}), "answer+gap a2 a3"),
+        (json!({"start": 1, "sent": null}), "gap a2 a3"),
+        (json!({"start": 1, "sent": null, "notices": null}), "a2 a3"),
+        (json!({"last": 1, "sent": null}), "a3"),
+    ] {
+        assert_eq!(server.replay(fields), expected);
+    }
+}
+
+#[test]
+fn members_hear_of_losses_after_their_start() {
+    // V2.4
+    let mut server = Server::new(9);
+    let peer = server.joined_link(A);
+    let members = [
+        (json!({"start": START + 10}), "answer gap"),
+        (json!({"start": START + 11}), "answer"),
+        (json!({"start": 1, "notices": null}), "answer"),
+        (json!({"entries": null}), ""),
+    ];
+    let members = members.map(|(fields, expected)| (server.join(fields), expected));
+    server.report_lost(peer, &record(A, 1, 10));
+    for (conn, expected) in members {
+        assert_eq!(server.take(conn), expected);
+    }
+}

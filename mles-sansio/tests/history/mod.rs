@@ -1,0 +1,13 @@
+//! The start of a replay, gaps, deletion and the archive (`spec/history.md`).
+
+mod bridges;
+mod catch_up;
+mod deletion;
+mod gaps;
+mod harness;
+mod links;
+mod random_runs;
+mod retention;
+mod slowdown;
+mod start;
+mod store;

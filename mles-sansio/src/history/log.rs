@@ -82,7 +82,7 @@ impl DeletionLog {
         while self.cost > LOG_BYTES
             && let Some(&(_, oldest)) = self.by_age.first()
         {
-            self.remove(oldest); // V3.7
+            self.remove(oldest);
         }
     }
 

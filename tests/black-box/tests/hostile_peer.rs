@@ -18,14 +18,16 @@ fn talk(binary: &Binary) -> Talk {
     Talk::on(Launch::new(binary).below(&[]).start())
 }
 
-/// C1.8, M3.7: on one link so many channels can be joined, and no more. An empty one that is joined on a link takes a
-/// bit more than 1 KiB, all maps that know it taken together: 70 MiB for all of them. Without the bound there would be
+/// C1.8, M3.7: on one link so many channels can be joined, and no more. An empty one that is joined on a link takes
+/// 1.5 KiB at most, all maps that know it taken together: 96 MiB for all of them. Without the bound there would be
 /// no end to that.
 fn a_flood_of_joins(binary: &Binary) {
     const CHANNELS: usize = 65_536;
     const BATCH: usize = 1_000;
     let _heavy = heavy();
-    let mut talk = talk(binary);
+    // With the default budget, its limit comes first (M3.5).
+    let launch = Launch::new(binary).line("--history-bytes 128MiB");
+    let mut talk = Talk::on(launch.below(&[]).start());
     let mut peer = Peer::link(talk.server.tls());
     let (mut joined, mut refused) = (0, 0);
     for batch in 0..(CHANNELS + BATCH).div_ceil(BATCH) {
@@ -44,7 +46,7 @@ fn a_flood_of_joins(binary: &Binary) {
     peer.join("0-0");
     peer.send_leave("0-0");
     peer.join("one more");
-    talk.end_of_links(96 * MIB);
+    talk.end_of_links(112 * MIB);
 }
 
 /// C1.7: leaves, of what is joined and of what is not.

@@ -160,10 +160,15 @@ impl Channel {
     /// Stores an entry within the limits of this channel, unless it exceeds the budget alone. The
     /// caller enforces the budget over all channels (M3.7). Returns evicted entries, and `entry`
     /// itself if it is not stored.
-    pub(crate) fn store(&mut self, entry: Arrival, config: &Config) -> Dropped {
+    pub(crate) fn store(
+        &mut self,
+        entry: Record,
+        arrival: Arrival<'_>,
+        config: &Config,
+    ) -> Dropped {
         let bounds = config.bounds(self.fixed_cost());
-        let announces = header::announces(&entry.record.frame, &entry.record.uid, &self.name);
-        let dropped = self.history.insert(entry, announces, bounds);
+        let announces = header::announces(&entry.frame, &entry.uid, &self.name);
+        let dropped = self.history.insert(entry, arrival, announces, bounds);
         self.handle_dropped(dropped.iter());
         dropped
     }
@@ -234,7 +239,8 @@ impl Channel {
         for entry in awaited.clone() {
             obsolete.remove(&entry.uid);
         }
-        let form = |it: &Record| match obsolete.get(&it.uid) == Some(&it.order()) {
+        let is_obsolete = |it: &Record| obsolete.get(&it.uid) == Some(&it.order());
+        let form = |it: &Record| match !obsolete.is_empty() && is_obsolete(it) {
             true => Form::Omitted,
             false => form(it),
         };

@@ -2,7 +2,7 @@
 
 use super::{Arrival, Channel, Dropped, Noticed};
 use crate::api::limits::NUMBER_MAX;
-use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Output, Record, Sent};
+use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
 
 /// A message that this node is the first to accept.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,8 +20,9 @@ pub(crate) struct Accepted {
     /// Number of members without a token, and with one.
     pub(crate) members: usize,
     pub(crate) members_with_token: usize,
-    pub(crate) stored: Option<Output>,
-    /// A copy for links, bridges, subscriptions and members with a token, if the channel has any.
+    /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
+    pub(crate) stored: Option<(Name, Option<Name>)>,
+    /// A copy for the store, links, bridges, subscriptions and members with a token, if the channel has any.
     pub(crate) record: Option<Record>,
     /// Whether some member may not read it (V4.5).
     pub(crate) is_restricted: bool,
@@ -97,11 +98,6 @@ impl Channel {
         if self.known_from == u64::MAX {
             self.known_from = record.ts;
         }
-        let stored = config.store_history.then(|| Output::Store {
-            channel: self.name.clone(),
-            record: record.clone(), // E3.6
-            who: who.clone(),
-        });
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
@@ -114,17 +110,18 @@ impl Channel {
             frames,
             members: self.members.len() - self.members_with_token,
             members_with_token: self.members_with_token,
-            stored,
-            record: (is_needed || self.has_subscriptions || is_restricted).then(|| record.clone()),
+            record: (is_needed || self.has_subscriptions || is_restricted || config.store_history)
+                .then(|| record.clone()),
             is_restricted,
             dropped: self.store(
+                record,
                 Arrival {
-                    record,
-                    who,
+                    who: who.as_ref(),
                     noticed,
                 },
                 config,
             ),
+            stored: config.store_history.then(|| (self.name.clone(), who)),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
         }
     }

@@ -15,9 +15,11 @@ use crate::history::IdRange;
 
 mod replay_content;
 mod replays;
+mod senders;
 
 pub(crate) use replay_content::{Form, ReplayContent};
 use replays::{Pinned, Replay};
+use senders::Senders;
 
 /// Overhead of a stored entry, in bytes, besides its payload and uid (M3.5).
 pub(crate) const ENTRY_COST: u64 = 64;
@@ -48,12 +50,11 @@ impl Bounds {
     }
 }
 
-/// An entry to insert.
-#[derive(Debug)]
-pub(crate) struct Arrival {
-    pub(crate) record: Record,
+/// The circumstances of a new entry.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Arrival<'a> {
     /// The name of the rule that has admitted the sender.
-    pub(crate) who: Option<Name>,
+    pub(crate) who: Option<&'a Name>,
     /// For the losses that the entry causes.
     pub(crate) noticed: Noticed,
 }
@@ -112,6 +113,7 @@ pub(crate) struct History {
     /// The part of it that large entries take.
     large_cost: u64,
     pub(crate) losses: Losses,
+    senders: Senders,
     /// Number of changes so far. It serves as a logical clock that orders insertions, evictions and
     /// replays.
     changes: u64,
@@ -133,7 +135,6 @@ const LARGE: Pair = [1, 3];
 #[derive(Clone, Debug)]
 struct Stored {
     record: Record,
-    who: Option<Name>,
     /// The frame with its envelope, once a replay has needed it. The payload is a part of it.
     enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
@@ -144,12 +145,14 @@ impl History {
     /// Inserts an entry in history order and evicts what exceeds the limits. `announces` says
     /// whether the entry announces its sender. Returns evicted entries, and `entry` itself if it is
     /// not stored.
-    pub(crate) fn insert(&mut self, entry: Arrival, announces: bool, bounds: Bounds) -> Dropped {
-        let Arrival {
-            record: entry,
-            who,
-            noticed,
-        } = entry;
+    pub(crate) fn insert(
+        &mut self,
+        entry: Record,
+        arrival: Arrival<'_>,
+        announces: bool,
+        bounds: Bounds,
+    ) -> Dropped {
+        let Arrival { who, noticed } = arrival;
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
             if !announces {
@@ -199,11 +202,15 @@ impl History {
             at,
             Stored {
                 record: entry,
-                who,
                 enveloped: None,
                 inserted_at,
             },
         );
+        if self.senders.record(inserted_at, who) {
+            let count = self.count(MESSAGES) + self.count(ANNOUNCEMENTS);
+            let entries = self.lists.iter().flatten();
+            self.senders.trim(count, entries.map(|it| it.inserted_at));
+        }
         let exceeds = self.count(alike) > bounds.limit; // M3.3
         if exceeds && let Some(oldest) = self.evict_oldest(alike, noticed) {
             dropped.push(oldest);
@@ -346,7 +353,7 @@ impl History {
 
     /// The name of the rule that has admitted an entry's sender.
     pub(crate) fn who(&self, order: Position) -> Option<&Name> {
-        self.find(order)?.who.as_ref()
+        self.senders.get(self.find(order)?.inserted_at)
     }
 
     fn find(&self, order: Position) -> Option<&Stored> {

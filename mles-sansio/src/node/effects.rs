@@ -194,13 +194,17 @@ impl Node {
                 frames: accepted.frames,
             });
         }
-        if let Some(stored) = accepted.stored {
-            cx.out.emit(stored);
-        }
         if let Some(record) = accepted.record {
             links.send(cx, group, &record, link, &accepted.dropped); // S1.2
             self.bridges.send(cx, group, &record, bridge);
             self.subscribers.accept(cx, group, &record, link.is_some());
+            if let Some((channel, who)) = accepted.stored {
+                cx.out.emit(Output::Store {
+                    channel,
+                    record,
+                    who,
+                });
+            }
         }
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(cx, &[group]); // W1.5

@@ -92,17 +92,10 @@ impl Node {
                 return None;
             }
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
-            let (record, who, noticed) = (entry, None, Noticed::Earlier);
+            let (who, noticed) = (None, Noticed::Earlier);
             Some((
                 for_links,
-                channel.store(
-                    Arrival {
-                        record,
-                        who,
-                        noticed,
-                    },
-                    config,
-                ),
+                channel.store(entry, Arrival { who, noticed }, config),
             ))
         });
         if let Some((Some(entry), dropped)) = restored.flatten() {
@@ -114,7 +107,14 @@ impl Node {
 
     /// Evicts history until it fits into the byte budget, within the limit on work per event (M3.7,
     /// L3.9).
+    #[inline]
     pub(super) fn enforce_budget(&mut self, now: Now) {
+        if self.cx.channels.cost() > self.cx.config.history_bytes {
+            self.evict(now);
+        }
+    }
+
+    fn evict(&mut self, now: Now) {
         for _ in 0..BATCH {
             if self.cx.channels.cost() <= self.cx.config.history_bytes {
                 return;

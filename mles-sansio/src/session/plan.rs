@@ -113,12 +113,17 @@ impl Plan {
     }
 
     /// Whether an entry is the announcement of this very join, or a message sent since (W1.4).
-    fn is_own(&self, record: &Record, session: &Session, node: NodeId) -> bool {
+    pub(super) fn is_own(&self, record: &Record, session: &Session, node: NodeId) -> bool {
         record.origin == node && record.seq > self.seq_at_join && record.uid == session.uid
     }
 
+    /// Whether the replay is the window as it is, without the joiner's own entries.
+    pub(super) fn is_plain(&self, session: &Session) -> bool {
+        let has_limits = self.watch.is_some() || self.floor > 0 || self.expired_before > 0;
+        !has_limits && session.numbering.is_none() && session.rights().may_read()
+    }
+
     /// How an entry appears in the replay.
-    #[inline]
     pub(super) fn form(&self, record: &Record, session: &Session, node: NodeId) -> Form {
         // E2.1
         if self.since.as_ref().is_some_and(|it| it.covers(record.id())) {
@@ -230,6 +235,9 @@ impl Plan {
         ended: &EndedSenders,
         outlook: &Outlook,
     ) -> Vec<Frame> {
+        if session.numbering.is_none() {
+            return Vec::new();
+        }
         let (rights, may_moderate) = (session.rights(), session.may_moderate());
         let (Some(numbering), Some(channel)) =
             (&mut session.numbering, cx.channels.get(session.group))

@@ -73,9 +73,15 @@ impl Sessions {
             Form::Entry | Form::Stub(_) if !may_read => Form::Omitted, // A5.2
             form @ (Form::Omitted | Form::Entry | Form::Receipt(_) | Form::Stub(_)) => form,
         };
+        let is_plain = plan.is_plain(session);
+        let plain_form = |it: &Record| match plan.is_own(it, session, node) {
+            true => Form::Omitted,
+            false => Form::Entry,
+        };
         let has_token = session.numbering.is_some();
-        let replay = cx.channels.update(group, |channel| {
-            channel.start_replay(conn, (deadline, limit), prefix, has_token, form)
+        let replay = cx.channels.update(group, |channel| match is_plain {
+            true => channel.start_replay(conn, (deadline, limit), prefix, false, plain_form),
+            false => channel.start_replay(conn, (deadline, limit), prefix, has_token, form),
         });
         if let Some(numbering) = &mut session.numbering {
             numbering.during_wait = Vec::new();

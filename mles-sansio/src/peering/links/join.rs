@@ -222,7 +222,14 @@ impl Links {
     }
 
     /// Removes some channels of links that were closed or turned.
+    #[inline]
     pub(crate) fn detach_stale_channels(&mut self, cx: &mut Context) {
+        if !self.stale_channels.is_empty() {
+            self.detach_batch(cx);
+        }
+    }
+
+    fn detach_batch(&mut self, cx: &mut Context) {
         let mut left = BATCH;
         while let Some((conn, channels)) = self.stale_channels.last_mut() {
             let Some((group, _)) = channels.pop_first() else {

@@ -2,6 +2,7 @@
 
 use core::hash::{Hash, Hasher};
 
+#[cfg(debug_assertions)]
 use super::catch_up::Stage;
 use super::{Conn, DeliveryState, Sessions};
 use crate::api::Instant;

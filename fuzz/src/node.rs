@@ -21,7 +21,7 @@ pub struct Run {
     history_limit: usize,
     #[arbitrary(with = |u: &mut Unstructured<'_>| one_of(u, &[0, 200, 1000, 8 << 20]))]
     history_channel_bytes: u64,
-    #[arbitrary(with = |u: &mut Unstructured<'_>| one_of(u, &[0, 300, 1500, 64 << 20]))]
+    #[arbitrary(with = |u: &mut Unstructured<'_>| one_of(u, &[0, 1070, 4500, 64 << 20]))]
     history_bytes: u64,
     /// The base protocol alone. The target `link` shares these steps.
     steps: List<Step>,

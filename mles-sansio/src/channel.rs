@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now, Record};
+use crate::api::{Config, ConnId, Entry, EntryId, Frame, Instant, Name, NodeId, Now, Record};
 use crate::history::IdRange;
 use crate::wire::header;
 
@@ -73,6 +73,8 @@ pub(crate) struct Channel {
     pub(crate) seq_at_creation: u64,
     /// From this time on, each message is in the history, among its losses, or deleted.
     pub(crate) known_from: u64,
+    /// The highest ids that the upstream had at the join, if it reports what it cannot supply (V2.3).
+    pub(crate) upstream_numbers: Vec<EntryId>,
     /// Some member may not read older messages (V4.5).
     pub(crate) hidden_before: u64,
     pub(crate) refill: Refill,

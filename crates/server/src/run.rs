@@ -174,7 +174,7 @@ impl Server {
         if let Some(web) = &web {
             web.start_channels(&ready.config, inbox, incoming.clone(), shared.clone());
         }
-        let banner = ready.banner_with(Some(&archive));
+        let banner = ready.banner_with((!is_released).then_some(&archive));
         let port = ready.bound.addresses.first().map_or(0, SocketAddr::port);
         let acceptor =
             |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
@@ -194,7 +194,7 @@ impl Server {
         };
         let watchers = services.start_threads(keys, inbox)?;
         // An embedded server has a control socket only on request.
-        let control = (signals.is_some() || control.is_some())
+        let control = (signals.is_some() && !is_released || control.is_some())
             .then(|| Control::start(control, port, Eraser(history.share(inbox))))
             .flatten();
         // The control socket closes first, so that a successor that gets the port also gets the socket.

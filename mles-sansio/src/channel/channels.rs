@@ -320,7 +320,12 @@ impl Channels {
             (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
             (&channel.evicted_meanwhile, &channel.left_out).hash(state);
             (channel.seq_at_creation, channel.known_from).hash(state);
-            (channel.hidden_before, channel.refill).hash(state);
+            (
+                channel.hidden_before,
+                channel.refill,
+                &channel.upstream_numbers,
+            )
+                .hash(state);
         }
         (self.next_id, self.seq_floor, self.ts_floor).hash(state);
     }

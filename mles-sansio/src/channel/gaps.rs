@@ -19,10 +19,14 @@ pub(crate) struct Comparison<'a> {
     /// Whether the client wants all messages from `floor` on. Otherwise it wants those that have
     /// arrived since its last connection.
     pub(crate) has_start: bool,
+    /// Whether it wants a number of messages, which only a new client does (V1.5).
+    pub(crate) has_last: bool,
     /// Older messages have expired.
     pub(crate) expired_before: u64,
     /// The time of the client's previous announcement.
     pub(crate) joined_before: Option<u64>,
+    /// Whether this run of this node has accepted that announcement.
+    pub(crate) has_joined_here: bool,
 }
 
 impl Comparison<'_> {
@@ -84,14 +88,32 @@ impl Comparison<'_> {
         latest.or(joined).unwrap_or(0)
     }
 
-    /// The first id of `since`, if this window has never seen it.
-    pub(crate) fn unknown_id(&self) -> Option<EntryId> {
+    /// The first id of `since`, if the window has never seen it.
+    fn unseen_id(&self) -> Option<EntryId> {
         let (channel, id) = (self.channel, self.since?.first()?);
         let seen = channel.numbers_seen(self.own, id.server);
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number));
         let deletion = self.deletions.find(&channel.name, id);
         let is_deleted = deletion.is_some_and(|it| it.newest >= channel.known_from);
         (!is_seen && !is_deleted).then_some(id) // V2.3
+    }
+
+    /// The same, unless something shows that the client has missed nothing. The id is often that of
+    /// an announcement which was replaced before this node had the channel.
+    pub(crate) fn unknown_id(&self) -> Option<EntryId> {
+        let (channel, id) = (self.channel, self.unseen_id()?);
+        let seen = channel.numbers_seen(self.own, id.server);
+        let is_earlier = seen.is_some_and(|(low, _)| id.number < low) && self.has_a_message();
+        let covers = |it: &EntryId| it.server == id.server && it.number >= id.number;
+        let is_known_above = channel.upstream_numbers.iter().any(covers);
+        // The answer to its previous join has reported the gap, and nothing has happened since.
+        let was_told = self.has_joined_here && channel.known_messages().next().is_none();
+        (!is_earlier && !is_known_above && !was_told).then_some(id)
+    }
+
+    /// Whether the client has a message of the window, which therefore reaches back to the client.
+    fn has_a_message(&self) -> bool {
+        self.channel.known_messages().any(|it| self.covers(it.id()))
     }
 
     /// Whether the window cannot tell what the client has missed.
@@ -102,13 +124,16 @@ impl Comparison<'_> {
         let starts_earlier = self.floor < self.channel.known_from;
         let is_stranger = self.joined_before.is_none() && starts_earlier; // V2.3
         if since.first().is_none() {
-            return is_stranger;
+            return is_stranger && !self.has_last;
         }
         let skips = |id: EntryId| {
             let seen = self.channel.numbers_seen(self.own, id.server);
             seen.is_some_and(|(low, _)| id.number + 1 < low)
         };
-        self.unknown_id().is_some() || starts_earlier && since.iter().any(skips) // V2.3
+        // An upstream with the extension would have reported the skipped messages as lost.
+        let trusts_losses = !self.channel.upstream_numbers.is_empty() && self.has_a_message();
+        let has_skips = !trusts_losses && since.iter().any(skips);
+        self.unknown_id().is_some() || starts_earlier && has_skips // V2.3
     }
 
     /// The times of the window's messages from `floor` on, oldest first.

@@ -159,15 +159,18 @@ impl Plan {
         let is_earlier_join = |it: &&Record| {
             !self.is_own(it, session, cx.node_id) && announces(&it.frame, &it.uid, &channel.name)
         };
+        let joined = own.find(is_earlier_join);
         Comparison {
             channel,
             deletions: &cx.deletions,
             own: cx.node_id,
             since: self.since.as_ref(),
             floor: self.floor,
+            has_last: self.last().is_some(),
             has_start: self.last().is_some() || self.start().is_some(),
             expired_before: self.expired_before,
-            joined_before: own.find(is_earlier_join).map(|it| it.ts),
+            joined_before: joined.map(|it| it.ts),
+            has_joined_here: joined.is_some_and(|it| it.origin == cx.node_id),
         }
     }
 

@@ -142,6 +142,37 @@ fn a_server_that_cannot_place_the_client_reports_a_gap() {
 }
 
 #[test]
+fn an_id_that_the_upstream_has_seen_is_no_gap() {
+    // V2.3: all that B has accepted were announcements, which later ones have replaced.
+    let mut server = Server::new(9);
+    let peer = server.link_above(C);
+    server.join(json!({"watch": 1}));
+    let origin = B.to_string();
+    server.tell(peer, json!({"channel": ROOM, "have": {origin: 2}}));
+    server.forward(peer, &record(A, 1, 1));
+    server.tell(peer, json!({"channel": ROOM, "done": true}));
+    for (seq, expected) in [(2, false), (3, true)] {
+        let since = format!("{} {}", id(B, seq), id(A, 1));
+        assert_eq!(has_gap(&mut server, json!({"since": since})), expected);
+    }
+}
+
+#[test]
+fn the_gap_of_a_restart_is_reported_once_on_a_quiet_channel() {
+    // V2.3
+    let mut server = Server::new(9);
+    for expected in [true, false] {
+        let bob = server.join(json!({"uid": "bob", "since": id(A, 1)}));
+        assert_eq!(server.take(bob).contains("gap"), expected);
+        server.step(lost(bob));
+    }
+    assert!(!has_gap(
+        &mut Server::new(9),
+        json!({"since": "", "last": 5})
+    ));
+}
+
+#[test]
 fn a_notice_replaces_the_answer() {
     // V2.4
     let mut server = after(&[(A, 1), (A, 2), (A, 3)]);

@@ -4,7 +4,7 @@ use super::channel_sync::{ChannelSync, SyncState};
 use super::link::{Control, JoinScan};
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, GroupId, Name, NodeId, Timer, Violation};
+use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Timer, Violation};
 use crate::channel::Channel;
 use crate::context::Context;
 
@@ -138,6 +138,11 @@ impl Links {
         };
         let (done, leaving) = (false, false);
         sync.state = SyncState::Joined { done, leaving };
+        if link.deletions.is_some() {
+            let ids = have.iter().map(|(origin, seq)| EntryId::new(*origin, *seq));
+            let ids = ids.take(cx.config.peering.origins + 1).collect();
+            cx.channels.update(group, |it| it.upstream_numbers = ids);
+        }
         set_peer_versions(cx, group, sync, have);
         link.queue_channel(group);
         self.pending.insert(conn);

@@ -705,7 +705,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__sub)
-            opts="-c -u -n -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --history --timeout --count --raw --json --names --live --help"
+            opts="-c -u -n -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --history --timeout --count --raw --json --names --live --last --since --state-file --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -752,6 +752,18 @@ _mles() {
                     return 0
                     ;;
                 -n)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --last)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --since)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --state-file)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -153,7 +153,8 @@ pub(super) struct Sub {
     pub(super) last: Option<u64>,
 
     /// Start with the messages since this time. Give an age with h, d, w or y (7d), a date
-    /// (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.
+    /// (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or
+    /// an offset.
     #[arg(long, value_name = "TIME", conflicts_with = "live", value_parser = since::parse, verbatim_doc_comment)]
     pub(super) since: Option<SystemTime>,
 

@@ -114,7 +114,7 @@ impl Peering {
             probe,
         };
         let frame = LinkFrame::Handshake(handshake).compose();
-        let frames = match offers_history(cx) {
+        let frames = match offers_history(cx) && !probe {
             true => with_history(&frame).into(),
             false => frame.into(),
         };

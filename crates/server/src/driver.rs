@@ -132,7 +132,12 @@ impl<'a> Driver<'a> {
                     who,
                 } => self.history.store(channel, record, who),
                 Output::History(history::Output::Answer(_)) => answer = Some(output),
-                Output::History(output) => execute_history(self.history, output, execute),
+                Output::History(output) => {
+                    if let (history::Output::Deleted(deletion), Some(push)) = (&output, self.push) {
+                        push.hide_texts(&deletion.channel);
+                    }
+                    execute_history(self.history, output, execute);
+                }
                 Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
                 Output::Push(output) => for_push.push(output),
                 Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),

@@ -24,6 +24,10 @@ impl Push {
         match *self {}
     }
 
+    pub(crate) fn hide_texts(&self, _: &mles_sansio::Name) {
+        match *self {}
+    }
+
     pub(crate) fn begin_shutdown(&self) -> std::time::Instant {
         match *self {}
     }

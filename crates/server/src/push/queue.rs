@@ -44,6 +44,12 @@ impl Job {
         }
     }
 
+    fn hide_text(&mut self) {
+        if let Content::Message { text, .. } = &mut self.content {
+            *text = None;
+        }
+    }
+
     fn slot(&self) -> Slot {
         let kind = match self.content {
             Content::Message { .. } => Kind::Message,
@@ -97,6 +103,8 @@ struct State {
     arrivals: u64,
     /// The job that is being sent, unless it has become obsolete since.
     current: Option<Slot>,
+    /// Whether a retry of the current job must leave out its text.
+    hides_current_text: bool,
     /// Whether the sender has taken a job and has not asked for the next one.
     is_sending: bool,
     is_closed: bool,
@@ -116,8 +124,11 @@ impl Queue {
     }
 
     /// Puts the job from [`take`](Self::take) back. If a newer one has come, that one waits until `at` in its place.
-    pub(crate) fn retry(&self, job: Job, at: Instant) {
+    pub(crate) fn retry(&self, mut job: Job, at: Instant) {
         let mut state = lock(&self.state);
+        if state.hides_current_text {
+            job.hide_text();
+        }
         let is_current = state.current.take().is_some();
         let turn = state.turns.remove(&job.slot());
         let newer = turn.and_then(|turn| state.jobs.remove(&turn));
@@ -133,6 +144,16 @@ impl Queue {
 
     pub(crate) fn cancel_warning(&self, subscription: &Subscription) {
         lock(&self.state).remove(&(id(subscription), Kind::Warning));
+    }
+
+    /// Removes the texts from a channel's jobs, because one of its messages was deleted. A job does
+    /// not know which message it quotes.
+    pub(crate) fn hide_texts(&self, channel: &Name) {
+        let state = &mut *lock(&self.state);
+        let jobs = state.jobs.values_mut();
+        jobs.filter(|job| job.subscription.channel == *channel)
+            .for_each(Job::hide_text);
+        state.hides_current_text |= matches!(&state.current, Some(((_, it), _)) if it == channel);
     }
 
     /// Makes all retries due, because the server stops.
@@ -164,6 +185,7 @@ impl Queue {
     pub(crate) fn take(&self) -> Option<Job> {
         let mut state = lock(&self.state);
         (state.current, state.is_sending) = (None, false);
+        state.hides_current_text = false;
         self.changed.notify_all();
         while !state.is_closed {
             let next = state.jobs.keys().next();

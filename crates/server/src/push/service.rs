@@ -136,6 +136,11 @@ impl Push {
         }
     }
 
+    /// Keeps the text of a deleted message out of the notifications that wait for a push service.
+    pub(crate) fn hide_texts(&self, channel: &mles_sansio::Name) {
+        self.queue.hide_texts(channel);
+    }
+
     pub(crate) fn remove(&self, subscription: &Subscription) {
         self.queue.cancel(subscription);
         self.store.remove(subscription);

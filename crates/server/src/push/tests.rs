@@ -138,6 +138,22 @@ fn a_retry_is_neither_overtaken_nor_revived() {
     assert_eq!(count(&queue.take().unwrap()), 5);
 }
 
+#[test]
+fn a_deletion_removes_the_texts_from_the_jobs_of_its_channel() {
+    let (queue, now) = (Queue::default(), Instant::now());
+    for (device, channel) in [("a", "garden"), ("b", "garden"), ("c", "kitchen")] {
+        let content = message("bob", Some("hunter2"), 1, false);
+        queue.add(Job::new(&subscription(device, channel), content), now);
+    }
+    let failed = queue.take().unwrap();
+    queue.hide_texts(&"garden".into());
+    queue.retry(failed, now);
+    let has_text = |job: Job| matches!(job.content, Content::Message { text: Some(_), .. });
+    // The order is now b, c, a.
+    let texts = [(); 3].map(|()| has_text(queue.take().unwrap()));
+    assert_eq!(texts, [false, true, false]);
+}
+
 /// N3.5
 #[test]
 fn a_warning_does_not_replace_a_message() {

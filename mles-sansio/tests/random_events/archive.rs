@@ -122,7 +122,11 @@ impl Life<'_> {
             return;
         }
         let input = match kind {
-            0 => Some(self.pick(&[Backlog::Low, Backlog::High, Backlog::Full])).map(Input::Backlog),
+            0 => Some(Input::Backlog(self.pick(&[
+                Backlog::Low,
+                Backlog::High,
+                Backlog::Full,
+            ]))),
             1 => self
                 .pick_message()
                 .map(|(channel, it)| Input::Erase(Deletion::new(channel, it.id().into(), it.ts))),

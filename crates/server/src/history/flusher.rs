@@ -45,6 +45,11 @@ impl Flusher {
         Ok(true)
     }
 
+    /// Syncs what was committed until now, on the caller's thread.
+    pub(crate) fn sync_log(&self) -> Result<(), Trouble> {
+        Ok(File::open(&self.log)?.sync_data()?)
+    }
+
     /// Waits for the last request.
     pub(crate) fn wait(&mut self) -> Result<(), Trouble> {
         let ended = self.thread.take().map(JoinHandle::join);

@@ -367,6 +367,15 @@ impl Writer {
             return Ok(());
         };
         let [_, log] = database.sizes();
+        // The archive counts as failed if one wait for the disk is long, so it waits in small steps.
+        let is_keeping = !self.settings.retentions.keeps_nothing();
+        let log_max = if is_keeping { LOG_KEPT } else { LOG_MAX };
+        if is_keeping && log > self.log_limit {
+            database.flusher.wait()?;
+            self.queue.finish_turn(0);
+            database.flusher.sync_log()?;
+            self.queue.finish_turn(0);
+        }
         let now = Instant::now();
         if self
             .next_flush
@@ -378,8 +387,8 @@ impl Writer {
                 false => Some(now + COMMIT_INTERVAL),
             };
         }
-        if log <= LOG_MAX {
-            self.log_limit = LOG_MAX;
+        if log <= log_max {
+            self.log_limit = log_max;
         } else if log > self.log_limit {
             if self.log_limit > LOG_MAX {
                 tracing::warn!(
@@ -392,6 +401,7 @@ impl Writer {
             database.flusher.wait()?;
             database.flusher.start(true)?;
             database.flusher.wait()?;
+            self.queue.finish_turn(0);
             self.log_limit = 2 * log;
         }
         Ok(())
@@ -465,7 +475,7 @@ const SYNC_INTERVAL: Duration = Duration::from_secs(7);
 /// Time without new messages after which the whole log is copied, as people may copy the file without it.
 const COPY_AFTER: Duration = Duration::from_secs(10 * 60);
 
-/// Bytes of the write-ahead log above which the writer waits for the disk.
+/// Bytes of the write-ahead log above which a writer without an archive waits for the disk.
 const LOG_MAX: u64 = 32 << 20;
 
 /// Time between tries to complete the file; it doubles from one to the other.

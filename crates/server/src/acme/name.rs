@@ -143,9 +143,13 @@ impl Name {
             );
         }
         self.identity = Some(identity);
-        let summary = self.summary().unwrap_or_default();
-        tracing::info!("{name}: new certificate {summary}");
         Ok(())
+    }
+
+    /// Call it once the server uses the new certificate.
+    pub(crate) fn log_new_certificate(&self) {
+        let summary = self.summary().unwrap_or_default();
+        tracing::info!("{}: new certificate {summary}", self.name);
     }
 
     /// The step failed.

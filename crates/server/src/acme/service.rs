@@ -177,7 +177,10 @@ impl Acme {
             };
             match done {
                 Ok(false) => {}
-                Ok(true) => publish(self.identities()),
+                Ok(true) => {
+                    publish(self.identities());
+                    self.names[*index].log_new_certificate();
+                }
                 Err(failure) => {
                     let now = clock.now();
                     let retry_after = http.order_after(now);

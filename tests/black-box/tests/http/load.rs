@@ -105,11 +105,14 @@ fn uploads_and_sessions_share_one_budget(binary: &Binary) {
 fn answered_uploads_leave_no_memory_behind(binary: &Binary) {
     let server = Server::start(binary, "--limit 0");
     let before = server.memory(false);
-    let mut connections: Vec<_> = (0..8).map(|_| server.tls()).collect();
-    for connection in &mut connections {
-        let answer = ask(connection, "POST /mles/c", "", &vec![0xff; 8 << 20]);
+    // Each connects only when it is its turn, because a request must begin within 10 seconds.
+    let upload = |_| {
+        let mut connection = server.tls();
+        let answer = ask(&mut connection, "POST /mles/c", "", &vec![0xff; 8 << 20]);
         assert_eq!(answer.status, 202);
-    }
+        connection
+    };
+    let _open: Vec<_> = (0..8).map(upload).collect();
     // The node's thread may still be freeing the last message.
     let growth = server.memory(false).saturating_sub(before);
     assert!(growth < 24 << 20, "{growth}");

@@ -120,6 +120,18 @@ fn the_channel_with_most_bulk_loses_only_if_bulk_exceeds_a_quarter() {
 }
 
 #[test]
+fn the_active_channel_keeps_its_bulk_up_to_an_eighth() {
+    for (excess, expected) in [(0, [2, 1, 2]), (1, [2, 2, 1])] {
+        let mut world = with_family();
+        talk(&mut world, 1, "p", &[7000]);
+        talk(&mut world, 2, "q", &[8000]);
+        talk(&mut world, 3, "active", &[QUARTER / 2 + excess]);
+        assert_eq!(exceed(&mut world), [0; 0]);
+        assert_eq!(entries(&world, ["p", "q", "active"]), expected);
+    }
+}
+
+#[test]
 fn many_tiny_channels_of_a_name_group_evict_only_each_other() {
     let mut world = with_family();
     talk(&mut world, 1, "house", &[100]);

@@ -94,7 +94,9 @@ def history(case):
         names = sorted((name for name in channels if channels[name][1]), key=lambda name: channels[name][2])
         bulk = {name: sum(e["cost"] for e in channels[name][1] if is_large(e)) for name in names}
         if 4 * sum(bulk.values()) > limits["history_bytes"]:
-            return max(names, key=bulk.get)
+            first, *others = sorted(names, key=bulk.get, reverse=True)
+            is_spared = 8 * bulk[first] <= limits["history_bytes"] and channels[others[0]][2] < channels[first][2]
+            return others[0] if is_spared else first
         prefix = max((name[:name.index(".") + 1] for name in channels if "." in name), key=total, default="")
         is_heavy = 4 * total(prefix) > limits["history_bytes"]
         return next((name for name in names if is_heavy and name.startswith(prefix)), names[0])

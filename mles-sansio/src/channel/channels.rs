@@ -195,7 +195,9 @@ impl Channels {
             return pinned_by.map_or(Eviction::NothingLeft, Eviction::PinnedBy);
         }
         let mut victim = None;
-        for choice in self.evictable.choices(|id| holder(id).is_some()) {
+        let is_held = |id| holder(id).is_some();
+        let activity = |id| self.get(id).map_or(0, |channel| channel.last_ts);
+        for choice in self.evictable.choices(is_held, activity) {
             let held = match choice {
                 Choice::Bulk(id) if holder(id).is_some() => Some(id),
                 Choice::HeldGroup(group) => holders

@@ -46,7 +46,7 @@ pub(super) struct EvictionIndex {
 
 /// Where to free memory.
 pub(super) enum Choice {
-    /// The channel with the most bulk among those that are not held, or else a held one.
+    /// One of the two channels with the most bulk among those that are not held, or else a held one.
     Bulk(GroupId),
     /// The idlest channel, with the activity that the index has for it.
     Idlest(u64, GroupId),
@@ -119,13 +119,10 @@ impl EvictionIndex {
     pub(super) fn choices(
         &self,
         is_held: impl Fn(GroupId) -> bool,
+        activity: impl Fn(GroupId) -> u64,
     ) -> impl Iterator<Item = Choice> {
         let is_bulky = self.bulk > self.share; // M3.7
-        let largest_first = || self.by_bulk.iter().rev().map(|(_, id)| *id);
-        let bulky = is_bulky.then(|| {
-            let free = largest_first().find(|id| !is_held(*id));
-            free.or_else(|| largest_first().next())
-        });
+        let bulky = is_bulky.then(|| self.bulky_channel(is_held, activity));
         let heaviest = self.heavy.iter().max_by_key(|it| self.name_group_costs[it]);
         let of_group = heaviest.map(|&group| {
             let mut channels = self.by_name_group.range((group, 0, GroupId(0))..);
@@ -138,5 +135,23 @@ impl EvictionIndex {
         let idlest = idlest.map(|&(activity, id)| Choice::Idlest(activity, id));
         let steps = [bulky.flatten().map(Choice::Bulk), of_group, idlest];
         steps.into_iter().flatten()
+    }
+
+    /// Step 1 of M3.7. A new photo would often evict itself if the largest channel always lost.
+    fn bulky_channel(
+        &self,
+        is_held: impl Fn(GroupId) -> bool,
+        activity: impl Fn(GroupId) -> u64,
+    ) -> Option<GroupId> {
+        let mut free = self.by_bulk.iter().rev().filter(|(_, id)| !is_held(*id));
+        let Some(&(bulk, largest)) = free.next() else {
+            return self.by_bulk.last().map(|(_, id)| *id);
+        };
+        match free.next() {
+            Some(&(_, next)) if bulk <= self.share / 2 && activity(next) < activity(largest) => {
+                Some(next)
+            }
+            _ => Some(largest),
+        }
     }
 }

@@ -62,9 +62,16 @@ impl Model {
             let bulk = large + if is_free { 0 } else { self.replay_cost(name) };
             (is_free, bulk, channel.born, name)
         });
-        let bulks: Vec<_> = bulks.filter(|(_, bulk, ..)| *bulk > 0).collect();
+        let mut bulks: Vec<_> = bulks.filter(|(_, bulk, ..)| *bulk > 0).collect();
         let sum: u64 = bulks.iter().map(|(_, bulk, ..)| bulk).sum();
-        let (.., name) = bulks.into_iter().max()?;
+        bulks.sort();
+        let (_, most, _, mut name) = bulks.pop()?;
+        if let Some((true, .., next)) = bulks.pop()
+            && 8 * most <= self.config.history_bytes
+            && self.channels[next].last < self.channels[name].last
+        {
+            name = next;
+        }
         (4 * sum > self.config.history_bytes).then(|| name.clone())
     }
 

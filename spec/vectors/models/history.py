@@ -33,7 +33,10 @@ class Server:
 
         candidates = [c for c in self.channels.values() if c.entries]
         if sum(map(bulk, candidates)) > self.bytes / 4:
-            return max(candidates, key=bulk)
+            largest = sorted(candidates, key=bulk, reverse=True)
+            if bulk(largest[0]) > self.bytes / 8:
+                return largest[0]
+            return min(largest[:2], key=lambda c: c.last_ts)
         groups = {}
         for name, channel in self.channels.items():
             if "." in name:

@@ -23,8 +23,8 @@ pub(crate) struct Comparison<'a> {
     pub(crate) has_last: bool,
     /// Older messages have expired.
     pub(crate) expired_before: u64,
-    /// The time of the client's previous announcement.
-    pub(crate) joined_before: Option<u64>,
+    /// Whether the window has a previous announcement of the client.
+    pub(crate) has_joined_before: bool,
     /// Whether this run of this node has accepted that announcement.
     pub(crate) has_joined_here: bool,
 }
@@ -74,6 +74,7 @@ impl Comparison<'_> {
     }
 
     /// A time at which the client was still up to date, as far as the window shows; 0 if it does not.
+    /// Its previous announcement proves nothing, because that connection may have delivered nothing.
     pub(crate) fn left_at(&self) -> u64 {
         let entries = self.channel.known_entries().map(|it| (it.id(), it.ts));
         let losses = self
@@ -83,9 +84,7 @@ impl Comparison<'_> {
             .iter()
             .map(|it| (it.id(), it.ts));
         let covered = entries.chain(losses).filter(|(id, _)| self.covers(*id));
-        let latest = covered.map(|(_, ts)| ts).max();
-        let joined = self.joined_before.filter(|_| self.since.is_some());
-        latest.or(joined).unwrap_or(0)
+        covered.map(|(_, ts)| ts).max().unwrap_or(0)
     }
 
     /// The first id of `since`, if the window has never seen it.
@@ -122,7 +121,7 @@ impl Comparison<'_> {
             return false;
         };
         let starts_earlier = self.floor < self.channel.known_from;
-        let is_stranger = self.joined_before.is_none() && starts_earlier; // V2.3
+        let is_stranger = !self.has_joined_before && starts_earlier; // V2.3
         if since.first().is_none() {
             return is_stranger && !self.has_last;
         }

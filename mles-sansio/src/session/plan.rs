@@ -169,7 +169,7 @@ impl Plan {
             has_last: self.last().is_some(),
             has_start: self.last().is_some() || self.start().is_some(),
             expired_before: self.expired_before,
-            joined_before: joined.map(|it| it.ts),
+            has_joined_before: joined.is_some(),
             has_joined_here: joined.is_some_and(|it| it.origin == cx.node_id),
         }
     }

@@ -45,6 +45,8 @@ pub(super) struct CatchUp {
     outlook: Option<Outlook>,
     /// Whether the client has been told of a gap.
     has_gap: bool,
+    /// Whether further messages have gone missing since it was told.
+    has_new_gap: bool,
     /// When the archive last made progress.
     progress_at: Instant,
     pub(super) stage: Stage,
@@ -75,6 +77,7 @@ impl Sessions {
             plan: it.0,
             outlook: Some(it.1),
             has_gap: false,
+            has_new_gap: false,
             progress_at: cx.now.mono,
             stage: Stage::Queued,
         }));
@@ -191,6 +194,9 @@ impl Sessions {
             if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
                 catch_up.report_gap(session, &mut frames);
             }
+            if catch_up.has_new_gap {
+                catch_up.report_gap(session, &mut frames);
+            }
             // The numbers that `since` covers replace the limit of a watcher.
             catch_up.plan.watch = None;
             self.replay_window(cx, conn, catch_up.plan, frames);
@@ -210,6 +216,14 @@ impl Sessions {
         }
         session.delivery = DeliveryState::CatchingUp(catch_up);
         Some(())
+    }
+
+    /// Messages up to this time will never arrive. A catch-up that has reported a gap already reports
+    /// another one at its end.
+    pub(super) fn note_gap_in_catch_up(&mut self, conn: ConnId, ts: u64) {
+        if let Some(catch_up) = self.session_mut(conn).and_then(Session::catch_up_mut) {
+            catch_up.has_new_gap |= catch_up.has_gap && catch_up.plan.floor <= ts;
+        }
     }
 
     /// The socket has taken a batch.

@@ -10,7 +10,11 @@ use crate::wire::replay::{self, GAP_NOTICE};
 
 impl Sessions {
     /// Tells the members that messages up to this time will never arrive.
-    pub(crate) fn report_gap(&self, cx: &mut Context, group: GroupId, ts: u64) {
+    pub(crate) fn report_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
+        let channel = cx.channels.get(group).into_iter();
+        for &conn in channel.flat_map(|it| it.members.values()) {
+            self.note_gap_in_catch_up(conn, ts);
+        }
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())

@@ -197,6 +197,21 @@ fn a_hole_during_a_catch_up_is_reported_at_its_end() {
 }
 
 #[test]
+fn a_hole_after_an_answer_with_a_gap_is_reported_too() {
+    // V2.4
+    let (mut server, conn) = catching_up();
+    let peer = server.joined_link(A);
+    let mut first = server.read(2);
+    (first.progress, first.has_hole) = (Progress::More, true);
+    server.deliver(first);
+    let fetched = server.read(9);
+    server.report_lost(peer, &record(A, 1, 1));
+    server.held = None;
+    server.deliver(fetched);
+    assert_eq!(server.take(conn), "answer+gap m1 m2 m3 m4 m5 gap");
+}
+
+#[test]
 fn an_expired_payload_is_a_stub_or_a_gap() {
     // V1.3
     for (stubs, expected) in [(Some(99), "answer stub(7) m2"), (None, "answer gap m2")] {

@@ -57,6 +57,8 @@
 //! | skip oversized messages | [`ClientOptions::skip_too_big`] | [`ClientOutput::Skipped`] |
 //! | choose a free name | [`ClientOptions::rename_if_taken`] | |
 //! | survive a server crash | [`ClientOptions::resend_after_crash`] | |
+//! | choose the first message, catch up from an archive | [`ClientInput::SetHistory`] | |
+//! | resume after a restart, learn of deletions | the same | [`ClientOutput::Advanced`], [`ClientOutput::Deleted`] |
 //! | respect `Retry-After` | [`ClientInput::Failed`] | |
 //!
 //! Options are an input, too: pass them with [`ClientInput::SetOptions`].
@@ -144,10 +146,14 @@ use crate::wire::header;
 mod api;
 mod close_codes;
 mod entries;
+mod history;
 mod input;
 mod liveness;
 mod matching;
+mod newest;
+mod notices;
 mod output;
+mod position;
 mod queue;
 mod receipts;
 mod reconnect;
@@ -156,12 +162,15 @@ mod sending;
 mod session;
 
 pub use api::{Age, ClientConfig, ClientEvent, ClientNotice, Delivery, End, Goodbye, Refusal};
+pub use history::HistoryOptions;
 pub use input::{ClientInput, ClientOptions, ServerFeatures};
 pub use output::{ClientOutput, ClientOutputs};
+pub use position::{Advance, Position};
 pub(crate) use queue::cost;
 pub use released::{ClientAction, ClientActions};
 
 use entries::Entries;
+use history::History;
 use matching::recent_frames::Seen;
 use queue::Queue;
 use session::Session;
@@ -182,6 +191,7 @@ pub struct Client {
     /// Whether a server has sent a frame that violates E1 or E3. The client then does without entries.
     has_bad_envelopes: bool,
     entries: Entries,
+    history: History,
     rights: Rights,
     /// The original uid and the number of its variants tried.
     base_uid: (Name, u32),
@@ -261,6 +271,7 @@ impl Client {
             server_has_entries: false,
             has_bad_envelopes: false,
             entries: Entries::new(seed, 0, true),
+            history: History::default(),
             rights: Rights::ReadWrite,
             state: State::AwaitRetry {
                 at: Instant::default(),
@@ -304,6 +315,7 @@ impl Client {
         match input {
             ClientInput::Event(event) => self.handle_event(now, event),
             ClientInput::SetOptions(options) => self.options = options,
+            ClientInput::SetHistory(options) => self.set_history(options),
             ClientInput::Opened { conn, features } => {
                 if self.state.is_dialing(conn) {
                     self.server_marks_replay_end = Some(features.marks_live);
@@ -357,53 +369,11 @@ impl Client {
         }
     }
 
-    /// Whether a message would be accepted for sending now.
-    ///
-    /// # Errors
-    ///
-    /// The reason for a refusal.
-    pub fn accepts(&self, frame: &Frame) -> Result<(), Refusal> {
-        let (messages, bytes) = (self.queue.len(), self.queue.bytes());
-        if self.finishing || matches!(self.state, State::Ended) {
-            Err(Refusal::Ended)
-        } else if cost(frame) > self.config.queue_bytes || self.config.queue_messages == 0 {
-            Err(Refusal::TooBig)
-        } else if messages >= self.config.queue_messages
-            || bytes + cost(frame) > self.config.queue_bytes
-        {
-            Err(Refusal::Full)
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Number of unconfirmed own messages.
-    #[must_use]
-    pub fn unconfirmed(&self) -> u64 {
-        self.queue.len() as u64
-    }
-
     /// Retries at this time, also after the client has ended. Messages of at least `too_long` bytes
     /// are skipped.
     pub(crate) fn retry_at(&mut self, at: Instant, too_long: usize) {
         self.state = State::AwaitRetry { at };
         self.rejected_length = too_long;
-    }
-
-    /// Length of the longest payload that was handed to the runtime and is not confirmed.
-    pub(crate) fn longest_unconfirmed(&self) -> Option<usize> {
-        let in_doubt = self.queue.first()..self.seen.sent.end();
-        let frames = in_doubt.filter_map(|number| self.queue.get(number));
-        let lengths = frames.map(|frame| frame.payload.len());
-        lengths
-            .filter(|length| *length < self.rejected_length)
-            .max()
-    }
-
-    /// Number of own messages that are confirmed, or count as accepted.
-    #[must_use]
-    pub fn accepted(&self) -> u64 {
-        self.queue.first()
     }
 
     /// The current settings.
@@ -424,16 +394,6 @@ impl Client {
 
     fn notice(&mut self, notice: ClientNotice) {
         self.emit(ClientOutput::Notice(notice));
-    }
-
-    fn queue_message(&mut self, frame: Frame) {
-        match self.accepts(&frame) {
-            Ok(()) => self.queue.push(frame),
-            Err(why) => {
-                self.sender_waits |= why == Refusal::Full;
-                self.emit(ClientOutput::Refused { frame, why });
-            }
-        }
     }
 
     fn handle_timeout(&mut self, now: Instant) {
@@ -477,6 +437,7 @@ impl Client {
             State::Open(_) => {
                 self.write_queued(now);
                 self.ping_if_queue_fills();
+                self.schedule_confirmation(now);
             }
             State::AwaitRetry { .. } | State::Dialing { .. } if self.finishing => {
                 // The next replay may still prove messages that only count as accepted.

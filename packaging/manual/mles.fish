@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= V/version config= check-config h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config h/help
 end
 
 function __fish_mles_needs_command
@@ -53,6 +53,8 @@ complete -c mles -n "__fish_mles_needs_command" -s l -l limit -d 'Maximum number
 complete -c mles -n "__fish_mles_needs_command" -l history-channel-bytes -d 'Maximum size of the history of one channel' -r
 complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum size of the history of all channels together' -r
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
+complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
+complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r
 complete -c mles -n "__fish_mles_needs_command" -l replay-timeout -d 'Time limit for a client to read the history after it joins' -r
@@ -78,6 +80,7 @@ complete -c mles -n "__fish_mles_needs_command" -l bridge -d 'Mles server withou
 complete -c mles -n "__fish_mles_needs_command" -l push-service -d 'Additional push service that devices may use for notifications' -r
 complete -c mles -n "__fish_mles_needs_command" -l log-format -d 'Format of the log' -r
 complete -c mles -n "__fish_mles_needs_command" -l metrics -d 'Address on which the server provides Prometheus metrics, over plain HTTP at /metrics' -r
+complete -c mles -n "__fish_mles_needs_command" -l control -d 'Unix socket through which commands such as mles status reach the running server' -r
 complete -c mles -n "__fish_mles_needs_command" -l config -d 'Read settings from a TOML file' -r
 complete -c mles -n "__fish_mles_needs_command" -s V -l version -d 'Print version'
 complete -c mles -n "__fish_mles_needs_command" -l check-config -d 'Check the configuration and exit'
@@ -88,6 +91,7 @@ complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a c
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
 complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_needs_command" -f -a "erase" -d 'Delete messages on a running server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c mles -n "__fish_mles_using_subcommand talk" -s c -l channel -d 'Channel to join' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
@@ -123,6 +127,9 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'SHA-25
 complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Name to join with. The default is USER@HOST, plus -2, -3 … if the name is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s n -l count -d 'Exit after this many messages' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l last -d 'Start with the newest N messages. --last 1 --history prints the latest value and exits' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l since -d 'Start with the messages since this time. Give an age with h, d, w or y (7d), a date (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l state-file -d 'Record in this file how far the channel was printed, and continue there in the next run. --last, --since and --live then decide only where the first run starts.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l insecure -d 'Accept any certificate. Anyone on the network path can then read and change messages'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l retry -d 'Keep trying if the first connection attempt fails'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l history -d 'Print the history and exit'
@@ -133,10 +140,12 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the hist
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens the first channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page, if the configuration does not show it, as behind a proxy' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -147,10 +156,20 @@ complete -c mles -n "__fish_mles_using_subcommand history" -l export -d 'Print t
 complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete the messages of this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID. This option requires --channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
+complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

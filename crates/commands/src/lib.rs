@@ -1,4 +1,5 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret` and `history`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret`, `history` and
+//! `erase`.
 
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -13,7 +14,8 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, HistoryCommand, Invitation, SecretCommand, Task, variable_warnings,
+    CommandConfig, Config, EraseCommand, HistoryCommand, InviteCommand, SecretCommand, Settings,
+    Task, variable_warnings,
 };
 use mles_server::program::startup;
 use mles_server::tls;
@@ -22,6 +24,7 @@ use mles_server::tls::self_signed::{data_directory, kept_certificates};
 mod channel_names;
 mod chat;
 mod default_name;
+mod erase;
 mod held;
 #[cfg(feature = "history")]
 mod history;
@@ -32,15 +35,26 @@ mod program;
 mod publish;
 mod secret;
 mod show;
+mod state_file;
 mod subscribe;
 mod talk;
 
-/// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
+/// Like [`main_with_settings`], for a server that supports only the settings of [`Config`].
 pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
+    run_command_or(|| startup::run(run, server))
+}
+
+/// Runs the command of the command line, or the server. An error of `server` is one line that says what to do.
+pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -> ExitCode {
+    run_command_or(|| startup::run_with_settings(run, server))
+}
+
+/// Runs an operator's command if the command line names one.
+fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
-    match Invitation::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+    match InviteCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
-        Ok(Some(invitation)) => return exit_code(invite::run(invitation)),
+        Ok(Some(command)) => return exit_code(invite::run(command)),
         Err(exit) => return startup::quit(&exit),
     }
     match SecretCommand::load(std::env::args_os()) {
@@ -48,8 +62,13 @@ pub fn main(server: impl FnOnce(Config) -> Result<(), String>) -> ExitCode {
         Ok(Some(command)) => return exit_code(secret::run(command)),
         Err(exit) => return startup::quit(&exit),
     }
+    match EraseCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(erase::run(&command)),
+        Err(exit) => return startup::quit(&exit),
+    }
     match HistoryCommand::load(std::env::args_os()) {
-        Ok(None) => startup::run(run, server),
+        Ok(None) => client_or_server(),
         Ok(Some(command)) => exit_code(history(&command)),
         Err(exit) => startup::quit(&exit),
     }

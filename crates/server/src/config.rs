@@ -1,6 +1,6 @@
 //! The settings of the server and of the commands.
 //!
-//! `settings` has the table of all settings. [`Config::load`] takes each from the command line, the environment or the
+//! `settings` has the table of all settings. [`Settings::load`] takes each from the command line, the environment or the
 //! configuration file, and reports all errors at once. It neither prints nor exits: an [`Exit`] contains what to print.
 //! Files that settings name are read later, and for `--check-config`.
 //!
@@ -18,6 +18,7 @@ pub(crate) mod check;
 mod cli;
 mod client;
 mod document;
+mod erase;
 mod exit;
 mod history_file;
 mod hyphens;
@@ -32,6 +33,7 @@ mod ports;
 mod report;
 mod secret;
 mod server;
+mod server_location;
 mod service_links;
 mod session_limits;
 pub(crate) mod settings;
@@ -46,14 +48,15 @@ pub use cli::command;
 pub use client::CLIENT_COMMANDS;
 pub use client::common::CommandConfig;
 pub use client::task::{Format, Publication, PublishInput, Subscription, Task};
+pub use erase::EraseCommand;
 pub use exit::Exit;
 pub use history_file::{HistoryCommand, HistoryTask};
-pub use invite::Invitation;
+pub use invite::{Invitation, InviteCommand};
 pub use listen::Listen;
 pub use mles_common::io::file::NamedFile;
 pub use mles_common::io::network::Network;
 pub use secret::SecretCommand;
-pub use server::{Config, LogFormat, Obstacle};
+pub use server::{Config, LogFormat, Obstacle, Settings};
 pub use session_limits::budget as session_budget;
 pub use settings::{BRIDGES_MAX, PEERS_MAX, THREADS_MAX};
 pub use variables::{unknown_variables, variable_warnings};

@@ -1,23 +1,28 @@
 //! Starts each feature of a server, and stops them in the right order.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use mles_common::io::clock::Clock;
 use mles_common::io::thread::lock;
 use mles_connection::admission::{Acceptor, Admission};
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::AcceptConfig;
-use mles_sansio::Event;
+use mles_sansio::{Event, Now, history};
 
 use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
-use crate::config::{Config, session_budget};
+use crate::config::{Config, Settings, session_budget};
+use crate::control::Control;
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
+use crate::history::config::ArchiveSettings;
+use crate::history::erase::Eraser;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
@@ -37,6 +42,11 @@ pub struct Server {
     signals: Option<Signals>,
     pub(crate) ready: Startup,
     pub(crate) keys: Option<KeysWatch>,
+    archive: ArchiveSettings,
+    /// Whether the main loop has the [interface of version 0.1](crate::released), which cannot carry deletions.
+    pub(crate) is_released: bool,
+    /// The path of the control socket, if the operator has given one.
+    control: Option<PathBuf>,
     /// Makes the thread that orders certificates try again.
     reload: Option<Sender<()>>,
     incoming: IncomingBudget,
@@ -50,12 +60,12 @@ impl Server {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn new(config: Config) -> Result<Self, String> {
+    pub fn new(settings: impl Into<Settings>) -> Result<Self, String> {
         mles_allocator::return_large_buffers();
         let signals = Some(receive_signals()?);
         Ok(Self {
             signals,
-            ..Self::embedded(config)?
+            ..Self::embedded(settings)?
         })
     }
 
@@ -64,7 +74,13 @@ impl Server {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn embedded(config: Config) -> Result<Self, String> {
+    pub fn embedded(settings: impl Into<Settings>) -> Result<Self, String> {
+        let Settings {
+            config,
+            archive,
+            control,
+        } = settings.into();
+        archive.create_directory()?;
         let (ready, keys) = Startup::prepare(config)?;
         let Hosting { tls, web, reload } = Hosting::start(&ready)?;
         let admission = ready.admission().clone();
@@ -81,6 +97,9 @@ impl Server {
         Ok(Self {
             signals: None,
             keys,
+            archive,
+            is_released: false,
+            control,
             incoming,
             ready,
             reload,
@@ -115,7 +134,7 @@ impl Server {
 
     /// The lines that tell people how to connect.
     pub fn banner(&self) -> String {
-        self.ready.banner()
+        self.ready.banner_with(Some(&self.archive))
     }
 
     /// Starts the threads of all features, which send their messages to `inbox`. The runtime has to accept connections
@@ -127,18 +146,36 @@ impl Server {
         let Self {
             signals,
             mut ready,
+            is_released,
             keys,
+            archive,
+            control,
             reload,
             incoming,
             context,
         } = self;
         let AcceptContext { admission, web, .. } = context;
         let closing = CloseOnDrop(inbox.clone());
-        let history = Recorder::start(&mut ready, inbox)?;
-        if let Some(web) = &web {
-            web.start_channels(&ready.config, inbox, incoming.clone());
+        if !is_released {
+            let enable = history::Input::Enable(archive.retentions.clone());
+            ready
+                .node
+                .step(
+                    Now {
+                        unix: Clock::new().now().unix,
+                        ..Now::default()
+                    },
+                    enable,
+                )
+                .for_each(drop);
         }
-        let banner = ready.banner();
+        let history = Recorder::start(&mut ready, &archive, inbox)?;
+        let shared = (!is_released).then(|| history.share(inbox));
+        if let Some(web) = &web {
+            web.start_channels(&ready.config, inbox, incoming.clone(), shared.clone());
+        }
+        let banner = ready.banner_with((!is_released).then_some(&archive));
+        let port = ready.bound.addresses.first().map_or(0, SocketAddr::port);
         let acceptor =
             |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();
@@ -156,7 +193,14 @@ impl Server {
             reload,
         };
         let watchers = services.start_threads(keys, inbox)?;
-        let closers = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
+        // An embedded server has a control socket only on request.
+        let control = (signals.is_some() && !is_released || control.is_some())
+            .then(|| Control::start(control, port, Eraser(history.share(inbox))))
+            .flatten();
+        // The control socket closes first, so that a successor that gets the port also gets the socket.
+        let control = control.map(|it| Box::new(move || it.close()) as Closer);
+        let listeners = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
+        let closers = control.into_iter().chain(listeners);
         let stop = Arc::new(Stop {
             listeners: Mutex::new(closers.collect()),
             is_embedded: signals.is_none(),

@@ -14,6 +14,7 @@ mod permissions;
 use permissions::Permissions;
 
 /// One call of [`Node::step`].
+#[derive(Clone)]
 pub(crate) struct Step {
     now: Now,
     input: Input,
@@ -65,7 +66,10 @@ impl Recorder {
         answers::check(&step, self.node.config());
         self.permissions.check(&step);
         for output in &outputs {
-            if let Output::Store { channel, record } = output {
+            if let Output::Store {
+                channel, record, ..
+            } = output
+            {
                 self.records.push((channel.clone(), record.clone()));
             } else if let Output::Push(output) = output {
                 self.store_subscription(output);

@@ -7,8 +7,11 @@
     reason = "a test that can't go on, or gets what it does not expect, fails"
 )]
 
+mod archive;
+mod archive_settings;
 mod async_std_host;
 mod backbone;
+mod backbone_history;
 mod bridge;
 mod browser;
 mod certificate;
@@ -16,6 +19,7 @@ mod client;
 mod configuration;
 mod embedded;
 mod entries;
+mod erase;
 mod examples;
 mod fail2ban;
 mod history;

@@ -18,10 +18,11 @@ use rustix::fs::{FlockOperation, flock};
 
 use crate::history::Recorder;
 use crate::history::contents::{back_up, channels, export};
-use crate::history::queue::COST_MAX;
+use crate::history::queue::COST_HIGH;
 use crate::history::restore::open;
 
 mod contents;
+mod damage;
 
 /// A node that one client after the other joins.
 struct Host {
@@ -45,9 +46,15 @@ impl Host {
         let inbox = Inbox::default();
         inbox.wake_with(move || _ = wake.send(()));
         let counters = Arc::new(HistoryFile::default());
-        let recorder =
-            crate::history::writer::start(path.to_owned(), &mut node, &counters, inbox.clone())
-                .unwrap();
+        let settings = crate::history::config::ArchiveSettings::default();
+        let recorder = crate::history::writer::start(
+            path.to_owned(),
+            &settings,
+            &mut node,
+            &counters,
+            inbox.clone(),
+        )
+        .unwrap();
         Self {
             node,
             recorder,
@@ -68,7 +75,7 @@ impl Host {
                 self.recorder.list(&self.node);
             }
         }
-        self.recorder.flush();
+        self.recorder.flush(&self.node);
     }
 
     fn handle(&mut self, input: impl Into<Input>) {
@@ -77,8 +84,11 @@ impl Host {
         let mono = HOUR + self.start.elapsed().as_micros() as u64;
         let (mono, unix) = (mles_sansio::Instant::from_micros(mono), unix as u64);
         for output in self.node.step(Now { mono, unix }, input) {
-            if let Output::Store { channel, record } = output {
-                self.recorder.store(channel, record);
+            if let Output::Store {
+                channel, record, ..
+            } = output
+            {
+                self.recorder.store(channel, record, None);
             }
         }
     }
@@ -295,7 +305,7 @@ fn the_last_moment_completes_the_file() {
     // The node drops these later, and what comes between them and the rest is never in the file.
     host.send("alice", "room", texts(0..3));
     host.run_until("they are written", || count(&folder.file()) == Some(4));
-    let big = |number: u32| Frame::binary(vec![number as u8; COST_MAX as usize / 10]);
+    let big = |number: u32| Frame::binary(vec![number as u8; COST_HIGH as usize / 5]);
     let busy = Connection::open(folder.file()).unwrap();
     busy.execute_batch("BEGIN IMMEDIATE").unwrap();
     host.send("alice", "room", (0..50).map(big));
@@ -420,7 +430,7 @@ fn the_file_that_is_the_cause_is_named() {
     host.send("alice", "room", texts(0..3));
     host.stop();
     std::fs::create_dir(folder.0.join("history.db-wal")).unwrap();
-    let opened = open(&folder.file(), Duration::ZERO, &mut |_, _| {});
+    let opened = open(&folder.file(), Duration::ZERO, &mut |_| {});
     let why = opened.unwrap_err().to_string();
     assert!(why.contains("history.db-wal': "), "{why}");
 }
@@ -436,57 +446,4 @@ fn nothing_is_lost_with_the_write_ahead_log() {
     host.run_until("it is there again", || {
         channels(&folder.file()).is_ok_and(|all| all.iter().any(|it| it.messages == 4 + 2))
     });
-}
-
-#[test]
-fn a_damaged_file_is_set_aside_and_gives_what_it_has() {
-    let folder = Folder::new("damaged");
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("alice", "room", texts(0..150));
-    host.stop();
-    // The middle of the file is lost.
-    let mut bytes = std::fs::read(folder.file()).unwrap();
-    let (middle, end) = (bytes.len() / 2, bytes.len() / 2 + 2048);
-    bytes[middle..end].fill(0x5a);
-    std::fs::write(folder.file(), &bytes).unwrap();
-
-    let mut host = Host::start(&folder.file(), Config::default());
-    let left = host.history("room");
-    assert!((50..150).contains(&left.len()), "{}", left.len());
-    assert_eq!(left.last().unwrap().frame, Frame::text("message 149"));
-    assert_eq!(
-        std::fs::read(folder.0.join("history.db.damaged")).unwrap(),
-        bytes
-    );
-    host.run_until("the new file has it", || {
-        count(&folder.file()) == Some(left.len() as i64)
-    });
-    host.stop();
-
-    // Nothing of it is left.
-    std::fs::write(folder.file(), "no database").unwrap();
-    let host = Host::start(&folder.file(), Config::default());
-    assert_eq!(host.history("room"), []);
-    assert!(folder.names().contains(&"history.db.damaged-2".to_owned()));
-}
-
-#[test]
-fn files_of_others_stay_as_they_are() {
-    let folder = Folder::new("others");
-    for tables in [
-        "PRAGMA application_id = 0x4d6c6573; PRAGMA user_version = 2; CREATE TABLE entry (new)",
-        "CREATE TABLE letters (id)",
-    ] {
-        let _ = std::fs::remove_file(folder.file());
-        Connection::open(folder.file())
-            .unwrap()
-            .execute_batch(tables)
-            .unwrap();
-        let bytes = std::fs::read(folder.file()).unwrap();
-        let mut host = Host::start(&folder.file(), Config::default());
-        host.send("alice", "room", texts(0..3));
-        host.stop();
-        assert_eq!(std::fs::read(folder.file()).unwrap(), bytes);
-        assert_eq!(folder.names(), ["history.db", "history.db-lock"]);
-    }
 }

@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, channel};
 
 use mles_connection::admission::Acceptor;
 use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
 use mles_sansio::{Event, Input as NodeInput, Now};
 
 use super::{Push, Recorder, WatchedKeys, forwarding};
@@ -75,13 +76,15 @@ impl Server {
                 Message::Input(NodeInput::SetRules(rules)) => meter.put_rules(rules),
                 Message::Input(NodeInput::Push(_)) => _ = to_push.send(message),
                 Message::Call(call) => _ = to_calls.send(call),
-                Message::Input(_) | Message::ListHistory | Message::Barrier(_) => {
-                    _ = to_history.send(message)
-                }
+                Message::Input(_)
+                | Message::ListHistory
+                | Message::History(_)
+                | Message::Barrier(_) => _ = to_history.send(message),
             }
             send(Input::Event(Event::Timeout));
         });
         self.inner.context = self.context;
+        self.inner.is_released = true;
         let (mut inner, acceptors) = self.inner.start(&inbox)?;
         let running = Running {
             history: Recorder::new(std::mem::take(&mut inner.history), history),
@@ -174,7 +177,9 @@ impl NodeHost<'_> {
         };
         for message in waiting.into_iter().chain([own]) {
             // None of these messages is a session.
-            let _ = driver.receive(now, message, &mut execute);
+            let _ = driver.receive(now, message, |it| {
+                as_command(it).into_iter().for_each(&mut execute)
+            });
         }
     }
 
@@ -182,5 +187,13 @@ impl NodeHost<'_> {
     pub fn finish_iteration(&mut self) {
         self.meter.update(self.node);
         self.history.iterate(self.node);
+    }
+}
+
+/// A program that uses [`NodeHost`] knows only commands, so it never pauses a session. V4.7 allows that.
+fn as_command(instruction: impl Into<Instruction>) -> Option<Command> {
+    match instruction.into() {
+        Instruction::Command(command) => Some(command),
+        Instruction::Pause(_) | Instruction::Unpause(_) | _ => None,
     }
 }

@@ -4,7 +4,7 @@ use super::channel_sync::{ChannelSync, SyncState};
 use super::link::{Control, JoinScan};
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, GroupId, Name, NodeId, Timer, Violation};
+use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Timer, Violation};
 use crate::channel::Channel;
 use crate::context::Context;
 
@@ -17,6 +17,7 @@ impl Links {
                     .wanted_until
                     .is_some_and(|until| until > cx.now.mono)
                 || self.is_wanted_below(group, channel)
+                || !channel.history.is_empty() && cx.retention(group).is_some() // V5.5
         })
     }
 
@@ -43,6 +44,7 @@ impl Links {
             None => {
                 link.channels
                     .insert(group, ChannelSync::new(SyncState::JoinPending)); // C1.1
+                link.note_losses(cx, group);
                 link.queue_channel(group);
                 self.pending.insert(conn);
                 add_link(cx, conn, group);
@@ -109,6 +111,9 @@ impl Links {
         }
         add_link(cx, conn, group);
         set_peer_versions(cx, group, sync, have);
+        if !joined {
+            link.note_losses(cx, group);
+        }
         link.queue_channel(group);
         self.pending.insert(conn);
         self.join_upstream(cx, group);
@@ -133,6 +138,11 @@ impl Links {
         };
         let (done, leaving) = (false, false);
         sync.state = SyncState::Joined { done, leaving };
+        if link.deletions.is_some() {
+            let ids = have.iter().map(|(origin, seq)| EntryId::new(*origin, *seq));
+            let ids = ids.take(cx.config.peering.origins + 1).collect();
+            cx.channels.update(group, |it| it.upstream_numbers = ids);
+        }
         set_peer_versions(cx, group, sync, have);
         link.queue_channel(group);
         self.pending.insert(conn);
@@ -217,7 +227,14 @@ impl Links {
     }
 
     /// Removes some channels of links that were closed or turned.
+    #[inline]
     pub(crate) fn detach_stale_channels(&mut self, cx: &mut Context) {
+        if !self.stale_channels.is_empty() {
+            self.detach_batch(cx);
+        }
+    }
+
+    fn detach_batch(&mut self, cx: &mut Context) {
         let mut left = BATCH;
         while let Some((conn, channels)) = self.stale_channels.last_mut() {
             let Some((group, _)) = channels.pop_first() else {

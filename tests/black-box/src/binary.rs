@@ -64,10 +64,15 @@ impl Binary {
 
     /// Where the program is. The first call in a process has cargo build it, in the profile and the
     /// target directory of the running test, so that it is never older than its source.
-    /// `BLACK_BOX_MLES` names another `mles`, such as a packaged one.
+    /// `BLACK_BOX_MLES` and `BLACK_BOX_MLES_STD` name other programs, such as packaged ones.
     #[must_use]
     pub fn path(&self) -> PathBuf {
-        if let Some(path) = std::env::var_os("BLACK_BOX_MLES").filter(|_| *self == SMOL) {
+        let other = match *self {
+            SMOL => std::env::var_os("BLACK_BOX_MLES"),
+            STD => std::env::var_os("BLACK_BOX_MLES_STD"),
+            _ => None,
+        };
+        if let Some(path) = other {
             return path.into();
         }
         static BUILT: LazyLock<Mutex<HashMap<Binary, PathBuf>>> = LazyLock::new(Mutex::default);

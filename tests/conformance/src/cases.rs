@@ -1,6 +1,7 @@
 //! The cases. Most are data ([`files`]); those that need code have a module for each part of the specification.
 
 mod access;
+mod archive;
 mod auth;
 pub mod basics;
 mod clients;
@@ -14,6 +15,7 @@ mod messages;
 pub mod needs;
 pub mod order;
 mod peering;
+mod plain_http;
 mod slow;
 mod transport;
 mod unjudged;
@@ -42,6 +44,8 @@ pub fn all() -> Vec<Case> {
         peering::cases(),
         clients::cases(),
         access::cases(),
+        plain_http::cases(),
+        archive::cases(),
     ]
     .concat();
     cases.sort_by_cached_key(|case| crate::clause::rank(case.clause_id()));

@@ -191,13 +191,31 @@ pub const STEPS: &[Step] = &[
         name: "entries",
         goal: Interoperable,
         title: "Tell who asks the sender, time and id of each entry",
-        cases: "E1.1 E1.2 E1.5 E1.3 E1.4 E3.1 E1 E3 E2",
+        cases: "E1.1 E1.2 E1.5 E1.3 E1.4 E3.1 E1 E3 E2 E4",
     },
     Step {
         name: "access",
         goal: Interoperable,
         title: "Give each key its own rights",
         cases: "A4 A5 A6",
+    },
+    Step {
+        name: "plain-http",
+        goal: Interoperable,
+        title: "Publish and read with plain HTTP",
+        cases: "Q",
+    },
+    Step {
+        name: "archive",
+        goal: Interoperable,
+        title: "Report gaps, delete messages and keep an archive",
+        cases: "V",
+    },
+    Step {
+        name: "private",
+        goal: Interoperable,
+        title: "Encrypt private channels",
+        cases: "D",
     },
 ];
 

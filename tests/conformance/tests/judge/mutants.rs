@@ -2,6 +2,7 @@
 
 mod access;
 mod announcement;
+mod archive;
 mod auth;
 mod bridges;
 mod channels;
@@ -18,6 +19,7 @@ mod link_messages;
 mod links;
 pub(crate) mod messages;
 mod pair;
+mod plain_http;
 mod replay;
 mod slow;
 pub(crate) mod transport;
@@ -117,6 +119,8 @@ pub(crate) fn servers() -> Vec<Mutant> {
         link_messages::mutants,
         waiting::mutants,
         entries::mutants,
+        plain_http::mutants,
+        archive::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

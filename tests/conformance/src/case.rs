@@ -156,6 +156,12 @@ impl Case {
         self
     }
 
+    /// Adds what an implementation that fails the case usually does wrong.
+    pub(crate) fn wrong(mut self, wrong: &str) -> Self {
+        self.wrong = Some(wrong.to_owned());
+        self
+    }
+
     /// The same, which takes at least this long.
     pub(crate) fn lasts(
         mut self,

@@ -14,12 +14,15 @@ mod keep_alive;
 mod messages;
 pub mod needs;
 pub mod order;
+pub mod original;
 mod peering;
 mod plain_http;
+mod push;
 mod slow;
 mod transport;
 mod unjudged;
 
+pub use access::{rules_to_configure, with_rules};
 pub(crate) use closing::{has_code_and_reason, sentence};
 pub(crate) use header::is_accepted;
 pub(crate) use transport::lives;
@@ -46,6 +49,8 @@ pub fn all() -> Vec<Case> {
         access::cases(),
         plain_http::cases(),
         archive::cases(),
+        push::cases(),
+        original::cases(),
     ]
     .concat();
     cases.sort_by_cached_key(|case| crate::clause::rank(case.clause_id()));

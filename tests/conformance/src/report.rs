@@ -1,8 +1,10 @@
 //! What a run has come to: for a terminal, for programs, for a browser.
 
 mod causes;
+mod extensions;
 pub mod html;
 pub mod json;
+pub mod junit;
 mod library;
 mod outcome;
 pub mod terminal;
@@ -32,6 +34,8 @@ pub struct Report {
     pub known: Known,
     /// The lowest goal of which the run has left out a case.
     left_out: Option<Goal>,
+    /// Whether the run has left out a case of the verdict *original*.
+    is_original_incomplete: bool,
 }
 
 /// Why `--first` has not tried a case.
@@ -145,6 +149,7 @@ impl Report {
         left_out.retain(|case| subject.is_judged_by(case) && !reached.contains(&case.name));
         Self {
             left_out: left_out.iter().map(Goal::of).min(),
+            is_original_incomplete: left_out.iter().any(cases::original::includes),
             subject: subject.name().to_owned(),
             verdicts,
             took,

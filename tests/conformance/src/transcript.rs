@@ -97,17 +97,23 @@ pub fn shown(bytes: &[u8]) -> String {
         true => (part, String::new()),
         false => (&part[..40], format!("… ({} bytes)", bytes.len())),
     };
+    let is_binary = |byte: &u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
+    if !rest.is_empty() && part.iter().any(is_binary) {
+        return hex(&part[..8]) + &rest;
+    }
     match std::str::from_utf8(part) {
         Ok(text) => format!("{text:?}{rest}"),
         Err(error) if !rest.is_empty() && error.valid_up_to() + 4 > part.len() => {
             let text = String::from_utf8_lossy(&part[..error.valid_up_to()]);
             format!("{text:?}{rest}")
         }
-        Err(_) => {
-            let hex: Vec<_> = part.iter().map(|byte| format!("{byte:02x}")).collect();
-            format!("{}{rest}", hex.join(" "))
-        }
+        Err(_) => hex(part) + &rest,
     }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    let digits: Vec<_> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    digits.join(" ")
 }
 
 /// A frame as a person can read it.
@@ -124,4 +130,13 @@ pub fn shown_frame(frame: &Frame) -> String {
         text.push_str(&format!(" (reserved bits {:03b})", frame.reserved));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_long_binary_payload_takes_few_characters() {
+        let shown = super::shown(&[3; 5000]);
+        assert_eq!(shown, "03 03 03 03 03 03 03 03… (5000 bytes)");
+    }
 }

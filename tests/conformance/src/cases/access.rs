@@ -1,73 +1,110 @@
-//! Keys and rights (access.md). The tester starts the server, and names a file with rules in `MLES_KEYS`.
+//! Keys and rights (access.md). Either the tester starts the server and names a file with rules in
+//! `MLES_KEYS`, or the user has given these rules to a running server.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::case::{Case, Judged, Stop, dialer_case, holds};
+use crate::case::{Case, Judged, Stop, case, dialer_case, holds};
 use crate::process::broken;
 use crate::wire::Close;
 use crate::{DialerTest, Event, Message, ServerTest, Session, hash, listed};
 
 pub(super) fn cases() -> Vec<Case> {
-    let case = |name: &str, title: &str, procedure: fn(&Guarded) -> Judged| {
-        let run = move |dialer: &mut DialerTest| procedure(&Guarded::start(dialer)?);
+    let cases = CASES.map(|(name, title, procedure)| {
+        let run = move |dialer: &mut DialerTest| {
+            let test = start(dialer)?;
+            procedure(&Guarded::check(&test, Some(dialer.process.keys_file()))?)
+        };
         dialer_case(name, run).title(title).connections(6)
-    };
-    vec![
-        case(
-            "A4.1/keys",
-            "a header has a key of the server or none, also on an open channel",
-            keys,
-        ),
-        case(
-            "A4.2/channels-and-ends",
-            "a rule applies on its channels and until its end",
-            rules,
-        ),
-        case(
-            "A4.3/names",
-            "a name and its variants belong to the key that is bound to it",
-            names,
-        ),
-        case(
-            "A4.4/reasons",
-            "the reason of a refusal says what is wrong",
-            reasons,
-        ),
-        case(
-            "A5.1/read-only",
-            "a message without the right to write ends the session",
-            read_only,
-        ),
-        case(
-            "A5.2/write-only",
-            "a session without the right to read gets no entries",
-            write_only,
-        ),
-        case(
-            "A5.3/answer",
-            "the answer to a token names the only right of a session",
-            answer,
-        ),
-        case(
-            "A5.4/announced",
-            "sessions with one right are announced",
-            announced,
-        ),
-        case(
-            "A6.1/losses",
-            "sessions that lose their key or a right in use are closed",
-            losses,
-        ),
-        case(
-            "A6.2/gains",
-            "a session that gains a right is closed with 1012, and others stay",
-            gains,
-        ),
-    ]
+    });
+    cases.into()
 }
+
+/// The cases for a running server that has the rules of [`rules_to_configure`]. They have the names
+/// of the cases for a server that the tester starts, without those that change the rules (A6).
+#[must_use]
+pub fn with_rules() -> Vec<Case> {
+    let unchanged = CASES
+        .into_iter()
+        .filter(|(name, ..)| !name.starts_with("A6"));
+    let cases = unchanged.map(|(name, title, procedure)| {
+        let run = move |test: &mut ServerTest| {
+            test.channel = CHANNEL.into();
+            procedure(&Guarded::check(test, None)?)
+        };
+        // The rules fix the names and channels, so the cases cannot share the server.
+        case(name, run).title(title).connections(6).alone()
+    });
+    cases.collect()
+}
+
+/// The rules that [`with_rules`] expects, as a key file whose comments explain its columns.
+#[must_use]
+pub fn rules_to_configure() -> String {
+    let explanation = "\
+# The rules for `mles-conformance URL --rules`. These keys are public: use them on a test server only.
+# Columns: a label; the key, or - if none is needed; the permissions; the channels, where * ends a
+# prefix; optionally the expiry date; optionally the name that the key is bound to.
+";
+    explanation.to_owned() + &with_keys(RULES)
+}
+
+type Procedure = fn(&Guarded<'_>) -> Judged;
+
+const CASES: [(&str, &str, Procedure); 10] = [
+    (
+        "A4.1/keys",
+        "a header has a key of the server or none, also on an open channel",
+        keys,
+    ),
+    (
+        "A4.2/channels-and-ends",
+        "a rule applies on its channels and until its end",
+        rules,
+    ),
+    (
+        "A4.3/names",
+        "a name and its variants belong to the key that is bound to it",
+        names,
+    ),
+    (
+        "A4.4/reasons",
+        "the reason of a refusal says what is wrong",
+        reasons,
+    ),
+    (
+        "A5.1/read-only",
+        "a message without the right to write ends the session",
+        read_only,
+    ),
+    (
+        "A5.2/write-only",
+        "a session without the right to read gets no entries",
+        write_only,
+    ),
+    (
+        "A5.3/answer",
+        "the answer to a token names the only right of a session",
+        answer,
+    ),
+    (
+        "A5.4/announced",
+        "sessions with one right are announced",
+        announced,
+    ),
+    (
+        "A6.1/losses",
+        "sessions that lose their key or a right in use are closed",
+        losses,
+    ),
+    (
+        "A6.2/gains",
+        "a session that gains a right is closed with 1012, and others stay",
+        gains,
+    ),
+];
 
 /// The file at the start. The key of a line is its first word followed by [`KEY_END`].
 const RULES: &str = "\
@@ -86,41 +123,57 @@ const MARK: &str = "the end of the replay";
 const RELOAD: Duration = Duration::from_secs(5);
 
 /// A server with [`RULES`].
-struct Guarded {
-    test: ServerTest,
-    file: PathBuf,
+struct Guarded<'a> {
+    test: &'a ServerTest,
+    /// The file that the server reads them from, if the tester has started it.
+    file: Option<PathBuf>,
 }
 
-fn write(file: &Path, rules: &str) -> Judged {
+fn with_keys(rules: &str) -> String {
     let line = |line: &str| {
         let who = line.split(' ').next().unwrap_or_default();
         line.replace("KEY", &format!("{who}{KEY_END}")) + "\n"
     };
+    rules.lines().map(line).collect()
+}
+
+fn write(file: &Path, rules: &str) -> Judged {
     // In one step, so that the server never reads a part of it.
     let new = file.with_extension("new");
-    let written = std::fs::write(&new, rules.lines().map(line).collect::<String>());
+    let written = std::fs::write(&new, with_keys(rules));
     let replaced = written.and_then(|()| std::fs::rename(&new, file));
     replaced.map_err(broken("the file of keys cannot be written"))
 }
 
-impl Guarded {
-    /// Skips the case if the server refuses a key of the file. Its shared key makes it do so if it ignores the file.
-    fn start(dialer: &mut DialerTest) -> Judged<Self> {
-        let file = dialer.process.keys_file();
-        write(&file, RULES)?;
-        (dialer.has_rules, dialer.channel) = (true, CHANNEL.into());
-        dialer.key = Some("the shared key of the clients".into());
-        let test = dialer.start(0, 0)?;
+/// Starts a server with [`RULES`]. Its shared key makes it refuse their keys if it ignores the file.
+fn start(dialer: &mut DialerTest) -> Judged<ServerTest> {
+    write(&dialer.process.keys_file(), RULES)?;
+    (dialer.has_rules, dialer.channel) = (true, CHANNEL.into());
+    dialer.key = Some("the shared key of the clients".into());
+    dialer.start(0, 0)
+}
+
+impl<'a> Guarded<'a> {
+    /// Skips the case if the server refuses a key of the rules.
+    fn check(test: &'a ServerTest, file: Option<PathBuf>) -> Judged<Self> {
         test.note(format!("the rules: {}", RULES.trim().replace('\n', "; ")));
+        let refused = match file {
+            Some(_) => {
+                "the server lacks rules, an optional extension: it refuses a key from the file in MLES_KEYS"
+            }
+            None => {
+                "the server refuses a key of the tester: give it the rules that --print-rules prints"
+            }
+        };
         let server = Self { test, file };
         let probe = server.ask("member", "probe", "probe", json!({}));
         let mut probe = probe.map_err(Stop::on_the_way)?;
         match probe.next_that(server.test.patience(), Event::is_news) {
-            Ok(Some(event)) if event.is_last() => Err(Stop::Skip(
-                "the server lacks rules, an optional extension: it refuses a key from the file in MLES_KEYS".into(),
-            )),
+            Ok(Some(event)) if event.is_last() => Err(Stop::Skip(refused.into())),
             Ok(Some(_)) => Ok(server),
-            Ok(None) | Err(_) => Err(Stop::Inconclusive("no answer to a header with a key of the file".into())),
+            Ok(None) | Err(_) => Err(Stop::Inconclusive(
+                "no answer to a header with a key of the file".into(),
+            )),
         }
     }
 
@@ -158,18 +211,20 @@ impl Guarded {
     fn change(&self, changes: &[(&str, &str)]) -> Judged {
         self.test.note(format!("changes the rules: {changes:?}"));
         let replace = |rules: String, (old, new): &(&str, &str)| rules.replace(old, new);
-        write(&self.file, &changes.iter().fold(RULES.into(), replace))
+        let file = self.file.as_deref();
+        let file = file.ok_or_else(|| Stop::Skip("changing the rules needs --dialer".into()))?;
+        write(file, &changes.iter().fold(RULES.into(), replace))
     }
 }
 
-fn keys(server: &Guarded) -> Judged {
+fn keys(server: &Guarded<'_>) -> Judged {
     server.admits("guest", "guest", CHANNEL)?;
     server.admits("", "nobody", "news")?;
     server.refuses("stranger", "stranger", CHANNEL)?;
     server.refuses("stranger", "stranger", "news").map(drop)
 }
 
-fn rules(server: &Guarded) -> Judged {
+fn rules(server: &Guarded<'_>) -> Judged {
     server.admits("guest", "guest", "house.hall")?;
     server.refuses("guest", "guest", "house")?;
     server.refuses("guest", "guest", "gardens")?;
@@ -183,7 +238,7 @@ fn rules(server: &Guarded) -> Judged {
     writer.hears("hi")
 }
 
-fn names(server: &Guarded) -> Judged {
+fn names(server: &Guarded<'_>) -> Judged {
     server.admits("alice", "alice", CHANNEL)?;
     server.admits("alice", "alice-9", CHANNEL)?;
     server.admits("member", "alice-10", CHANNEL)?;
@@ -192,7 +247,7 @@ fn names(server: &Guarded) -> Judged {
     server.refuses("", "alice", "news").map(drop)
 }
 
-fn reasons(server: &Guarded) -> Judged {
+fn reasons(server: &Guarded<'_>) -> Judged {
     for (who, uid, channel, beginning) in [
         (
             "member",
@@ -215,7 +270,7 @@ fn reasons(server: &Guarded) -> Judged {
     Ok(())
 }
 
-fn read_only(server: &Guarded) -> Judged {
+fn read_only(server: &Guarded<'_>) -> Judged {
     let (mut member, mut reader) = (server.member("member")?, server.member("reader")?);
     member.say("hi")?;
     reader.hears("hi")?;
@@ -226,7 +281,7 @@ fn read_only(server: &Guarded) -> Judged {
     member.hears("next")
 }
 
-fn write_only(server: &Guarded) -> Judged {
+fn write_only(server: &Guarded<'_>) -> Judged {
     let (mut member, mut reader) = (server.member("member")?, server.member("reader")?);
     member.say("history")?;
     reader.hears("history").map_err(Stop::on_the_way)?;
@@ -242,7 +297,7 @@ fn write_only(server: &Guarded) -> Judged {
     writer.hears_nothing(Duration::from_millis(200))
 }
 
-fn answer(server: &Guarded) -> Judged {
+fn answer(server: &Guarded<'_>) -> Judged {
     const TOKEN: &str = "k3v9Qm2xTz8LwPa7";
     server.test.has_entries()?;
     for (who, rights) in [("reader", "read"), ("writer", "write")] {
@@ -259,7 +314,7 @@ fn answer(server: &Guarded) -> Judged {
     Ok(())
 }
 
-fn announced(server: &Guarded) -> Judged {
+fn announced(server: &Guarded<'_>) -> Judged {
     let mut member = server.member("member")?.hearing_announcements();
     for who in ["reader", "writer"] {
         let _session = server.admits(who, who, CHANNEL)?;
@@ -268,7 +323,7 @@ fn announced(server: &Guarded) -> Judged {
     Ok(())
 }
 
-fn losses(server: &Guarded) -> Judged {
+fn losses(server: &Guarded<'_>) -> Judged {
     let (mut reader, mut writer) = (server.member("reader")?, server.member("writer")?);
     let (guest, alice) = (server.member("guest")?, server.member("alice")?);
     writer.say("hi")?;
@@ -285,7 +340,7 @@ fn losses(server: &Guarded) -> Judged {
         .try_for_each(|mut session| session.closed(4001).map(drop))
 }
 
-fn gains(server: &Guarded) -> Judged {
+fn gains(server: &Guarded<'_>) -> Judged {
     let (mut reader, mut guest) = (server.member("reader")?, server.member("guest")?);
     let (mut writer, mut member) = (server.member("writer")?, server.member("member")?);
     server.change(&[

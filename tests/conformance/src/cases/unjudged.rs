@@ -69,8 +69,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("N1.2", PUSH),
     ("N1.3", PUSH),
     ("N1.4", PUSH),
-    ("N1.5", PUSH),
-    ("N1.6", PUSH),
     ("N2.1", PUSH),
     ("N2.2", PUSH),
     ("N2.3", PUSH),

@@ -235,9 +235,8 @@ fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>
     }
     if let Some(habit) = library::habit_behind(verdict) {
         let habit = escape(&habit.text);
-        *page += &format!(
-            "<p><a href=\"#libraries\">Is it your WebSocket library?</a> Of many this is known: {habit}.</p>\n"
-        );
+        *page +=
+            &format!("<p><a href=\"#libraries\">Is it your WebSocket library?</a> {habit}.</p>\n");
     }
     if !verdict.transcript.is_empty() {
         page.push_str("<pre>");
@@ -270,7 +269,7 @@ fn marked(text: &str) -> String {
     text.split('`').enumerate().map(part).collect()
 }
 
-fn escape(text: &str) -> String {
+pub(super) fn escape(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('"', "&quot;");
     text.replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use super::{Report, Status};
 use crate::case::{Stop, Verdict};
 use crate::cases::order::Goal;
-use crate::clause::Level;
+use crate::cases::original;
+use crate::clause::{Level, Provenance};
 
 /// The report as JSON. Its form is told in the README beside this crate.
 #[must_use]
@@ -17,6 +18,7 @@ pub fn value(report: &Report) -> Value {
             json!({
                 "clause": found.clause.id,
                 "level": found.clause.level.to_string(),
+                "provenance": found.clause.provenance().map(Provenance::word),
                 "section": found.clause.section,
                 "document": found.clause.document,
                 "text": found.clause.text,
@@ -38,8 +40,10 @@ pub fn value(report: &Report) -> Value {
         "command": report.command,
         "seconds": seconds(report.took),
         "exit_code": report.exit_code(),
+        "original": report.reached_original().word(),
         "interoperable": report.reached(Goal::Interoperable).word(),
         "complete": report.reached(Goal::Complete).word(),
+        "extensions": Value::from_iter(report.extensions()),
         "known_but_passed": report.known.passing(&report.verdicts),
         "summary": {
             "MUST": counts(Level::Must), "SHOULD": counts(Level::Should), "MAY": counts(Level::May),
@@ -56,6 +60,7 @@ fn one(report: &Report, verdict: &Verdict) -> Value {
         "status": verdict.status().word(),
         "seconds": seconds(verdict.took),
         "goal": Goal::of(&verdict.case).word(),
+        "original": original::includes(&verdict.case),
         "known": report.known.excuses(verdict),
         "again": report.command_for(&verdict.case),
         "transcript": verdict.transcript.iter().map(|line| json!({

@@ -1,8 +1,9 @@
 //! The outcome of a whole run: which goals are reached, and the exit status.
 
-use super::{Report, Status, counted};
+use super::{Report, Status, count, counted};
 use crate::Verdict;
 use crate::cases::order::Goal;
+use crate::cases::original;
 use crate::clause::Level;
 
 impl Report {
@@ -22,6 +23,19 @@ impl Report {
         }
     }
 
+    fn originals(&self) -> impl Iterator<Item = &Verdict> {
+        let verdicts = self.verdicts.iter();
+        verdicts.filter(|it| original::includes(&it.case))
+    }
+
+    /// The same for the verdict *original*.
+    pub(super) fn reached_original(&self) -> Status {
+        match self.originals().map(Verdict::status).max() {
+            Some(Status::Pass) if self.is_original_incomplete => Status::Skip,
+            worst => worst.unwrap_or(Status::Skip),
+        }
+    }
+
     /// 0 if every MUST that was tried is kept, known failures aside; 1 if one is not; 3 if of one it cannot be said.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
@@ -37,7 +51,8 @@ impl Report {
 
     /// The outcome for a person: lines about known failures, then one for each goal.
     pub(super) fn outcome(&self) -> Vec<(Status, String)> {
-        let mut lines = Vec::new();
+        let extensions = self.extensions_line();
+        let mut lines = Vec::from_iter(extensions.map(|line| (Status::Skip, line)));
         let known = self.verdicts.iter().filter(|it| self.known.excuses(it));
         if let count @ 1.. = known.count() {
             let known = counted(count, "known failure");
@@ -50,27 +65,39 @@ impl Report {
                 format!("listed as known to fail, but passed: {passing}"),
             ));
         }
+        // A server that dials has no case of this verdict.
+        if self.originals().next().is_some() {
+            let meaning = "it does what the published description of Mles v2 requires";
+            let status = self.reached_original();
+            lines.push(line("original", meaning, status, self.originals()));
+        }
         for goal in Goal::ALL {
-            let (status, word) = (self.reached(goal), goal.word());
-            let cases = self.musts(goal).filter(|it| it.status() == status);
-            let cases = counted(cases.count(), "case");
-            let line = match (status, goal) {
-                (Status::Pass, Goal::Interoperable) => {
-                    format!("{word}: nothing fails that shows in ordinary use")
-                }
-                (Status::Pass, Goal::Complete) => {
-                    format!("{word}: every MUST that was tried is kept")
-                }
-                (Status::Fail, _) => format!("not {word}: a MUST is not kept in {cases}"),
-                (Status::Inconclusive, _) => {
-                    format!("unclear whether {word}: {cases} could not be judged")
-                }
-                (Status::Skip, _) => format!("not judged whether {word}: cases were left out"),
+            let meaning = match goal {
+                Goal::Interoperable => "nothing fails that shows in ordinary use",
+                Goal::Complete => "every MUST that was tried is kept",
             };
-            lines.push((status, line));
+            let status = self.reached(goal);
+            lines.push(line(goal.word(), meaning, status, self.musts(goal)));
         }
         lines
     }
+}
+
+/// The line about one verdict, which these cases decide.
+fn line<'a>(
+    word: &str,
+    meaning: &str,
+    status: Status,
+    cases: impl Iterator<Item = &'a Verdict>,
+) -> (Status, String) {
+    let cases = counted(count(cases, status), "case");
+    let text = match status {
+        Status::Pass => format!("{word}: {meaning}"),
+        Status::Fail => format!("not {word}: a MUST is not kept in {cases}"),
+        Status::Inconclusive => format!("unclear whether {word}: {cases} could not be judged"),
+        Status::Skip => format!("not judged whether {word}: cases were left out"),
+    };
+    (status, text)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ mod harmless;
 mod hooks;
 mod listener;
 mod mutants;
+mod options;
 mod program;
 mod proxy;
 mod right;

@@ -18,8 +18,10 @@ mod leaving;
 mod link_messages;
 mod links;
 pub(crate) mod messages;
+mod original;
 mod pair;
 mod plain_http;
+mod push;
 mod replay;
 mod slow;
 pub(crate) mod transport;
@@ -121,6 +123,8 @@ pub(crate) fn servers() -> Vec<Mutant> {
         entries::mutants,
         plain_http::mutants,
         archive::mutants,
+        original::mutants,
+        push::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

@@ -1,6 +1,6 @@
 //! One run: which cases are tried when, and what is printed meanwhile.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Instant;
 
 use mles_conformance::cases::basics::BASICS;
@@ -11,8 +11,9 @@ use mles_conformance::{
     Case, Isolation, Known, Run, Stop, Subject, Verdict, cases, run, run_step, untried,
 };
 
-use crate::options::{Options, no_such_case};
-use crate::print;
+use crate::options::Options;
+use crate::selection::{needed_for, no_such_case};
+use crate::{print, progress};
 
 pub(crate) struct Job {
     subject: Subject,
@@ -36,7 +37,7 @@ impl Job {
             began: Instant::now(),
         };
         match &options.first {
-            Some(from) => job.walk(cases, from),
+            Some(from) => job.walk(cases, from, options),
             None => job.judge_all(cases, options),
         }
     }
@@ -73,37 +74,43 @@ impl Job {
         Ok(report)
     }
 
-    /// Tries these cases, and shows on a terminal how far it is.
+    /// Tries these cases, and shows how far it is.
     fn judge_some(&self, cases: &[Case]) -> Vec<Verdict> {
-        let is_shown = io::stderr().is_terminal();
-        let (mut verdicts, mut failed) = (Vec::new(), 0);
-        run(&self.subject, cases, self.how, |verdict| {
-            failed += usize::from(verdict.status() == Status::Fail);
-            verdicts.push(verdict);
-            if is_shown {
-                let (done, count) = (verdicts.len(), cases.len());
-                let _ = write!(io::stderr(), "\r{done} of {count} cases, {failed} failed ");
-            }
+        let (done, failed) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let state = || {
+            let (done, failed) = (done.load(Relaxed), failed.load(Relaxed));
+            format!("{done} of {} cases, {failed} failed", cases.len())
+        };
+        let mut verdicts = Vec::new();
+        progress::shown(state, || {
+            run(&self.subject, cases, self.how, |verdict| {
+                done.fetch_add(1, Relaxed);
+                failed.fetch_add(usize::from(verdict.status() == Status::Fail), Relaxed);
+                verdicts.push(verdict);
+            });
         });
-        if is_shown {
-            let _ = write!(io::stderr(), "\r\x1b[K");
-        }
         verdicts
     }
 
     /// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
-    fn walk(&self, cases: Vec<Case>, from: &str) -> Result<Report, String> {
+    fn walk(&self, cases: Vec<Case>, from: &str, options: &Options) -> Result<Report, String> {
         let mut cases = order::ordered(cases);
-        let mut ahead = cases[beginning(&cases, from)?..].to_vec();
+        let mut ahead = cases[beginning(&cases, from, options)?..].to_vec();
         if matches!(&self.subject, Subject::Server(target) if target.shutdown.is_some()) {
             // The steps about links and entries need a server that still runs.
             ahead.sort_by_key(|case| case.isolation == Isolation::Last);
         }
         let mut verdicts = Vec::new();
         let mut stopped = None;
+        let mut elsewhere = steps_for_dialers(&cases, options);
+        elsewhere.retain(|case| ahead.first().is_some_and(|first| step(case) > step(first)));
         for of_step in ahead.chunk_by(|one, next| step(one) == step(next)) {
             let number = step(&of_step[0]);
-            let walked = run_step(&self.subject, of_step, self.how, &self.known);
+            self.tell_steps(elsewhere.extract_if(.., |case| step(case) < number))?;
+            let walked = progress::shown(
+                || format!("step {} is running", number + 1),
+                || run_step(&self.subject, of_step, self.how, &self.known),
+            );
             let title = STEPS.get(number).map_or("", |step| step.title);
             self.tell(|screen| screen.step(number + 1, title, &walked))?;
             stopped = walked.stopped.map(|nth| walked.verdicts[nth].clone());
@@ -111,6 +118,9 @@ impl Job {
             if stopped.is_some() {
                 break;
             }
+        }
+        if stopped.is_none() {
+            self.tell_steps(elsewhere.into_iter())?;
         }
         cases.retain(|case| verdicts.iter().all(|it| it.case.name != case.name));
         let not_reached = |case| untried(case, Stop::Skip(NOT_REACHED.into()));
@@ -125,6 +135,25 @@ impl Job {
         }
         Ok(report)
     }
+
+    /// Prints what the steps of these cases need, so that no step seems to be missing.
+    fn tell_steps(&self, mut cases: impl Iterator<Item = Case>) -> Result<(), String> {
+        cases.try_for_each(|case| {
+            let (number, needed) = (step(&case), needed_for(&case));
+            self.tell(|screen| screen.step_not_tried(number + 1, STEPS[number].title, needed))
+        })
+    }
+}
+
+/// One case for each step that a running server cannot be tested in at all.
+fn steps_for_dialers(chosen: &[Case], options: &Options) -> Vec<Case> {
+    let is_missing = |case: &Case| chosen.iter().all(|it| step(it) != step(case));
+    let mut cases = order::ordered(options.unavailable());
+    cases.retain(|case| options.is_for_whole_server() && case.is_about_dialers());
+    cases.retain(|case| options.goal.needs(case));
+    cases.dedup_by_key(|case| step(case));
+    cases.retain(is_missing);
+    cases
 }
 
 /// The index of a case's step.
@@ -133,14 +162,24 @@ fn step(case: &Case) -> usize {
 }
 
 /// The index of the case with which `--first=FROM` begins.
-fn beginning(cases: &[Case], from: &str) -> Result<usize, String> {
+fn beginning(cases: &[Case], from: &str, options: &Options) -> Result<usize, String> {
     let named = STEPS.iter().position(|step| step.name == from);
     if let Some(number) = named.map(|index| index + 1).or(from.parse().ok()) {
+        let is_in_step = |case: &Case| step(case) + 1 == number;
+        let mut elsewhere = order::ordered(options.unavailable());
+        elsewhere.retain(|case| is_in_step(case) && options.goal.needs(case));
+        if !cases.iter().any(is_in_step) && !elsewhere.is_empty() {
+            return Err(no_such_case("--first=", from, &elsewhere));
+        }
         let begin = cases.iter().position(|case| step(case) + 1 >= number);
-        return begin.ok_or_else(|| format!("--first={from}: there are {} steps", STEPS.len()));
+        return begin.ok_or_else(|| match number > STEPS.len() {
+            true => format!("--first={from}: there are {} steps", STEPS.len()),
+            false => format!("--first={from}: the other options leave no case from this step on"),
+        });
     }
     let meant = cases::meant_by(cases, from);
     let place = |first: &Case| cases.iter().position(|case| case.name == first.name);
+    let elsewhere = || cases::meant_by(&options.unavailable(), from);
     let begin = meant.first().and_then(place);
-    begin.ok_or_else(|| no_such_case("--first=", from))
+    begin.ok_or_else(|| no_such_case("--first=", from, &elsewhere()))
 }

@@ -2,14 +2,16 @@
 
 mod job;
 mod options;
+mod progress;
+mod selection;
 
 use std::io::{self, ErrorKind, Write as _};
 use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser as _;
-use mles_conformance::clause;
-use mles_conformance::report::{html, json, why_unjudged};
+use mles_conformance::report::{html, json, junit, why_unjudged};
+use mles_conformance::{cases, clause};
 
 use job::Job;
 use options::Options;
@@ -17,9 +19,12 @@ use options::Options;
 #[expect(clippy::print_stderr, reason = "it is an error")]
 fn main() -> ExitCode {
     let options = Options::parse();
-    let code = match options.list {
-        true => list(&options).map(|()| 0),
-        false => judge(&options),
+    let code = if options.list {
+        list(&options).map(|()| 0)
+    } else if options.print_rules {
+        print(&cases::rules_to_configure()).map(|()| 0)
+    } else {
+        judge(&options)
     };
     ExitCode::from(code.unwrap_or_else(|error| {
         eprintln!("mles-conformance: {error}");
@@ -31,6 +36,9 @@ fn judge(options: &Options) -> Result<u8, String> {
     let report = Job::run(options)?;
     if let Some(file) = &options.json {
         save(file, &format!("{:#}\n", json::value(&report)))?;
+    }
+    if let Some(file) = &options.junit {
+        save(file, &junit::document(&report))?;
     }
     if let Some(file) = &options.html {
         save(file, &html::page(&report))?;
@@ -47,7 +55,9 @@ fn list(options: &Options) -> Result<(), String> {
         if of_it.is_empty() && (!options.only.is_empty() || why.is_none()) {
             continue;
         }
-        text += &format!("{:<6} {:<6} {}\n", clause.id, clause.level, clause.text);
+        let mark = clause.provenance().map(|it| format!("({}) ", it.word()));
+        let (id, level, mark) = (clause.id, clause.level, mark.unwrap_or_default());
+        text += &format!("{id:<6} {level:<6} {mark}{}\n", clause.text);
         for case in of_it {
             text += &format!("         {}: {}\n", case.name, case.title);
         }

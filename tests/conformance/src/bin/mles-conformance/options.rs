@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use clap::Parser;
 use mles_common::io::file::NamedFile;
-use mles_conformance::cases::{self, order::Goal};
+use mles_conformance::cases;
 use mles_conformance::report::terminal::{Detail, Style};
 use mles_conformance::wire::Trust;
 use mles_conformance::{Case, Known, Program, Run, Subject, Target};
+
+use crate::selection::{Aim, no_such_case};
 
 /// Judges an implementation of Mles over the network, clause by clause of the specification.
 ///
@@ -26,8 +28,9 @@ use mles_conformance::{Case, Known, Program, Run, Subject, Target};
 /// $MLES_PEER_KEY, and bridges to the servers in $MLES_BRIDGE: lists of URLs separated by commas, which may be empty; and to
 /// trust the certificate in the file $MLES_PEER_CA.
 ///
-/// A server is interoperable if nothing fails that correct clients notice in ordinary use; a stock WebSocket library is
-/// enough for that. It is complete if it keeps every MUST.
+/// A server is original if it does what the published description of Mles v2 requires. It is interoperable if nothing fails
+/// that correct clients notice in ordinary use; a stock WebSocket library is enough for that. It is complete if it keeps
+/// every MUST.
 ///
 /// Exit status: 0 if every MUST that was tried is kept, 1 if one is not, 2 if there was nothing to judge, 3 if of some
 /// MUSTs it cannot be said. Known failures (--except) do not count.
@@ -35,7 +38,7 @@ use mles_conformance::{Case, Known, Program, Run, Subject, Target};
 #[command(name = "mles-conformance", version)]
 pub(crate) struct Options {
     /// The server: wss://host:port
-    #[arg(required_unless_present_any = ["list", "client", "dialer"], conflicts_with_all = ["client", "dialer"])]
+    #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer"], conflicts_with_all = ["client", "dialer"])]
     server: Option<String>,
     /// Judge a client: the command that runs it, for the shell
     #[arg(long, value_name = "COMMAND")]
@@ -55,6 +58,12 @@ pub(crate) struct Options {
     /// The server takes peers without a key: judge that too
     #[arg(long)]
     peering: bool,
+    /// Test keys and permissions, and nothing else: the server has the rules of --print-rules
+    #[arg(long, conflicts_with_all = ["client", "dialer", "cases"])]
+    rules: bool,
+    /// Print the rules to configure for --rules
+    #[arg(long, exclusive = true)]
+    pub(crate) print_rules: bool,
     /// Take any certificate
     #[arg(long, conflicts_with = "ca")]
     insecure: bool,
@@ -68,8 +77,8 @@ pub(crate) struct Options {
     #[arg(long, value_name = "FILE", conflicts_with = "client")]
     cases: Option<PathBuf>,
     /// Try only the cases that this verdict needs, so that the exit status follows it
-    #[arg(long, value_enum, default_value_t = Goal::Complete)]
-    goal: Goal,
+    #[arg(long, value_enum, default_value_t = Aim::Complete)]
+    pub(crate) goal: Aim,
     /// Known failures: a letter, group, clause or case that neither decides the exit status nor stops --first (may be repeated)
     #[arg(long, value_name = "WHICH")]
     except: Vec<String>,
@@ -83,7 +92,7 @@ pub(crate) struct Options {
     /// fails. With =WHERE, begin at this step (number or name), or at this case, clause, group or letter
     #[arg(long, value_name = "WHERE", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub(crate) first: Option<String>,
-    /// Go on if the basics fail. So do --verbose, --json and --html
+    /// Go on if the basics fail. So do --verbose, --json, --junit and --html
     #[arg(long)]
     keep_going: bool,
     /// Also cases that take longer than 30 s
@@ -104,6 +113,9 @@ pub(crate) struct Options {
     /// Write the report as JSON to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
+    /// Write the report as JUnit XML to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) junit: Option<PathBuf>,
     /// Write the report as a page for a browser to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
@@ -116,18 +128,40 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// The cases of `--cases`, or else the built-in ones.
+    /// The cases of `--cases` or `--rules`, or else the built-in ones.
     fn available(&self) -> Result<Vec<Case>, String> {
-        let file = self.cases.as_deref();
-        file.map_or_else(|| Ok(cases::all()), cases::files::read)
+        match &self.cases {
+            Some(file) => cases::files::read(file),
+            None if self.rules => Ok(cases::with_rules()),
+            None => Ok(cases::all()),
+        }
+    }
+
+    /// The built-in cases that this run cannot try, because they are for another kind of subject.
+    pub(crate) fn unavailable(&self) -> Vec<Case> {
+        let mut all = cases::all();
+        match self.rules {
+            true => all.retain(Case::is_about_dialers),
+            false => all.retain(|case| !self.is_for_subject(case)),
+        }
+        all
+    }
+
+    fn is_for_subject(&self, case: &Case) -> bool {
+        let kind = [self.client.is_some(), self.dialer.is_some()];
+        [case.is_about_clients(), case.is_about_dialers()] == kind
+    }
+
+    /// Whether the run includes the built-in cases for a running server.
+    pub(crate) fn is_for_whole_server(&self) -> bool {
+        self.server.is_some() && self.begins_with_basics()
     }
 
     /// The cases that are meant. Without a command, `--list` has those about all subjects.
     pub(crate) fn chosen(&self) -> Result<Vec<Case>, String> {
         let mut all = self.available()?;
-        let kind = [self.client.is_some(), self.dialer.is_some()];
-        if !self.list || kind.contains(&true) {
-            all.retain(|case| [case.is_about_clients(), case.is_about_dialers()] == kind);
+        if !self.list || self.client.is_some() || self.dialer.is_some() {
+            all.retain(|case| self.is_for_subject(case));
         }
         if all.is_empty() {
             let none = "--cases: no case in the file is for this subject";
@@ -137,12 +171,13 @@ impl Options {
         for selection in &self.only {
             let cases = cases::meant_by(&all, selection);
             if cases.is_empty() {
-                return Err(no_such_case("--only ", selection));
+                let meant = cases::meant_by(&self.unavailable(), selection);
+                return Err(no_such_case("--only ", selection, &meant));
             }
             meant.extend(cases.into_iter().map(|case| case.name));
         }
         all.retain(|case| self.only.is_empty() || meant.contains(&case.name));
-        all.retain(|case| Goal::of(case) <= self.goal);
+        all.retain(|case| self.goal.needs(case));
         match all.is_empty() {
             true => Err("--goal needs none of the chosen cases: leave it out to try them".into()),
             false => Ok(all),
@@ -229,12 +264,13 @@ impl Options {
 
     /// Whether the basics are tried before the other cases.
     pub(crate) fn begins_with_basics(&self) -> bool {
-        self.only.is_empty() && self.cases.is_none()
+        self.only.is_empty() && self.cases.is_none() && !self.rules
     }
 
     /// Whether all cases are tried though the basics fail: who asks for a report of everything gets that.
     pub(crate) fn goes_on(&self) -> bool {
-        self.keep_going || self.verbose || self.json.is_some() || self.html.is_some()
+        let files = [&self.json, &self.junit, &self.html];
+        self.keep_going || self.verbose || files.into_iter().any(Option::is_some)
     }
 
     /// The command that judges the same subject in the same way, without a selection.
@@ -252,6 +288,7 @@ impl Options {
             let peer_key_file = self.peer_key_file.iter();
             words.extend(peer_key_file.map(|it| file("--peer-key-file", it)));
             words.extend(flag("--peering", self.peering));
+            words.extend(flag("--rules", self.rules));
             words.extend(self.set.iter().map(|limit| format!("--set {limit}")));
             let shutdown = self.shutdown_command.iter();
             words.extend(shutdown.map(|it| repeated("--shutdown-command", it)));
@@ -260,15 +297,11 @@ impl Options {
         words.extend(flag("--slow", self.slow));
         words.extend(flag("--disruptive", self.disruptive));
         words.extend(self.port.map(|port| format!("--port {port}")));
-        words.extend((self.goal != Goal::Complete).then(|| repeated("--goal", self.goal.word())));
+        words.extend((self.goal != Aim::Complete).then(|| repeated("--goal", self.goal.word())));
         words.extend(self.except.iter().map(|it| repeated("--except", it)));
         words.extend(self.except_file.iter().map(|it| file("--except-file", it)));
         words.join(" ")
     }
-}
-
-pub(crate) fn no_such_case(option: &str, selection: &str) -> String {
-    format!("{option}{selection}: there is no such case; --list shows them all")
 }
 
 /// An option with its value, quoted for the shell where that is needed.
@@ -304,7 +337,13 @@ mod tests {
             Options::parse_from(line.split(' ')).goes_on()
         };
         assert!(!goes_on("--insecure --slow"));
-        for args in ["--keep-going", "--verbose", "--json x", "--html x"] {
+        for args in [
+            "--keep-going",
+            "--verbose",
+            "--json x",
+            "--junit x",
+            "--html x",
+        ] {
             assert!(goes_on(args), "{args}");
         }
     }

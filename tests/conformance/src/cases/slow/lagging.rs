@@ -10,7 +10,11 @@ use crate::server_test::ServerTest;
 pub(super) fn cases() -> Vec<Case> {
     [
         case("L2.1/goes-on-being-heard", goes_on_being_heard)
-            .title("what a member says that does not read is accepted and distributed"),
+            .title("what a member says that does not read is accepted and distributed")
+            .wrong(
+                "the server closes a member when its queue overflows. It must only stop sending to \
+                 it, and close it with 4008 when it reads again (L2.4 to L2.6)",
+            ),
         case("L2.2/others-on-the-channel", |test| {
             flooded(test).map(drop)
         })

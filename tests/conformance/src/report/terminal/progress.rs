@@ -66,6 +66,12 @@ impl Screen {
         self.left_out(&walk.verdicts, "      ");
     }
 
+    /// A line for a step whose cases need another option.
+    pub fn step_not_tried(&mut self, number: usize, title: &str, needed: &str) {
+        let sign = self.style.sign(Status::Skip);
+        self.line(format!("{number:>2}. {sign} {title}: needs {needed}"));
+    }
+
     /// The first case that has not passed, and how to go on.
     pub fn stop(&mut self, report: &Report, verdict: &Verdict, next: Option<&Case>) {
         self.failure(report, &Cause::alone(verdict), LINES_ALONE);

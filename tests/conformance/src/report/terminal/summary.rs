@@ -114,7 +114,9 @@ impl Screen {
             Level::Must => String::new(),
             level @ (Level::Should | Level::May) => format!(" ({level})"),
         };
-        self.line(format!("  {}{level}  {}", clause.id, clause.text));
+        let mark = clause.provenance().map(|it| format!(" ({})", it.word()));
+        let (id, mark) = (clause.id, mark.unwrap_or_default());
+        self.line(format!("  {id}{level}{mark}  {}", clause.text));
         match &verdict.result {
             Ok(()) => {}
             Err(Stop::Fail { expected, came }) => {
@@ -130,8 +132,8 @@ impl Screen {
         }
         self.transcript(verdict, lines);
         if let Some(habit) = library::habit_behind(verdict) {
-            let habit = sentence(&habit.text);
-            self.line(format!("  Is it your WebSocket library? {habit}"));
+            let habit = &habit.text;
+            self.line(format!("  Is it your WebSocket library? {habit}."));
             self.line(format!("  See {}.", library::WHERE));
         }
         if !cause.others.is_empty() {
@@ -146,7 +148,7 @@ impl Screen {
     /// What was sent and what came: so many lines, without the middle if there are more. Upgrades are left out then, if the
     /// case is not about HTTP.
     fn transcript(&mut self, verdict: &Verdict, most: usize) {
-        let is_about_http = verdict.case.name.starts_with(['T', 'X']);
+        let is_about_http = verdict.case.name.starts_with(['T', 'X', 'Q']);
         let has_upgrades = is_about_http || most == usize::MAX;
         let is_told = |line: &&Line| has_upgrades || !is_of_upgrade(line);
         let lines: Vec<_> = verdict.transcript.iter().filter(is_told).collect();
@@ -186,14 +188,6 @@ fn first_of_clauses(causes: Vec<Cause<'_>>, tells_all: bool) -> (Vec<Cause<'_>>,
         }
     }
     (first, rest)
-}
-
-/// A habit of libraries as a sentence.
-fn sentence(text: &str) -> String {
-    match text.strip_prefix("it ") {
-        Some(rest) => format!("Many a library {rest}."),
-        None => format!("{text}."),
-    }
 }
 
 /// A text without its middle, if it is very long.

@@ -1,0 +1,46 @@
+//! Which optional extensions the implementation has, as far as the cases of a run show it.
+
+use super::{Report, Status};
+use crate::Stop;
+
+/// The extensions, by the names of their pages in `spec/`.
+const EXTENSIONS: [&str; 6] = ["entries", "access", "http", "history", "push", "private"];
+
+/// How the reason begins if a case is skipped because the implementation lacks its extension.
+const LACKS: [&str; 3] = [
+    "the server does not have ",
+    "the client does not have ",
+    "the server lacks ",
+];
+
+impl Report {
+    /// Each extension that the run has looked for, and whether the implementation has it.
+    pub(super) fn extensions(&self) -> Vec<(&'static str, bool)> {
+        let found = |name: &'static str| {
+            let is_about_it = |page: &str| page.strip_suffix(".md") == Some(name);
+            let verdicts = self.verdicts.iter();
+            let mut verdicts = verdicts.filter(|it| is_about_it(it.case.clause().document));
+            let mut statuses = verdicts.clone().map(|it| it.status());
+            let has = statuses.any(|it| matches!(it, Status::Pass | Status::Fail));
+            let lacks = verdicts.any(|verdict| match &verdict.result {
+                Err(Stop::Skip(why)) => LACKS.iter().any(|start| why.starts_with(start)),
+                Ok(()) | Err(_) => false,
+            });
+            (has || lacks).then_some((name, has))
+        };
+        EXTENSIONS.into_iter().filter_map(found).collect()
+    }
+
+    /// The same for a person. There is no line if the run has looked for no extension.
+    pub(super) fn extensions_line(&self) -> Option<String> {
+        let found = self.extensions();
+        let part = |(title, wanted)| {
+            let names = found.iter().filter(|(_, has)| *has == wanted);
+            let names = Vec::from_iter(names.map(|(name, _)| *name)).join(", ");
+            (!names.is_empty()).then(|| format!("{title}: {names}"))
+        };
+        let parts = [("extensions found", true), ("extensions not found", false)];
+        let parts = Vec::from_iter(parts.into_iter().filter_map(part));
+        (!parts.is_empty()).then(|| parts.join("; "))
+    }
+}

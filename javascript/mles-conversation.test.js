@@ -372,6 +372,13 @@ test('a message that is too large for the server is not sent again', () => {
   assert.deepEqual(w.said(), ['alice: small']);
 });
 
+test('X2.4: after 1009, a client that has no message to omit does not reconnect', () => {
+  const w = world();
+  w.begin('bob: hello');
+  w.close(1009);
+  assert.equal(w.client.status, 'closed');
+});
+
 test('what has not left this machine is in doubt, whatever was received since', () => {
   const w = world();
   w.begin('bob: hello');

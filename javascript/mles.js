@@ -887,11 +887,12 @@ export class Client extends EventTarget {
     }
     this.#silence = SILENCE_MS; // connections do break here
     this.#drop();
-    this.#settle(link, code, clean);
+    const omitted = this.#settle(link, code, clean);
     if (this.status === 'idle') return; // a listener has closed it
     if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
     let { retry, text } = explainClose(code, true, reason);
     text = cause ?? text;
+    if (code === 1009 && !omitted) retry = false; // X2.4: the same attempt would fail again
     if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
     if (lacksReceipts && code === 1000) [retry, text] = [this.rights !== 'read', UNCONFIRMED];
     if (link.closing && (this.#closes += 1) === CLOSES_MAX) [retry, text] = [false, UNCONFIRMED];
@@ -1224,7 +1225,7 @@ export class Client extends EventTarget {
     this.#leave();
   }
 
-  /** Decides about the messages of a connection that has ended. */
+  /** Decides about the messages of a connection that has ended. Returns the message that was too large, if there is one. */
   #settle(link, code = 1006, clean = false) {
     this.#give(this.#guesser.abort());
     this.#endTest(link);
@@ -1235,7 +1236,8 @@ export class Client extends EventTarget {
     const all = link.sent.map(({ message }) => message);
     if (REFUSALS.has(code) && !link.isAnswered) { // 4001 also ends sessions that have joined (A6.1)
       this.#outgoing.withdraw(all);
-      return this.#requeue(all);
+      this.#requeue(all);
+      return null;
     }
     let unsure = link.mode === 'plain' ? inFlightOn(link, code, clean, this.#clock.now()) : all;
     const large = code === 1009 && unsure.length > 0 ? unsure.reduce((a, b) => (b.size > a.size ? b : a)) : null;
@@ -1247,6 +1249,7 @@ export class Client extends EventTarget {
       this.#setState(large, 'large');
     }
     unsure.forEach((message) => this.#setState(message, 'checking'));
+    return large;
   }
 
   /** Puts messages that were sent before or after the pending ones. */

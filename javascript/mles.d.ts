@@ -50,12 +50,15 @@ export interface Entry {
   readonly time?: number;
 }
 
-export interface MessageEvent extends Event, Entry {
+export interface MlesMessageEvent extends Event, Entry {
   readonly data: string | Uint8Array;
   readonly when: When;
   /** The name under which the sender joined, or the address (`wss://…`) of a bridged server. Undefined without entries. */
   readonly uid?: string;
 }
+
+/** @deprecated Use `MlesMessageEvent`. This name hides the browser's own `MessageEvent`. */
+export interface MessageEvent extends MlesMessageEvent {}
 
 export interface JoinEvent extends Event, Entry {
   readonly name: string;
@@ -126,7 +129,7 @@ export interface DeletionError extends Error {
 
 export interface Events {
   /** Somebody else sent a message. */
-  message: MessageEvent;
+  message: MlesMessageEvent;
   /** Somebody joined. Nobody is told who leaves. */
   join: JoinEvent;
   /** The history is over. */

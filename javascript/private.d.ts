@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { Client, Events, ListenerOptions, Message, MessageEvent, Options, When } from './mles.js';
+import type { Client, Events, ListenerOptions, Message, MlesMessageEvent, Options, When } from './mles.js';
 
-export interface PrivateMessageEvent extends MessageEvent {
+export interface PrivateMessageEvent extends MlesMessageEvent {
   /** The name inside the message. */
   readonly uid: string;
   /** The sender's clock, in ms of Unix time. */

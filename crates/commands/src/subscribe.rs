@@ -24,6 +24,9 @@ pub(crate) fn run(
     mut options: Options,
     wanted: Subscription,
 ) -> Result<ExitCode, String> {
+    if config.channel.ends_with('*') {
+        say("mles: the * is part of the channel's name. Patterns work only in key files.");
+    }
     // Avoids duplicates after a reconnect, also on servers with a long history.
     options.config.remember = REMEMBER;
     let state_file = config.state_file.as_ref();

@@ -58,6 +58,9 @@ pub enum Call {
     Publish(Caller, Frame, SyncSender<Result<Receipt, Rejection>>),
 }
 
+/// Key files support patterns such as `house.*`, so users try them when they read, too.
+const NOT_A_PATTERN: &str = "The * is part of the channel's name. Patterns work only in key files.";
+
 /// An accepted message. If the server has a history file, the receiver gets a signal when the message is in there.
 pub type Receipt = (Published, Option<Receiver<()>>);
 
@@ -253,11 +256,14 @@ impl Channels {
             false => with_members(&it, &fields),
         });
         let header = header.ok_or_else(|| Response::text(400, target::TOO_LONG))?;
-        let response = Response::new(200)
+        let mut response = Response::new(200)
             .with("Content-Type", "application/x-ndjson; charset=utf-8")
             .with("Cache-Control", "no-store, no-transform")
             .with("X-Accel-Buffering", "no")
             .with("X-Content-Type-Options", "nosniff");
+        if channel.ends_with('*') {
+            response = response.with("Mles-Warning", NOT_A_PATTERN);
+        }
         // Q5.4
         if let Some(refusal) = accepted.start_session().refusal() {
             return Err(refused(refusal));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use black_box::{Binary, Message, Server, TempDir, header, suite, tls};
+use black_box::{Binary, Message, Server, TempDir, Tool, header, suite, tls};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
@@ -14,6 +14,7 @@ suite! {
     a_get_request_is_no_successful_publish,
     incomplete_requests_get_the_real_cause,
     damaged_links_lead_to_the_page,
+    a_pattern_as_the_channel_gets_a_hint,
     the_shared_key_is_not_a_sender,
     an_incompatible_tls_client_is_logged,
 }
@@ -59,6 +60,29 @@ fn the_answer_says_what_members_get(binary: &Binary) {
         Message::binary(&b"T\xfcr"[..]),
         Message::text("--secret"),
     ]);
+}
+
+fn a_pattern_as_the_channel_gets_a_hint(binary: &Binary) {
+    let server = Server::start(binary, "");
+    for (channel, is_pattern) in [("house.*", true), ("house.hall", false)] {
+        let target = format!("HEAD /mles/{channel}/messages");
+        let response = ask(&mut server.tls(), &target, "", b"");
+        assert_eq!(response.status, 200);
+        assert_eq!(response.field("Mles-Warning").is_some(), is_pattern);
+
+        let args = [
+            "sub",
+            &server.url(),
+            "-c",
+            channel,
+            "--insecure",
+            "--history",
+        ];
+        let ended = Tool::start(binary, &args, &[]).wait();
+        ended.assert_code(0);
+        let has_hint = ended.stderr.concat().contains("only in key files");
+        assert_eq!(has_hint, is_pattern, "{:?}", ended.stderr);
+    }
 }
 
 /// Q1.2

@@ -1,9 +1,9 @@
 //! Channels: members, history and version vector (spec: J1, M3, L1, L3).
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::Arc;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Config, ConnId, Entry, EntryId, Frame, Instant, Name, NodeId, Now, Record};
 use crate::history::IdRange;

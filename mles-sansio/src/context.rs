@@ -1,8 +1,7 @@
 //! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
 //! nothing of each other.
 
-use alloc::sync::Arc;
-
+use crate::Arc;
 use crate::api::{Config, GroupId, Instant, NodeId, Now, Output, Seed};
 use crate::channel::channels::Channels;
 use crate::history::log::DeletionLog;

@@ -27,9 +27,9 @@
 
 use alloc::boxed::Box;
 use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::Arc;
 use crate::api::{ConnId, Name, NodeId, Record};
 use crate::publish::{Caller, Rejection};
 

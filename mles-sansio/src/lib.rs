@@ -6,9 +6,11 @@
 //! of its own. Your program, the *runtime*, supplies them. For the client's side of the protocol,
 //! see [`client`].
 //!
-//! The crate is `no_std`. It needs `alloc` and pointer-sized atomics with compare-and-swap, because
-//! it shares messages through `Arc` and `Bytes`. It does not compile for a target without them,
-//! such as `thumbv6m-none-eabi`.
+//! The crate is `no_std`, and needs `alloc`. It also builds for microcontrollers without atomic
+//! compare-and-swap, such as `thumbv6m-none-eabi` and `riscv32imc-unknown-none-elf`. There, every
+//! `Arc` in its API is an `Rc`, and your program must enable the feature `critical-section` or
+//! `unsafe-assume-single-core` of the crate `portable-atomic`. The default limits in [`Config`] and
+//! [`client::ClientConfig`] allow many megabytes, so lower them on such a device.
 //!
 //! `examples/tokio-server` in the repository is a complete runtime in one file. Ids such as
 //! [J2.3](clauses#j23) link to clauses of the specification.
@@ -117,6 +119,10 @@
 //! The first message is the header, which may have up to [`HEADER_MAX`] bytes. Report it as
 //! [`Event::Frame`], and then stop reading until [`Output::Resume`] ([H2.3](clauses#h23)). After
 //! that, report every message as it arrives, up to your own size limit ([M4.1](clauses#m41)).
+//!
+//! The pause can last several seconds if the name is in use. Keep watching for the end of the
+//! connection meanwhile, and report it as [`Event::Closed`] ([J1.10](clauses#j110)). For example,
+//! peek at the stream without consuming anything.
 //!
 //! | what happens | what you report |
 //! |---|---|
@@ -237,6 +243,12 @@
 //! [`Node::digest`] tells you whether two nodes will behave alike.
 #![no_std]
 extern crate alloc;
+
+// Small microcontrollers have no atomic compare-and-swap, and therefore no `Arc`.
+#[cfg(not(target_has_atomic = "ptr"))]
+use alloc::rc::Rc as Arc;
+#[cfg(target_has_atomic = "ptr")]
+use alloc::sync::Arc;
 
 pub mod access;
 mod api;

@@ -5,9 +5,9 @@
 //! [`Input::Enable`], and executes each [`Output::Push`](crate::Output::Push).
 
 use alloc::string::String;
-use alloc::sync::Arc;
 use core::fmt;
 
+use crate::Arc;
 use crate::api::Name;
 
 mod api;

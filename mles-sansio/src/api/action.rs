@@ -1,9 +1,9 @@
 //! The outputs of [`Node::handle`](crate::Node::handle), a subset of [`Output`].
 
 use alloc::collections::VecDeque;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::Arc;
 use crate::access::Decision;
 use crate::api::{
     BridgeId, Closing, ConnId, DialId, Entry, EntryId, Frame, Frames, GroupId, Name, Notice,

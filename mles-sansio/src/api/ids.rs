@@ -1,6 +1,6 @@
 //! Identifiers shared by node and runtime.
 
-use alloc::sync::Arc;
+use crate::Arc;
 
 /// Identifies a connection. The runtime chooses the id.
 ///

@@ -1,7 +1,6 @@
 //! Everything that a runtime can pass to [`Node::step`](crate::Node::step).
 
-use alloc::sync::Arc;
-
+use crate::Arc;
 use crate::access::{Rights, Rules};
 use crate::api::{Event, Frame, Name, Record};
 use crate::publish::Caller;

@@ -1,8 +1,8 @@
 //! Everything that [`Node::step`](crate::Node::step) asks of the runtime.
 
 use alloc::collections::VecDeque;
-use alloc::sync::Arc;
 
+use crate::Arc;
 use crate::access::{Decision, Denial};
 use crate::api::{
     BridgeId, Closing, ConnId, DialId, Frame, Frames, GroupId, Name, Notice, PeerId, Record,

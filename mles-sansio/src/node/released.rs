@@ -1,10 +1,10 @@
 //! The methods of version 0.1. Each makes one step, and sorts its outputs by kind.
 
 use alloc::collections::VecDeque;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Node;
+use crate::Arc;
 use crate::access::{Decision, Rules};
 use crate::api::{
     Action, Actions, EntryId, Event, Frame, Input, Name, Notice, Now, Output, Record, Sent,

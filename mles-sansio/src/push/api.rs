@@ -1,9 +1,9 @@
 //! What the runtime and the node tell each other about subscriptions.
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{Effect, Notification, Services, Subscription};
+use crate::Arc;
 use crate::api::Name;
 
 /// A subscription with the dates that decide when it ends, in microseconds since 1970. A runtime

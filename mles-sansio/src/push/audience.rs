@@ -2,9 +2,9 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
-use alloc::sync::Arc;
 
 use super::Preview;
+use crate::Arc;
 use crate::api::{Entry, EntryId, Kind, Name};
 use crate::history::IdRange;
 

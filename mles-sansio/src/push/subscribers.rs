@@ -5,7 +5,6 @@
 //! A *dormant* subscription is no device: it is only kept, and holds no channel.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -16,6 +15,7 @@ use super::services::host_of;
 use super::{
     Cause, Input, Notification, Output, SUBSCRIPTIONS_MAX, Services, Stored, Subscription,
 };
+use crate::Arc;
 use crate::access::Rules;
 use crate::api::limits::BATCH;
 use crate::api::{ConnId, GroupId, Instant, Key, Name, Record};

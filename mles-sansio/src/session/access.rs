@@ -2,11 +2,11 @@
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Conn, Effect, Joiner, Session, Sessions};
+use crate::Arc;
 use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
 use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output, Timer};

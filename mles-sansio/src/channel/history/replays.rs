@@ -1,10 +1,10 @@
 //! Unfinished replays, and the evicted entries that they pin (spec: L3.9).
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
 use super::{History, ReplayContent};
+use crate::Arc;
 use crate::api::{ConnId, Frame, Instant};
 
 /// Overhead of an unfinished replay per frame, in bytes: its list of frames (L3.9).

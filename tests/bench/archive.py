@@ -5,7 +5,8 @@
 
 It fills one file for each size with texts of 100 bytes, in 100 channels and from 50 servers. In each
 round it starts a server on every file in turn. The ratios compare a size with the first size of the
-same round. With --rewrite, it instead times `mles erase` on each file, which shows what the disk of
+same round. Pages are timed with their data in the operating system's cache, and again with none of
+the file in that cache. With --rewrite, it instead times `mles erase` on each file, which shows what the disk of
 --folder can do. It needs Linux, and 220 bytes of disk space for each message.
 """
 
@@ -90,23 +91,40 @@ def fill(program: str, file: Path, size: int) -> None:
     os.sync()
 
 
+def time_pages(server: Server, positions: list[int], uncached: Path | None = None) -> float:
+    """Returns the median time for a page. The file `uncached` leaves the system's cache before each request."""
+    times = []
+    for before in positions:
+        if uncached:
+            with uncached.open("rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        seconds, lines = server.timed_page(f"before={before}-000000000000.1")
+        if len(lines) != 51:
+            sys.exit(f"a page has {len(lines)} lines")
+        times.append(seconds)
+    return statistics.median(times)
+
+
 def measure(program: str, file: Path, size: int, rng: random.Random) -> dict[str, float]:
+    positions = [FIRST_TIME + rng.randrange(200, size) * INTERVAL for _ in range(PAGES)]
+    # Left alone, the system caches all of a small file and little of a large one. Each pass has its own
+    # process, so that it does not profit from SQLite's cache.
+    with running(program, file) as server:
+        from_disk = time_pages(server, positions, file)
+    with running(program, file) as server:
+        time_pages(server, positions)
+        server.timed_page("search=nothing")
     began = time.perf_counter()
     with running(program, file) as server:
         start = time.perf_counter() - began
-        pages = []
-        for _ in range(PAGES):
-            before = FIRST_TIME + rng.randrange(200, size) * INTERVAL
-            seconds, lines = server.timed_page(f"before={before}-000000000000.1")
-            if len(lines) != 51:
-                sys.exit(f"a page has {len(lines)} lines")
-            pages.append(seconds)
+        cached = time_pages(server, positions)
         search = min(server.timed_page("search=nothing")[0] for _ in range(SEARCHES))
         peak = re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{server.pid}/status").read_text())[0]
     return {
         "start (ms)": start * 1000,
         "peak memory (MiB)": int(peak) / 1024,
-        "page of 50 (ms)": statistics.median(pages) * 1000,
+        "page, cached (ms)": cached * 1000,
+        "page, disk (ms)": from_disk * 1000,
         "search (ms)": search * 1000,
     }
 

@@ -149,6 +149,7 @@ mod message;
 mod options;
 mod private;
 mod socket;
+mod stream;
 #[cfg(test)]
 mod tests;
 

@@ -1,6 +1,7 @@
 //! The library `mles-client`.
 
 use black_box::{Binary, Launch, Relay, Server};
+use futures_lite::{StreamExt as _, future::block_on};
 use mles_client::blocking::Client;
 use mles_client::{Error, MessageAge, Options, Trust};
 
@@ -8,6 +9,7 @@ black_box::suite! {
     send_and_end,
     refused,
     history_missed_and_live,
+    messages_as_a_stream,
 }
 
 fn options() -> Options {
@@ -51,4 +53,20 @@ fn history_missed_and_live(server: &Binary) {
     expect("now", MessageAge::Live);
     relay.cut_after(|| bob.send_and_settle("bob: meanwhile"));
     expect("meanwhile", MessageAge::Missed);
+}
+
+fn messages_as_a_stream(server: &Binary) {
+    let server = Server::start(server, "");
+    let mut bob = server.join("bob", "c");
+    bob.send_and_settle("bob: old");
+    block_on(async {
+        let client = mles_client::Client::connect(&server.url(), options()).await;
+        let client = client.unwrap();
+        let mut texts = client.messages().map(|it| it.text().map(str::to_owned));
+        assert_eq!(texts.next().await.flatten().as_deref(), Some("old"));
+        bob.send("bob: new");
+        assert_eq!(texts.next().await.flatten().as_deref(), Some("new"));
+        client.close().await.unwrap();
+        assert_eq!(texts.next().await, None);
+    });
 }

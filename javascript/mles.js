@@ -190,7 +190,7 @@ export function isPrivateLink(link) {
   });
 }
 
-/** The names that a key for `name` may use, one for each device (spec/access.md, section 1). */
+/** The names that a key for `name` may use, one for each device (spec/access.md, "Names"). */
 const namesOf = (name) => [name, ...[2, 3, 4, 5, 6, 7, 8, 9].map((number) => `${name}-${number}`)];
 
 /** The name that a text frame announces as a member of the channel, or null (J3.1, J3.2). */
@@ -1140,7 +1140,7 @@ export class Client extends EventTarget {
     this.#closed(link, 1006, '', false, 'The server sent a malformed envelope.');
   }
 
-  /** The server has no entries, or was not asked for them (entries.md, section 8). */
+  /** The server has no entries, or was not asked for them (entries.md, "Servers without entries"). */
   #withoutEntries(link) {
     Object.assign(link, { mode: 'plain', awaitsCount: false });
     Object.assign(this, { hasEntries: false, keep: undefined, moderate: false });

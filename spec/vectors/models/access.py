@@ -15,7 +15,7 @@ INVISIBLE = (
 
 
 def folded(name: str) -> str:
-    """Section 1"""
+    """The section "Names"."""
     name = re.sub(INVISIBLE, "", re.sub(GAPS, " ", name))
     return re.sub(" +", " ", unicodedata.normalize("NFKC", name)).strip(" ")
 
@@ -28,7 +28,7 @@ def is_imitation(uid: str, rules: list[Json], own_names: list[str]) -> bool:
 
 
 def owner_of(uid: str, rules: list[Json]) -> str | None:
-    """Section 1"""
+    """The section "Names"."""
     names: list[str] = [rule["name"] for rule in rules if "name" in rule]
     if uid in names:
         return uid

@@ -1,4 +1,4 @@
-//! The head of a request and of its answer.
+//! HTTP/1 requests and responses.
 
 use std::fmt::Write as _;
 
@@ -218,6 +218,42 @@ impl Response {
         self.all(name).next()
     }
 
+    /// Moves the part of the body that has arrived from `unread` to [`Self::body`], and returns
+    /// whether the body is complete (RFC 9112, 6.3). A body that has neither a length nor chunks
+    /// ends only with its connection.
+    ///
+    /// # Errors
+    /// A chunk is malformed.
+    pub fn take_body(&mut self, unread: &mut Vec<u8>) -> Result<bool, httparse::InvalidChunkSize> {
+        if matches!(self.status, 100..=199 | 204 | 304) {
+            return Ok(true);
+        }
+        if self.is_chunked() {
+            return take_chunks(unread, &mut self.body);
+        }
+        self.body.append(unread);
+        Ok(self.length().is_some_and(|it| self.body.len() >= it))
+    }
+
+    /// Whether the body comes in chunks.
+    #[must_use]
+    pub fn is_chunked(&self) -> bool {
+        self.lists("Transfer-Encoding", "chunked")
+    }
+
+    /// The value of `Content-Length`.
+    #[must_use]
+    pub fn length(&self) -> Option<usize> {
+        self.field("Content-Length")?.trim().parse().ok()
+    }
+
+    /// Whether a field of this name lists this item, in any case.
+    #[must_use]
+    pub fn lists(&self, name: &str, item: &str) -> bool {
+        let mut items = self.all(name).flat_map(|value| value.split(','));
+        items.any(|it| it.trim().eq_ignore_ascii_case(item))
+    }
+
     /// The body as text.
     #[must_use]
     pub fn text(&self) -> String {
@@ -256,6 +292,26 @@ pub fn accept_of(key: &str) -> String {
     BASE64.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()).as_ref())
 }
 
+/// Moves the complete chunks from `unread` to `body`, and returns whether the last one has arrived.
+fn take_chunks(
+    unread: &mut Vec<u8>,
+    body: &mut Vec<u8>,
+) -> Result<bool, httparse::InvalidChunkSize> {
+    while let httparse::Status::Complete((start, size)) = httparse::parse_chunk_size(unread)? {
+        if size == 0 {
+            return Ok(true);
+        }
+        let size = usize::try_from(size).unwrap_or(usize::MAX);
+        match unread[start..].split_at_checked(size) {
+            Some((chunk, [b'\r', b'\n', ..])) => body.extend(chunk),
+            Some((_, [_, _, ..])) => return Err(httparse::InvalidChunkSize),
+            Some(_) | None => break,
+        }
+        unread.drain(..start + size + 2);
+    }
+    Ok(false)
+}
+
 fn encoded(mut head: String, fields: &[(String, String)], body: &[u8]) -> Vec<u8> {
     for (name, value) in fields {
         let _ = write!(head, "\r\n{name}: {value}");
@@ -285,6 +341,34 @@ mod tests {
     #[test]
     fn the_accept_of_the_specifications_example_is_the_one_that_stands_there() {
         assert_eq!(accept_of(KEY), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
+    }
+
+    #[test]
+    fn a_body_is_complete_with_its_last_byte_or_chunk() {
+        let chunks = "2;a=b\r\nab\r\nA\r\ncdefghijkl\r\n0\r\n";
+        for (name, value, bytes) in [
+            ("content-length", "12", "abcdefghijkl"),
+            ("Transfer-Encoding", "Chunked", chunks),
+        ] {
+            let (mut response, mut unread) = (Response::new(200).with(name, value), Vec::new());
+            for (index, byte) in bytes.bytes().enumerate() {
+                unread.push(byte);
+                let is_last = index + 1 == bytes.len();
+                assert_eq!(response.take_body(&mut unread), Ok(is_last));
+            }
+            assert_eq!(response.text(), "abcdefghijkl");
+        }
+    }
+
+    #[test]
+    fn a_malformed_chunk_is_an_error_and_a_huge_one_incomplete() {
+        let take = |bytes: &str| {
+            let mut response = Response::new(200).with("Transfer-Encoding", "chunked");
+            response.take_body(&mut bytes.into()).ok()
+        };
+        assert_eq!(take("x\r\n"), None);
+        assert_eq!(take("1\r\nabc"), None);
+        assert_eq!(take("ffffffffffffffff\r\nabc"), Some(false));
     }
 
     #[test]

@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use black_box::{PEER_KEY, STD};
 use mles_conformance::report::Status;
-use mles_conformance::wire::{Frame, Opcode, Response};
+use mles_conformance::wire::{Frame, Opcode, Request, Response};
 use mles_conformance::{Case, Isolation, Limits, Run, Subject, Verdict, run, run_one};
 use rustls::ServerConnection;
 use serde_json::{Map, Value};
 
 use crate::choice::{is_deep, slice};
 use crate::hooks::Direction::Down;
+use crate::hooks::http::{answers, objects};
 use crate::hooks::{Hooks, changes, is_close, is_data, response};
 use crate::mutants::transport::hello;
 use crate::proxy::{Entry, Proxy, Wires};
@@ -32,7 +33,8 @@ pub(crate) fn applied(what: &'static str) {
 
 fn talkative() -> Hooks {
     let (mut written, mut has_pinged) = (Written::default(), false);
-    response(in_other_words).and(changes(Down, move |frame, wires| {
+    let http = response(in_other_words).and(answers(in_another_form));
+    http.and(changes(Down, move |frame, wires| {
         if is_close(frame) {
             *frame = with_another_reason(frame);
         } else if is_data(frame) {
@@ -69,6 +71,21 @@ fn in_other_words(response: &mut Response, wires: &mut Wires) {
         *response = response.clone().without("Content-Length");
         response.body.extend(b" Please see the manual.\r\n");
     }
+}
+
+/// The same answer of plain HTTP in chunks, with names in lower case and a further field of JSON.
+fn in_another_form(request: &Request, response: &mut Response) {
+    let is_payload = request.target.contains("/messages/");
+    if !is_payload {
+        objects(response, |object| object["further"] = Value::from([1, 2]));
+    }
+    if !response.body.is_empty() {
+        applied("chunks");
+        let chunked = response.clone().replace("Transfer-Encoding", "chunked");
+        *response = chunked.without("Content-Length");
+    }
+    let names = response.fields.iter_mut().map(|(name, _)| name);
+    names.for_each(|name| name.make_ascii_lowercase());
 }
 
 fn with_another_reason(frame: &Frame) -> Frame {
@@ -190,8 +207,8 @@ fn servers_behind_proxies_are_right() {
         not_passed(&verdict, &format!("a server that is {like:?}"))
     };
     assert_none(&tried(&STD, CALM, pairs, |(case, _)| case, judge));
-    if is_deep() {
-        let all = "heads links pieces pings pongs reasons records sentences";
+    if is_deep() && std::env::var_os("ONLY").is_none() {
+        let all = "chunks heads links pieces pings pongs reasons records sentences";
         assert_eq!(*APPLIED.lock().unwrap(), all.split(' ').collect());
     }
 }

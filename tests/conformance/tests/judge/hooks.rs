@@ -1,5 +1,6 @@
 //! What a proxy changes on one connection. What has no hook passes as it is, byte for byte.
 
+pub(crate) mod http;
 pub(crate) mod link;
 
 use mles_conformance::wire::{Frame, Opcode, Request, Response};
@@ -23,6 +24,8 @@ pub(crate) type Time = Box<dyn FnMut(&mut Wires)>;
 pub(crate) enum Hook {
     Request(Heads<Request>),
     Response(Heads<Response>),
+    Call(http::Calls),
+    Answer(http::Answers),
     Frames(Direction, Frames),
     Bytes(Direction, Bytes),
     Ended(Direction, Time),

@@ -1,6 +1,7 @@
 //! A proxy between the tester and a server that is right: what its hooks change on the way makes a server that is wrong
 //! in just that.
 
+mod plain;
 mod relay;
 mod side;
 mod wires;

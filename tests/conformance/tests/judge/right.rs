@@ -83,6 +83,9 @@ const SETTINGS: &[(&str, &str)] = &[
     // Who does not read is silent for long, on a machine that is busy.
     ("L2", "ping-interval=24s"),
     ("L3", "ping-interval=24s"),
+    ("Q3.1/largest", "max-message=64KiB"),
+    ("Q3.5/202", SMALL_CHANNELS),
+    ("Q5.4", "max-sessions=6"),
     ("S1.6/never", SMALL_HISTORIES),
     ("S2.3", "history-bytes=4MiB"),
     ("S2.4", "history-bytes=4MiB"),
@@ -110,7 +113,8 @@ fn overridden(first: &str, second: &str) -> String {
     kept.chain([second]).collect::<Vec<_>>().join(" ")
 }
 
-const KEY: &str = "a key of the clients";
+/// It can be a Bearer token, and a query must not turn its plus sign into a space (Q2.1).
+const KEY: &str = "a+key/of-the-clients";
 
 /// Servers that are right. Most cases share one that everybody may join, and one that has a key and takes peers, for what
 /// cannot be judged of the first.

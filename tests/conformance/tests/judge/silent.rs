@@ -12,6 +12,7 @@ use mles_conformance::{Case, Subject, run_one};
 use rustls::{ServerConnection, StreamOwned};
 
 use crate::choice::slice;
+use crate::hooks::http::is_detection;
 use crate::listener::Listener;
 use crate::proxy::Entry;
 use crate::right::{limits, target};
@@ -24,7 +25,7 @@ enum Silent {
     FromTheStart,
     /// It completes the handshake of TLS.
     AfterTls,
-    /// It upgrades, and reads whatever comes.
+    /// It upgrades, and reads whatever comes. It also claims to have every extension.
     AfterTheUpgrade,
 }
 
@@ -41,8 +42,13 @@ fn serve(mut tcp: TcpStream, silent: Silent) -> io::Result<()> {
         }
     }
     if let (Silent::AfterTheUpgrade, Ok(Some((request, _)))) = (silent, Request::parse(&head)) {
-        let response = Response::upgraded(&request).with("Mles-Entries", "1");
-        stream.write_all(&response.encode())?;
+        if request.all("Upgrade").next().is_some() {
+            let response = Response::upgraded(&request).with("Mles-Entries", "1");
+            stream.write_all(&response.encode())?;
+        } else if is_detection(&request.target) {
+            let response = Response::refusal(200, r#"{"id":"000000000000.1"}"#);
+            stream.write_all(&response.encode())?;
+        }
         stream.flush()?;
     }
     io::copy(&mut stream, &mut io::sink()).map(drop)

@@ -10,6 +10,7 @@ use mles_conformance::wire::{Decoder, Piece, Request, Response, Trust, client_co
 use rustix::event::{PollFd, Timespec, poll};
 use rustls::ClientConnection;
 
+use super::plain::Plain;
 use super::{Side, Wires};
 use crate::hooks::Direction::{self, Down, Up};
 use crate::hooks::{Bytes, Frames, Heads, Hook, Hooks, Time};
@@ -19,6 +20,7 @@ pub(super) struct Relay {
     on_request: Option<Heads<Request>>,
     on_response: Option<Heads<Response>>,
     tick: Option<Time>,
+    plain: Plain,
     /// By [`Direction`].
     lanes: [Lane; 2],
     /// What has come before the head of the response was complete.
@@ -42,7 +44,9 @@ enum Stage {
     Head,
     /// WebSocket frames.
     Frames,
-    /// Neither.
+    /// A request of the extension for plain HTTP, and its response.
+    Plain,
+    /// None of these.
     Raw,
 }
 
@@ -53,6 +57,8 @@ impl Relay {
             let replaces = match hook {
                 Hook::Request(hook) => relay.on_request.replace(hook).is_some(),
                 Hook::Response(hook) => relay.on_response.replace(hook).is_some(),
+                Hook::Call(hook) => relay.plain.on_call.replace(hook).is_some(),
+                Hook::Answer(hook) => relay.plain.on_answer.replace(hook).is_some(),
                 Hook::Tick(hook) => relay.tick.replace(hook).is_some(),
                 Hook::Bytes(to, hook) => relay.lane(to).bytes.replace(hook).is_some(),
                 Hook::Frames(to, hook) => relay.lane(to).frames.replace(hook).is_some(),
@@ -83,11 +89,23 @@ impl Relay {
             {
                 let config = client_config(&Trust::Anyone, rustls::ALL_VERSIONS, &[]).unwrap();
                 let tls = ClientConnection::new(Arc::new(config), "localhost".try_into().unwrap());
-                wires.server.tls = Some(tls.unwrap().into());
+                let tls = wires.server.tls.insert(tls.unwrap().into());
+                // A long body may arrive before the handshake is over. TLS has to take all of it.
+                tls.set_buffer_limit(None);
             }
             // Before the server's TLS there is nothing to be read but its end.
             let from_server = wires.server.receive(wires.takes_from_server());
+            if matches!(stage, Stage::Head)
+                && self.request.is_empty()
+                && Plain::begins(&from_client)
+            {
+                stage = Stage::Plain;
+            }
             match stage {
+                Stage::Plain => {
+                    self.plain.pass_request(&from_client, wires);
+                    self.plain.pass_response(&from_server, wires);
+                }
                 Stage::Raw => {
                     wires.server.send(&from_client);
                     wires.client.send(&from_server);
@@ -104,7 +122,10 @@ impl Relay {
             if let Some(hook) = &mut self.tick {
                 hook(wires);
             }
-            for (to, has_ended) in [(Up, wires.client.has_ended), (Down, wires.server.has_ended)] {
+            // A request must reach the server before the end of its stream does.
+            let is_held = matches!(stage, Stage::Plain) && wires.server.is_handshaking();
+            let client_has_ended = wires.client.has_ended && !is_held;
+            for (to, has_ended) in [(Up, client_has_ended), (Down, wires.server.has_ended)] {
                 let lane = self.lane(to);
                 if has_ended && !std::mem::replace(&mut lane.has_ended, true) {
                     match &mut lane.ended {

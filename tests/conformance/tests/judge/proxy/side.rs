@@ -47,6 +47,10 @@ impl Side {
         }
     }
 
+    pub(super) fn is_handshaking(&self) -> bool {
+        !self.has_ended && self.tls.as_ref().is_some_and(|tls| tls.is_handshaking())
+    }
+
     /// Whether more may be taken for it from the other end.
     pub(super) fn has_room(&self) -> bool {
         self.out.len() < 1 << 18

@@ -1,10 +1,12 @@
 //! The harness of test cases for a client: its process, and a fake server that a case scripts.
 
+mod secret;
+
 use std::io::Write as _;
 use std::process::Stdio;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::Duration;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
@@ -14,6 +16,8 @@ use crate::server_test::random_digits;
 use crate::session::{Message, Session};
 use crate::subject::Program;
 use crate::transcript::{Transcript, Way, shown};
+
+pub(crate) use secret::Secret;
 
 /// What a case about a client works with.
 #[derive(Debug)]
@@ -26,6 +30,10 @@ pub struct ClientTest {
     pub uid: String,
     /// The key that it is told.
     pub key: Option<String>,
+    /// The value of `MLES_SECRET`.
+    pub(crate) secret: Option<String>,
+    /// What follows the port in `MLES_URL`.
+    pub(crate) path: String,
 }
 
 impl ClientTest {
@@ -36,7 +44,15 @@ impl ClientTest {
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             uid: "alice".into(),
             key: None,
+            secret: None,
+            path: String::new(),
         }
+    }
+
+    /// The secret of the cases about private channels. The test vectors use the same secret.
+    #[must_use]
+    pub fn secret() -> Secret {
+        Secret::new(std::array::from_fn(|index| index as u8))
     }
 
     pub(crate) fn transcript(&self) -> &Transcript {
@@ -52,17 +68,50 @@ impl ClientTest {
     /// Starts the client.
     pub fn start(&mut self) -> Judged {
         let process = &mut self.process;
-        let url = process.listen("client".into(), process.program.port)?;
+        let url = process.listen("client".into(), process.program.port)? + &self.path;
         let ca = process.ca.display().to_string();
-        let variables = [
+        let mut variables = vec![
             ("MLES_URL", &*url),
             ("MLES_UID", &self.uid),
             ("MLES_CHANNEL", &self.channel),
             ("MLES_CA", &ca),
         ];
+        variables.extend(self.secret.as_deref().map(|it| ("MLES_SECRET", it)));
         self.lines =
             Some(process.start("client", &variables, self.key.as_deref(), Stdio::piped())?);
         Ok(())
+    }
+
+    /// Kills the client if it is running, and starts it with the current settings.
+    pub(crate) fn restart(&mut self) -> Judged {
+        let mut process = Process::new(self.process.program.clone());
+        process.transcript = self.transcript().clone();
+        self.process = process;
+        self.start()
+    }
+
+    /// The next request, or `None` if the client exits or the time is up. Discards its output.
+    pub(crate) fn dial_unless_ended(&self, within: Duration) -> Judged<Option<Dial>> {
+        const STEP: Duration = Duration::from_millis(20);
+        let lines = self.lines.as_ref().ok_or_else(not_running)?;
+        let deadline = Instant::now() + within;
+        loop {
+            let has_ended = lines.try_recv() == Err(TryRecvError::Disconnected);
+            if let Some(accepted) = self.process.accept(STEP)? {
+                return accepted.shake()?.request().map(Some);
+            }
+            if has_ended || Instant::now() >= deadline {
+                return Ok(None);
+            }
+        }
+    }
+
+    /// The first line of standard output or standard error that contains this text. Only the
+    /// beginning of a long line is searched, because the transcript shortens it.
+    pub(crate) fn line_containing(&self, text: &str) -> Option<String> {
+        let lines = self.transcript().lines().into_iter();
+        let printed = lines.filter(|line| matches!(&*line.who, "stdout" | "stderr"));
+        printed.map(|line| line.what).find(|it| it.contains(text))
     }
 
     /// The next request of the client.

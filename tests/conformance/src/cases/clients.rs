@@ -1,5 +1,10 @@
 //! Clients: the tester plays the server.
 
+mod entries;
+mod private;
+mod sending;
+mod server;
+
 use std::time::Duration;
 
 use data_encoding::BASE64;
@@ -68,7 +73,7 @@ pub(super) fn cases() -> Vec<Case> {
         let title = format!("a client does not connect again by itself after {code}");
         cases.push(case.title(title).lasts(|_| AWAY));
     }
-    cases
+    [cases, entries::cases(), sending::cases(), private::cases()].concat()
 }
 
 /// For how long a client is seen to stay away.
@@ -76,6 +81,14 @@ const AWAY: Duration = Duration::from_secs(5);
 
 /// How long a client may take to connect again.
 const AGAIN: Duration = Duration::from_secs(15);
+
+/// Replaces the expectation of a failure with one that names the rule.
+fn expecting(expected: impl Into<String>) -> impl FnOnce(Stop) -> Stop {
+    move |stop| match stop {
+        Stop::Fail { came, .. } => Stop::fail(expected, came),
+        Stop::Skip(_) | Stop::Inconclusive(_) => stop,
+    }
+}
 
 fn tls(client: &mut ClientTest) -> Judged {
     client.start()?;

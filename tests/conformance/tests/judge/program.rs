@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use black_box::{Binary, SMOL, STD, TempDir};
 use mles_conformance::report::Status;
-use mles_conformance::{Case, Limits, Program, Subject, run_one};
+use mles_conformance::{Case, Limits, Program, Stop, Subject, run_one};
 
 use crate::choice::{chosen, slice};
-use crate::hooks::Hooks;
+use crate::hooks::{Hooks, response};
 use crate::mutants::{Mutant, clients, dialers, mutant, paired, run_wrong};
 use crate::proxy::{Entry, Proxy};
 use crate::turn::turn;
 use crate::{
-    Wrong, assert_none, cases_that, in_a_crowd, not_failed, not_passed, passed, until_right,
-    until_said,
+    Wrong, assert_none, at_a_time, cases_that, in_a_crowd, not_failed, not_passed, passed,
+    until_right, until_said, wrong,
 };
 
 /// A kind of subject, and the cases about it.
@@ -77,6 +77,50 @@ fn rules_are_judged_only_if_the_server_reads_them() {
     let case = &cases_that(|case| case.name == "A5.1/read-only")[0];
     let verdict = run_one(&DIALERS.subject(STD, plain, CALM), case);
     assert_eq!(verdict.status(), Status::Skip, "{:?}", verdict.result);
+}
+
+/// Whether a case is about entries in clients.
+fn needs_entries(case: &Case) -> bool {
+    case.is_about_clients()
+        && (case.clause().document == "entries.md" || case.name == "J2.6/client-changes-servers")
+}
+
+/// Whether a case is about private channels in clients.
+fn needs_secret(case: &Case) -> bool {
+    case.is_about_clients() && case.clause().document == "private.md"
+}
+
+/// Asserts that the client skips all these cases for one reason, which names the extension.
+fn assert_lacks(client: Mutant, cases: &[Case], extension: &str) {
+    let _turn = turn();
+    let subject = CLIENTS.subject(STD, client, CALM);
+    let first = run_one(&subject, &cases[0]).result;
+    let start = format!("the client does not have {extension}");
+    assert!(
+        matches!(&first, Err(Stop::Skip(why)) if why.starts_with(&start)),
+        "{first:?}"
+    );
+    assert_none(&at_a_time(4, &cases[1..], |case| {
+        let verdict = run_one(&subject, case);
+        (verdict.result != first).then(|| wrong(&verdict, client.what))
+    }));
+}
+
+#[test]
+fn entries_are_optional_for_clients() {
+    let client = mutant("does not ask for entries", || {
+        response(|response, _| *response = response.clone().without("Mles-Entries"))
+    });
+    assert_lacks(client, &cases_that(needs_entries), "entries");
+}
+
+#[test]
+fn private_channels_are_optional_for_clients() {
+    let cases = cases_that(needs_secret);
+    let ignores = run_wrong("ignores the secret", "unset MLES_SECRET; RIGHT");
+    assert_lacks(ignores, &cases, "private channels");
+    let refuses = run_wrong("cannot encrypt", r#"[ -z "$MLES_SECRET" ] && RIGHT"#);
+    assert_lacks(refuses, &cases[..1], "private channels");
 }
 
 /// Whom a case is tried on.

@@ -1,8 +1,27 @@
 //! Clients.
 
+mod entries;
+mod private;
+
 use super::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
+    [base(), entries::mutants(), private::mutants()].concat()
+}
+
+/// The envelope and the payload of a frame from a server with entries.
+fn split(frame: &Frame) -> Option<(Value, Vec<u8>)> {
+    let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
+    let envelope = serde_json::from_slice(&frame.payload[..end]).ok()?;
+    is_data(frame).then(|| (envelope, frame.payload[end + 1..].to_vec()))
+}
+
+fn enveloped(envelope: &Value, payload: &[u8]) -> Vec<u8> {
+    [format!("{envelope}\n").as_bytes(), payload].concat()
+}
+
+/// Clients that are wrong in the base protocol.
+fn base() -> Vec<Mutant> {
     vec![
         run_wrong("does not speak TLS", PLAIN).noticed_by("T1.1"),
         run_wrong("comes again at once", "while :; do timeout 0.5 RIGHT; done").noticed_by("X2.3"),

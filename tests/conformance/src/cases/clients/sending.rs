@@ -1,0 +1,170 @@
+//! How a client with entries sends: its token, receipts, and sending again after a reconnect.
+
+use std::time::Duration;
+
+use super::server::{HOME, Member, OTHER, Server};
+use super::{close, expecting};
+use crate::case::{Case, Judged, Stop, client_case as case, holds};
+use crate::client_test::ClientTest;
+use crate::session::{Event, Message};
+
+pub(super) fn cases() -> Vec<Case> {
+    let reconnects = |_: &_| Duration::from_secs(2);
+    vec![
+        case("E3.1/client-receipts", receipts)
+            .title("a client does not print a receipt as a message"),
+        case("E4.2/client-waits", waits)
+            .title("a client whose header has sent waits for the answer before it sends")
+            .lasts(|_| DELAY),
+        case("E4.2/client-continues", continues)
+            .title("after a reconnect, a client sends exactly the messages that the server lacks")
+            .lasts(reconnects),
+        case("E4.3/client-receipt-ahead", receipt_ahead)
+            .title("a client sends a message again even if another server's receipt covers it")
+            .lasts(reconnects),
+        case("E4.4/client-token", token)
+            .title("a token is long enough for 64 bits, and differs for each channel"),
+        case("E4.4/client-new-token", new_token)
+            .title("a client draws a new token after it has used a server without entries")
+            .lasts(reconnects),
+        case("E4.6/client-no-receipt", no_receipt)
+            .title("pongs and a close frame do not make a client count a message as accepted")
+            .should()
+            .lasts(reconnects),
+    ]
+}
+
+/// For how long the server withholds an answer or a receipt.
+const DELAY: Duration = Duration::from_secs(1);
+
+/// Like [`Member::start`], and skips the case unless the header has `sent`.
+fn start_counting(client: &mut ClientTest) -> Judged<Member> {
+    let member = Member::start(client)?;
+    let why = "the client's header has no `sent`, so it does not resend messages by their numbers";
+    member.sent().ok_or(Stop::Skip(why.into()))?;
+    Ok(member)
+}
+
+/// Cuts the connection, and waits for the next one. Skips the case if the numbers start again.
+fn reconnect(client: &ClientTest, old: Member) -> Judged<Member> {
+    let token = old.header["entries"].clone();
+    old.session.vanish();
+    let member = Member::reconnected(client)?;
+    let why = "the client draws a new token when it reconnects, so it does not resend by numbers";
+    match member.header["entries"] == token && member.sent().is_some() {
+        true => Ok(member),
+        false => Err(Stop::Skip(why.into())),
+    }
+}
+
+fn receipts(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    for line in ["my first", "my second"] {
+        server.take_line(client, &mut member, line)?;
+    }
+    server.post(client, &mut member, HOME, "a reply").map(drop)
+}
+
+fn waits(client: &mut ClientTest) -> Judged {
+    let mut member = start_counting(client)?;
+    client.give("early")?;
+    let frames = Server::new().first_frames(&mut member);
+    let (token, rest) = frames.split_at(1);
+    member.session.send_together(token)?;
+    let silence = member.session.hears_nothing(DELAY);
+    silence.map_err(expecting(r#"no message before the answer {"accepted":K}"#))?;
+    member.session.send_together(rest)?;
+    member.sends("early")
+}
+
+/// Only one message at a time needs to arrive, because a client may wait for each receipt.
+fn continues(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    for round in 0..2 {
+        let [confirmed, accepted, lost @ ..] =
+            [1, 2, 3, 4].map(|number| format!("message {}", 4 * round + number));
+        server.take_line(client, &mut member, &confirmed)?;
+        client.give(&accepted)?;
+        lost.iter().try_for_each(|line| client.give(line))?;
+        member.sends(&accepted)?;
+        server.accept(&mut member, Message::text(&accepted));
+        // In the second round, the replay has no receipt. Only K tells what has arrived.
+        if round == 1 {
+            server.evict();
+        }
+        member = reconnect(client, member)?;
+        server.join(&mut member)?;
+        for line in &lost {
+            member.sends(line)?;
+            server.confirm(&mut member, Message::text(line))?;
+        }
+    }
+    server.take_line(client, &mut member, "the end").map(drop)
+}
+
+fn receipt_ahead(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    client.give("first")?;
+    member.sends("first")?;
+    let late = server.accept(&mut member, Message::text("first"));
+
+    // The next server answers K = 0, and only then receives the entry from the first server.
+    let mut member = reconnect(client, member)?;
+    server.forget_messages();
+    server.name = OTHER;
+    let mut frames = server.first_frames(&mut member);
+    frames.push(member.frame(&late));
+    member.session.send_together(&frames)?;
+    client.give("second")?;
+    for line in ["first", "second"] {
+        member.sends(line)?;
+        server.confirm(&mut member, Message::text(line))?;
+    }
+    Ok(())
+}
+
+fn token(client: &mut ClientTest) -> Judged {
+    let first = Member::start(client)?;
+    let token = first.field("entries");
+    // There are fewer than 2^64 texts of up to 8 bytes.
+    let expected = "a token that can hold 64 random bits";
+    holds(token.len() > 8, expected, format!("{token:?}"))?;
+    client.channel.push('2');
+    holds(
+        Member::start(client)?.field("entries") != token,
+        "another token for another channel",
+        format!("{token:?} again"),
+    )
+}
+
+fn new_token(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    let old = member.field("entries").to_owned();
+    server.take_line(client, &mut member, "counted")?;
+
+    let mut session = member.move_to_plain_server(client, &["counted"])?;
+    client.give("not counted")?;
+    session.until("not counted").map_err(Stop::on_the_way)?;
+    close(session, 1012)?;
+
+    holds(
+        Member::reconnected(client)?.field("entries") != old,
+        "a new token",
+        format!("{old:?} again"),
+    )
+}
+
+fn no_receipt(client: &mut ClientTest) -> Judged {
+    let mut member = start_counting(client)?;
+    Server::new().join(&mut member)?;
+    client.give("never accepted")?;
+    member.sends("never accepted")?;
+    // This answers the client's pings.
+    member.session.next_that(DELAY, Event::is_last)?;
+    close(member.session, 1012)?;
+    let sent = Member::reconnected(client)?.sent().unwrap_or(0);
+    let expected = "sent 0, because no receipt has arrived";
+    holds(sent == 0, expected, format!("sent {sent}"))
+}

@@ -123,6 +123,36 @@ fn private_channels_are_optional_for_clients() {
     assert_lacks(refuses, &cases[..1], "private channels");
 }
 
+/// Asserts that a client of `spec/examples` passes every case, except that it skips those that it
+/// `lacks`. `PYTHON` names a Python that has `websockets`.
+fn assert_example_passes(script: &str, lacks: fn(&Case) -> bool) {
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/examples");
+    let command = format!(r#"no_proxy=localhost "${{PYTHON:-python3}}" -B '{examples}/{script}'"#);
+    let mut program = Program::new(&command);
+    program.patience = CALM;
+    let subject = Subject::Client(Arc::new(program));
+    let _turn = turn();
+    assert_none(&at_a_time(8, &cases_that(Case::is_about_clients), |case| {
+        if lacks(case) {
+            let verdict = run_one(&subject, case);
+            return (verdict.status() != Status::Skip).then(|| wrong(&verdict, script));
+        }
+        not_passed(&until_right(|| run_one(&subject, case)), script)
+    }));
+}
+
+#[test]
+#[ignore = "needs Python's websockets: run by .ci/run"]
+fn the_example_is_right_as_a_client() {
+    assert_example_passes("client.py", |it| needs_entries(it) || needs_secret(it));
+}
+
+#[test]
+#[ignore = "needs Python's websockets: run by .ci/run"]
+fn the_example_is_right_as_a_client_with_entries() {
+    assert_example_passes("client_entries.py", needs_secret);
+}
+
 /// Whom a case is tried on.
 #[derive(Clone, Copy)]
 enum Whom {

@@ -7,7 +7,7 @@ pub use frames::{Handshake, Heard, MINUTE, NUMBER_MOST, Name, Said, clock, rando
 pub use mles_cases::links::Kind;
 
 use crate::case::holds;
-use crate::server_test::random_digits;
+use crate::server_test::{random_digits, skip_if};
 use crate::session::{Event, Message, Session, listed};
 use crate::wire::{Close, Frame};
 use crate::{Judged, Stop, hash};
@@ -33,6 +33,8 @@ pub struct Link {
     ahead: i64,
     /// Whether this is the upper end.
     pub is_upper: bool,
+    /// Whether the tester has asked for a turn, and the server has not answered yet.
+    awaits_turn: bool,
     /// Whether a lower end hears of the server's path. If not, such frames are passed over: they may come at any time.
     pub hears_paths: bool,
     /// Whether messages are heard that announce a join.
@@ -65,6 +67,7 @@ impl Link {
             hello: Value::Null,
             ahead: 0,
             is_upper: false,
+            awaits_turn: false,
             hears_paths: false,
             hears_announcements: false,
             mine: vec![channel.to_owned()],
@@ -183,6 +186,18 @@ impl Link {
         format!(r#"{{"uid":"{uid}","peer":true,"path":{path},"turn":true}}"#)
     }
 
+    /// Records that the tester has sent a `turn`, as a request or as an answer.
+    pub(crate) fn turned(&mut self) {
+        self.awaits_turn = !self.is_upper;
+        self.is_upper = !self.is_upper;
+    }
+
+    /// Skips the case if this close frame declines the tester's turn, as a server does that only accepts links.
+    pub(crate) fn skip_if_turn_declined(&self, close: &Close) -> Judged {
+        let why = "the server closes a link with 1000 when a peer sends `turn`, as one that only accepts links";
+        skip_if(self.awaits_turn && close.code == Some(1000), why)
+    }
+
     /// The name of the next message of this node, said by `eve` just now on the first of the case's channels.
     pub fn name(&mut self) -> Name {
         self.latest = (self.latest.0 + 1, self.now().max(self.latest.1 + 1));
@@ -233,7 +248,10 @@ impl Link {
             let said = match self.session.next(left)? {
                 None => return Ok(None),
                 Some(Event::Ping(_) | Event::Pong(_)) => continue,
-                Some(Event::Close(close)) => Said::Close(close),
+                Some(Event::Close(close)) => {
+                    self.skip_if_turn_declined(&close)?;
+                    Said::Close(close)
+                }
                 Some(Event::End(end)) => Said::End(end),
                 Some(Event::Message(message)) => match self.frame(message)? {
                     Some(heard) => Said::Frame(heard),
@@ -266,6 +284,7 @@ impl Link {
         )?;
         let text = String::from_utf8_lossy(&message.payload).into_owned();
         let kind = Kind::of(&head);
+        self.awaits_turn &= kind != Kind::Turn;
         if kind == Kind::Message {
             self.header = Some((head, text));
             return Ok(None);

@@ -18,6 +18,17 @@ pub const NEEDS: &[(&str, &str)] = &[
         "L3.1/has-a-bound",
         "L2.4 L2.5 L2.6 L2.7 L3.3 L3.4 X1.1/4008-lagging X1.2/4008-lagging X1.3/4008-lagging",
     ),
+    // These cases turn a link to become the server's upstream.
+    (
+        "G1.5/answers",
+        "C1.1/for-a-client C1.1/for-a-lower-end C1.2 C1.3/history C1.3/interest-first C1.3/left-when-synchronised \
+         C1.4/highest-seq-of-each-origin C1.5/ignored-before-it C1.5/silent-before-it C1.7/synchronised-first \
+         C1.7/sent-first C1.8/refused-is-not-joined C1.8/counts-as-synchronised C1.8/tried-again \
+         F1.4/done-of-a-channel-left S3.1/behind-the-upstreams S3.1/upstream-refuses S3.2 W1.1/gets-the-upstreams-history \
+         W1.1/nothing-meanwhile W1.1/heard-meanwhile W1.1/two-seconds W1.2 W1.3 W1.4 W1.5 W1.6 E3.1/during-the-wait \
+         R1.1/on-its-path R1.2/behind-its-upstreams R1.2/ring R1.3/greatest-cuts R1.3/others-do-not \
+         R1.4/told-to-lower-ends R1.5 R1.6 G1.4 G1.5 G1.7 G1.8",
+    ),
 ];
 
 /// Whether there are cases that need this one.

@@ -64,8 +64,8 @@ pub const STEPS: &[Step] = &[
         name: "header",
         goal: Interoperable,
         title: "Take the first frame for the header",
-        cases: "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order H1.3/escaped-name \
-                H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth H1.6 H4.1 \
+        cases: "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order \
+                H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth H1.6 \
                 H1.1/control-frames-first H1.1/fragmented H1.1/fragmented-within-a-character H2.1/size-4096 \
                 H2.1/uid-longest H2.1/client-length H1.8/client-repeated H2.4 T1.6 H1.9/surrogate-pair \
                 H1.9/control-in-name",
@@ -106,13 +106,14 @@ pub const STEPS: &[Step] = &[
         name: "refuse",
         goal: Complete,
         title: "Refuse what is not a header",
-        cases: "H1.2 H1.3 H1.4 H1.5 H1.1 H2.1 H4.2 H4.3 H1.12 H1.9 H1.10 H1.7 H1.8 H1.11 O1.5",
+        cases: "H1.2 H1.3 H1.4 H1.5 H1.1 H2.1 H4.2 H4.3 H1.12 H1.9 H1.10 H1.7 H1.8 H1.11 O1.5 H1.6/name-case \
+                H1.6/unknown-empty-name H1.6/big-number H4.1 H2.4/noncharacters",
     },
     Step {
         name: "auth",
         goal: Interoperable,
         title: "Check auth",
-        cases: "A2.3 A1.1 A1.2 A1.3 A2.1 A2.2 A2.4 A2.5 A1.4 A3.2",
+        cases: "A2.3 A1.1 A1.2 A1.3 A2.1 A2.2 A2.4 A2.5 A3.2",
     },
     Step {
         name: "probe",
@@ -184,8 +185,12 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "links",
         goal: Interoperable,
-        title: "Link servers",
-        cases: "O F C S B J1.11 J3.10 M3.1 M3.11 A3.1 W R G U M3.9/forgotten-with-the-last-link",
+        title: "Accept a link from another server",
+        cases: "O1.1/nonce-in-the-response O1.1/new-for-each-connection O1.1/only-when-asked O1.3/reply O1.3/same-uid \
+                O1.4 O1.7 O1.10 C1.5 O1.2/joins-nothing F1.1/other-members F1.1/written-otherwise F1.2/have-of-0 \
+                O1.3/upper-end F1.2/announcement-goes F1.3 M3.11 M3.1 A3.1 S1.1 S1.2 F1.2/announcement-comes J1.11 S1.3 \
+                S3.1 C1.9 S1.5 C1.6 C1.7 F1.4/leave-of-what-is-not-joined S2.1 O1.6 F1.5 F1.6/within-the-hour S1.6 \
+                U1.6/pings",
     },
     Step {
         name: "entries",
@@ -198,6 +203,38 @@ pub const STEPS: &[Step] = &[
         goal: Interoperable,
         title: "Give each key its own rights",
         cases: "A4 A5 A6",
+    },
+    Step {
+        name: "dial",
+        goal: Interoperable,
+        title: "Dial one peer",
+        cases: "U1.1/dials O1.1/dialer-is-a-client O1.1/dialer-nonce O1.1/dialer-gets-no-nonce O1.2/dialer-handshake \
+                O1.4/dialer-proves O1.3/dialer-is-the-lower-end O1.2/dialer-waits S1.2/dialer-both-ways W1.1/only-dialing",
+    },
+    Step {
+        name: "network",
+        goal: Interoperable,
+        title: "Handle several peers, turns, rings and merging",
+        cases: "G1.5/answers U1.1 U1.2 U1.4 C W E3.1/during-the-wait R G",
+    },
+    Step {
+        name: "bridges",
+        goal: Interoperable,
+        title: "Bridge to a server without peering",
+        cases: "B",
+    },
+    Step {
+        name: "strict-links",
+        goal: Complete,
+        title: "Refuse malformed handshakes and frames, and keep the exact limits of links",
+        cases: "O O1.7/says-which F F1.5/above-the-own-max E3.6/other-form C1.2/many-channels C1.8/too-many-channels S \
+                J3.10 W1.5 U1.6",
+    },
+    Step {
+        name: "strict-fields",
+        goal: Complete,
+        title: "Handle malformed values of auth, live, entries and sent",
+        cases: "A1.4 E1.1/no-string E3.2/other-sent",
     },
     Step {
         name: "plain-http",
@@ -270,6 +307,64 @@ mod tests {
                 );
                 assert!(names.insert(which), "{which} stands in two places");
             }
+        }
+    }
+
+    fn step_of(case: &Case) -> &'static Step {
+        &STEPS[place(case).expect("a place").0]
+    }
+
+    #[test]
+    fn released_steps_keep_their_numbers() {
+        let released = "connect header talk history announce leave names refuse auth probe mark size bytes close timers \
+                        slow http library shutdown links entries access";
+        let names = Vec::from_iter(STEPS[..22].iter().map(|step| step.name));
+        assert_eq!(names.join(" "), released);
+    }
+
+    #[test]
+    fn no_case_sends_a_turn_before_the_step_network() {
+        let network = STEPS.iter().position(|step| step.name == "network");
+        let (all, server) = (crate::cases::all(), mles_cases::Server::default());
+        let files = mles_cases::FILES.iter();
+        let scripts = files.flat_map(|(_, text)| mles_cases::read(text).expect("cases"));
+        let mut turning = 0;
+        for script in scripts {
+            let steps = script.steps(&server).expect("steps");
+            let mut events = steps.iter().flat_map(|step| &step.events);
+            if events.any(|event| event.text("is") == Some("turn")) {
+                let case = all.iter().find(|case| case.name == script.id());
+                let step = case.and_then(place).map(|(step, _)| step);
+                assert!(step >= network, "{case:?}");
+                turning += 1;
+            }
+        }
+        assert!(turning > 0);
+    }
+
+    #[test]
+    fn the_first_two_steps_of_peering_need_one_kind_of_run_each() {
+        for case in crate::cases::all() {
+            match step_of(&case).name {
+                "links" => assert!(!case.is_about_dialers(), "{case:?}"),
+                "dial" => assert!(case.is_about_dialers(), "{case:?}"),
+                _ => {}
+            }
+        }
+    }
+
+    #[test]
+    fn input_that_no_correct_program_sends_belongs_to_complete() {
+        let all = crate::cases::all();
+        for name in [
+            "H1.6/name-case",
+            "A1.4/17-digits",
+            "E1.1/no-string",
+            "O1.2/too-long",
+            "F1.4/have-is-negative",
+        ] {
+            let case = all.iter().find(|case| case.name == name).expect(name);
+            assert_eq!(Goal::of(case), Complete, "{name}");
         }
     }
 

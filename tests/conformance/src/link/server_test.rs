@@ -131,9 +131,9 @@ impl ServerTest {
         self.is_root()?;
         let mut upstream = self.link("upstream")?;
         upstream.say(upstream.turn_of(&[]))?;
+        upstream.turned();
         let answer = upstream.until("the answer to its turn", |heard| heard.kind == Kind::Turn);
         answer.map_err(Stop::on_the_way)?;
-        upstream.is_upper = true;
         let judged = judge(self, &mut upstream);
         upstream.leave();
         let restored = self.has_path(&[]).map_err(Stop::on_the_way);

@@ -189,6 +189,9 @@ impl Player<'_> {
                 }
             }
         };
+        if let Some(link) = self.links.get(who) {
+            link.skip_if_turn_declined(&close)?;
+        }
         let came = close.to_string();
         holds(code.is_none() || code == close.code, expected, &*came)?;
         if let Some(part) = action.forbidden_in(came.as_bytes()) {

@@ -64,7 +64,9 @@ impl Player<'_> {
         let link = self.link(&event.who)?;
         // An upper end answers the joins of other channels by itself.
         link.uid = uid.as_str().unwrap_or_default().to_owned();
-        link.is_upper ^= Kind::named_by(event) == Ok(Kind::Turn);
+        if Kind::named_by(event) == Ok(Kind::Turn) {
+            link.turned();
+        }
         match event.has_payload() {
             true => link
                 .session

@@ -5,11 +5,13 @@ use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener};
 use std::thread;
 
-use black_box::{Launch, STD, Server};
+use black_box::{Launch, PEER_KEY, STD, Server};
+use mles_conformance::cases::order::STEPS;
 use mles_conformance::wire::{Frame, Opcode, certificate};
 
-use crate::command::Tester;
+use crate::command::{Said, Tester};
 use crate::hooks::Direction::Down;
+use crate::hooks::link::refuses_turns;
 use crate::hooks::{Hooks, is_data, loses, loses_all, on, response};
 use crate::mutants::messages::echo;
 use crate::proxy::{Entry, Proxy};
@@ -105,7 +107,37 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     let said = first("--first --except M1.2");
     said.exits(0).has("0 cases, 1 known failure").has(http);
     tester.refuses("--insecure --first=Z9", "--first=Z9: there is no such case");
-    tester.refuses("--insecure --first=99", "--first=99: there are 22 steps");
+    let steps = format!("--first=99: there are {} steps", STEPS.len());
+    tester.refuses("--insecure --first=99", &steps);
+}
+
+/// Walks through a few cases of peering, from step 20 on, on a server that is changed in this way.
+fn walk_links(hooks: fn() -> Hooks) -> Said {
+    let server = Launch::new(&STD).below(&[]).start();
+    let proxy = Proxy::start(server.address(), Entry::default(), hooks);
+    let tester = Tester::of(proxy.addresses()[0]);
+    tester.files.file("peer-key", PEER_KEY.1);
+    let only = "--only O1.3/upper-end --only G1.5 --only W1.5 --only R1.3";
+    tester.run(&format!("--peer-key-file peer-key --first=links {only}"))
+}
+
+#[test]
+fn a_server_that_declines_turns_finishes_the_first_step_of_peering() {
+    walk_links(|| refuses_turns(1000))
+        .exits(0)
+        .has("20. ✓ Accept a link")
+        .has("24. – Handle several peers")
+        .has("not tried:   5: the server closes a link with 1000 when a peer sends `turn`")
+        .has("0 fail  0 inconclusive");
+}
+
+#[test]
+fn a_server_that_does_not_know_turns_learns_how_to_decline_them() {
+    walk_links(|| refuses_turns(4012))
+        .exits(1)
+        .has("20. ✓ Accept a link")
+        .has("✗ G1.5/answers")
+        .has("closes the link with 1000 instead");
 }
 
 /// A server that answers close frames with another code, as libraries do.

@@ -12,7 +12,7 @@ use crate::wire::{Length, head};
 
 pub(super) fn cases() -> Vec<Case> {
     vec![
-        case("F1.1/as-it-should-be", as_it_should_be).title("the server writes frames in the order of the table, without spaces, with the escapes of J3.2"),
+        case("F1.1/as-it-should-be", as_it_should_be).title("the server writes frames in the order of the table, without spaces, with the escapes of J3.2").should(),
         case("F1.5/the-own-max", the_own_max)
             .title("a payload as long as the server's handshake says is taken")
             .alone(),

@@ -108,6 +108,16 @@ pub(crate) fn closes(code: u16, mut is_such: impl FnMut(&Passing) -> bool + 'sta
     })
 }
 
+/// Closes a link with this code when a `turn` arrives. The server does not see the `turn`.
+pub(crate) fn refuses_turns(code: u16) -> Hooks {
+    filter(Up, move |passing, wires| {
+        if passing.has("turn") {
+            wires.close_client(code, "no turns");
+        }
+        !passing.has("turn")
+    })
+}
+
 /// The proxy itself says this frame.
 pub(crate) fn say(to: Direction, wires: &mut Wires, frame: &Value) {
     wires.send(to, Frame::text(frame.to_string()));

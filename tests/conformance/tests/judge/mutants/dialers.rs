@@ -5,7 +5,7 @@ use super::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
     let others = [bridges::mutants(), access::mutants()].concat();
-    [choosing(), opening(), merging(), others].concat()
+    [choosing(), opening(), lower_end(), merging(), others].concat()
 }
 
 /// Each trouble with a peer ends the server, and it is started again.
@@ -76,6 +76,71 @@ fn opening() -> Vec<Mutant> {
         })
         .noticed_by("W1.1"),
     ]
+}
+
+fn lower_end() -> Vec<Mutant> {
+    vec![
+        run_wrong("dials nobody", "unset MLES_PEER; RIGHT").noticed_by("U1.1/dials"),
+        mutant("sends no messages upstream", || {
+            link::loses(Up, Passing::is_message)
+        })
+        .noticed_by("S1.2/dialer-both-ways"),
+        mutant("drops the messages of its upstream", || {
+            link::loses(Down, Passing::is_message)
+        })
+        .noticed_by("S1.2/dialer-both-ways"),
+        mutant("ignores the `have` of a reply", || empties_have(Down))
+            .noticed_by("S1.3/dialer-only-what-it-lacks"),
+        mutant("joins with an empty `have`", || empties_have(Up))
+            .noticed_by("C1.4/dialer-after-a-loss"),
+        mutant("assumes that a new upstream has its history", || {
+            let notes = link::rewrites(Up, is_join, |head, wires| {
+                wires.notes.value = head["have"].clone()
+            });
+            notes.and(link::rewrites(Down, is_join, |head, wires| {
+                head["have"] = wires.notes.value.clone()
+            }))
+        })
+        .noticed_by("C1.3/dialer-restores-history"),
+        mutant("joins only channels that its own clients have used", || {
+            link::loses(Up, |passing| passing.head["have"] == json!({}))
+        })
+        .noticed_by("C1.1/dialer-for-a-lower-end"),
+        mutant("replays without waiting for its upstream", || {
+            // The proxy answers each join at once, in the name of the upstream.
+            let withholds = link::filter(Down, |passing, wires| {
+                if passing.is_handshake() {
+                    wires.notes.value = passing.head["uid"].clone();
+                }
+                !is_join(passing) && !passing.has("done")
+            });
+            withholds.and(link::rewrites(Up, is_join, |head, wires| {
+                let uid = wires.notes.value.clone();
+                say(Down, wires, &join(&uid, head, &head["have"]));
+                say(Down, wires, &done(&uid, head));
+            }))
+        })
+        .noticed_by("W1.1/dialer-waits-for-history W1.1/dialer-two-seconds"),
+        mutant("ignores the path in a reply", || {
+            link::rewrites(Down, Passing::is_handshake, |head, _| {
+                head["path"] = json!([])
+            })
+        })
+        .noticed_by("R1.2/dialer-path"),
+        mutant("ignores a new path of its upstream", || {
+            link::loses(Down, links::is_path)
+        })
+        .noticed_by("R1.4/dialer-new-path"),
+    ]
+}
+
+/// Whether a frame is a join, or the reply to one.
+fn is_join(passing: &Passing) -> bool {
+    passing.has("have")
+}
+
+fn empties_have(to: Direction) -> Hooks {
+    link::rewrites(to, is_join, |head, _| head["have"] = json!({}))
 }
 
 fn merging() -> Vec<Mutant> {

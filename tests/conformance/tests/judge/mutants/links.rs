@@ -205,6 +205,10 @@ fn tree() -> Vec<Mutant> {
             link::closes(4011, |passing| is_path(passing) && length(passing) > 62)
         })
         .noticed_by("R1.7/upstream-with-63"),
+        mutant("takes a turn for a malformed frame", || {
+            link::refuses_turns(4012)
+        })
+        .noticed_by("G1.5/answers"),
         mutant("turns with the path that it had", || {
             let mut first = None;
             link::changes(Down, move |passing, _| {

@@ -237,6 +237,12 @@ pub const STEPS: &[Step] = &[
         cases: "A1.4 E1.1/no-string E3.2/other-sent",
     },
     Step {
+        name: "push",
+        goal: Interoperable,
+        title: "Offer push notifications",
+        cases: "N",
+    },
+    Step {
         name: "plain-http",
         goal: Interoperable,
         title: "Publish and read with plain HTTP",

@@ -121,11 +121,12 @@ pub(super) fn the_page_does_not_catch_up_from_the_archive(binary: &Binary) {
     let mut bob = server.join("bob", "example");
     bob.send("bob: before");
     tab.wait_for(&has("bob", "before"));
-    tab.run("import('./channel.js').then(({ channels }) => { window.away = channels.get('example'); away.disconnect(); document.body.dataset.away = 1; })");
-    tab.wait_for("document.body.dataset.away");
+    // The page disconnects when it is hidden. Without timers, it does not reconnect by itself.
+    tab.run("window.setTimeout = () => 0; dispatchEvent(new PageTransitionEvent('pagehide'))");
+    tab.wait_for("document.body.dataset.status === 'waiting'");
     bob.send_all((1..=20).map(|number| format!("bob: {number}")));
     bob.settle();
-    tab.run("away.connect(true)");
+    tab.run("dispatchEvent(new Event('online'))");
     tab.wait_for(&has("bob", "20"));
     tab.expect("document.querySelectorAll('.gap').length", 1);
     tab.expect(&has("bob", "1"), false);

@@ -160,7 +160,7 @@ def main() -> str | None:
     if len(sys.argv) != 3 or not 1 <= len(sys.argv[2].encode()) <= 255:
         return f"{__doc__}\nNAME has 1 to 255 bytes."
     url, name = sys.argv[1:]
-    if re.search("(?i)secret(=|%3D)", url):  # D2.3, D2.4
+    if re.search("(?i)secret(=|%(25)?3D)", url):  # D2.3, D2.4
         return "The secret belongs in MLES_SECRET, not in the URL."
     try:
         channel = Channel(os.environ.get("MLES_SECRET", ""))

@@ -104,7 +104,8 @@ impl Process {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .env_remove("MLES_KEY")
-            .env_remove("MLES_KEYS");
+            .env_remove("MLES_KEYS")
+            .env_remove("MLES_SECRET");
         let mut told = format!("starts the {what} with");
         for (name, value) in variables
             .iter()

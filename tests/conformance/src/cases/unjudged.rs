@@ -1,7 +1,5 @@
 //! Clauses that have no case, and why.
 
-const CLIENT_WITH_ENTRIES: &str = "to a client, the tester is a server without entries; entries.json has vectors for what a client reads and drops";
-
 const PUSH: &str = "notifications show only at a push service that the server knows and trusts, which the tester is not";
 
 /// Each clause that cannot be judged from outside, and the reason.
@@ -26,12 +24,22 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "A7.1",
         "how a client shows a reason to its user is each client's own affair",
     ),
-    ("E4.1", CLIENT_WITH_ENTRIES),
-    ("E4.2", CLIENT_WITH_ENTRIES),
-    ("E4.3", CLIENT_WITH_ENTRIES),
-    ("E4.4", CLIENT_WITH_ENTRIES),
-    ("E4.5", CLIENT_WITH_ENTRIES),
-    ("E4.6", CLIENT_WITH_ENTRIES),
+    (
+        "D4.2",
+        "a client prints only payloads for the tester, so the sender and the time of a message do not show",
+    ),
+    (
+        "D4.4",
+        "a client reports missing messages in its own words, and its output does not mark a late message",
+    ),
+    (
+        "D4.5",
+        "a client prints live and old messages alike for the tester; private.json has vectors for this rule",
+    ),
+    (
+        "D4.6",
+        "a notification appears on the user's device, not in the client's standard output",
+    ),
     (
         "G2.1",
         "it is about the upper end that a node has in front of its own database, which no tester can take the place of",

@@ -213,4 +213,5 @@ async def main() -> None:
         await server.serve_forever()
 
 
-asyncio.run(main())
+if __name__ == "__main__":
+    asyncio.run(main())

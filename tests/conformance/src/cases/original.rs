@@ -66,7 +66,8 @@ fn reaches(test: &mut ServerTest, from: &mut Session, to: &mut Session) -> Judge
                 before.push(message.clone());
                 false
             }
-            other => other.is_news(),
+            Event::Ping(_) | Event::Pong(_) => false,
+            Event::Message(_) | Event::Close(_) | Event::End(_) => true,
         })?;
         match event {
             Some(Event::Message(_)) => return Ok(before),

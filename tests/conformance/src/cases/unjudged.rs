@@ -21,6 +21,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "a header that waits for its check looks like one that is slow on the network",
     ),
     (
+        "G1.11",
+        "it only permits something; the cases that need a turn are skipped for a server that declines turns",
+    ),
+    (
         "A7.1",
         "how a client shows a reason to its user is each client's own affair",
     ),

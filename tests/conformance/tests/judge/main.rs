@@ -17,6 +17,7 @@ mod hooks;
 mod listener;
 mod mutants;
 mod options;
+mod peering_example;
 mod program;
 mod proxy;
 mod right;

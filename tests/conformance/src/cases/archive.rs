@@ -1,7 +1,84 @@
 //! The start of a replay, gaps, deletion and the archive (history.md).
 
-use crate::case::Case;
+mod deletion;
+mod gaps;
+mod kept;
+mod links;
+mod pages;
+mod replay;
+
+use serde_json::{Value, json};
+
+use super::plain_http::member::{Conversation, Member};
+use super::plain_http::{detection_channel, has_history};
+use crate::case::{Case, Judged, Stop, case};
+use crate::server_test::{ServerTest, skip_if};
 
 pub(super) fn cases() -> Vec<Case> {
-    Vec::new()
+    [
+        replay::cases(),
+        gaps::cases(),
+        deletion::cases(),
+        kept::cases(),
+        links::cases(),
+        pages::cases(),
+    ]
+    .concat()
+}
+
+const NO_EXTENSION: &str = "the server does not have the history extension, which is optional: \
+                            its answer to a header with last has neither start nor keep";
+
+const NO_ARCHIVE: &str = "the server does not have an archive, which is optional: \
+                          the retention of the tester's channels is off or latest";
+
+/// A case that is skipped unless the server has the history extension.
+fn history_case(name: &str, run: fn(&mut ServerTest) -> Judged) -> Case {
+    case(name, move |test| {
+        detect(test)?;
+        run(test)
+    })
+}
+
+/// A case that is skipped unless the server archives the tester's channels. It gets the retention.
+fn archive_case(name: &str, run: fn(&mut ServerTest, &str) -> Judged) -> Case {
+    case(name, move |test| {
+        let answer = detect(test)?;
+        let retention = answer["keep"].as_str().unwrap_or("off");
+        skip_if(matches!(retention, "off" | "latest"), NO_ARCHIVE)?;
+        run(test, retention)
+    })
+}
+
+/// Returns the answer to a header with `last` (V1.4), or skips the case.
+fn detect(test: &ServerTest) -> Judged<Value> {
+    let upgraded = test.upgrade(test.tls("detector")?, &test.upgrade_request());
+    let (session, response) = upgraded.map_err(Stop::on_the_way)?;
+    skip_if(!response.lists("Mles-Entries", "1"), NO_EXTENSION)?;
+    let header = test.header_on("detector", &detection_channel());
+    let detector = Member::over(session, &header, json!({"last": 0}));
+    let Member {
+        session, answer, ..
+    } = detector.map_err(Stop::on_the_way)?;
+    session.leave();
+    skip_if(
+        answer["start"].is_null() && answer["keep"].is_null(),
+        NO_EXTENSION,
+    )?;
+    test.members_live().map(|()| answer)
+}
+
+/// Joins the channel of the case as `carol`, with these further header fields.
+fn carol(test: &ServerTest, fields: Value) -> Judged<Member> {
+    Member::with(test, "carol", fields)
+}
+
+/// Lets alice send two messages more than the window keeps, so that it evicts the first two.
+fn overflow(test: &ServerTest) -> Judged<Conversation> {
+    const LIMIT_MAX: u64 = 2000;
+    let limit = test.limits().limit;
+    let why = format!("a history keeps more than {LIMIT_MAX} messages, too many to evict one");
+    skip_if(limit > LIMIT_MAX, why)?;
+    has_history(test, limit, limit * 16)?;
+    Conversation::of_any_length(test, limit + 2)
 }

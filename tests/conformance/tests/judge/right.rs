@@ -35,7 +35,8 @@ impl Pace {
 /// The limits of a server with these settings.
 pub(crate) fn limits(set: &str) -> Limits {
     let mut limits = Limits::default();
-    for limit in set.split_whitespace() {
+    let is_limit = |setting: &&str| ![ARCHIVE, OPEN_PEERING].contains(setting);
+    for limit in set.split_whitespace().filter(is_limit) {
         limits.set(limit).unwrap();
     }
     limits
@@ -58,6 +59,13 @@ pub(crate) const CALM: Pace = Pace {
 const SMALL_CHANNELS: &str = "history-channel-bytes=256KiB";
 const SMALL_HISTORIES: &str = "history-bytes=8MiB history-channel-bytes=256KiB";
 const ONE_SMALL_CHANNEL: &str = "history-bytes=256KiB history-channel-bytes=256KiB";
+
+const SMALL_WINDOWS: &str = "limit=8";
+const ARCHIVE_OF_SMALL_WINDOWS: &str = "limit=8 keep=1y";
+
+/// Settings that the tester detects, or is told in another way than as a limit.
+const ARCHIVE: &str = "keep=1y";
+const OPEN_PEERING: &str = "open-peering";
 
 /// Cases that need a server of their own: beginnings of names, and settings besides the usual ones, or instead of them.
 const SETTINGS: &[(&str, &str)] = &[
@@ -89,6 +97,13 @@ const SETTINGS: &[(&str, &str)] = &[
     ("S1.6/never", SMALL_HISTORIES),
     ("S2.3", "history-bytes=4MiB"),
     ("S2.4", "history-bytes=4MiB"),
+    ("V2.1/not-stored", SMALL_CHANNELS),
+    ("V2.2", SMALL_WINDOWS),
+    ("V4.2", ARCHIVE),
+    ("V4.3", ARCHIVE_OF_SMALL_WINDOWS),
+    ("V4.6", ARCHIVE_OF_SMALL_WINDOWS),
+    ("V5.1/not-without-a-key", OPEN_PEERING),
+    ("V6.3/archive", ARCHIVE_OF_SMALL_WINDOWS),
     ("W1.5", SMALL_HISTORIES),
     ("X1.10", "max-sessions=6"),
     ("X1.12", "filelimit=8"),
@@ -164,6 +179,8 @@ impl Right {
     ) -> Verdict {
         let own = settings_of(case).or((!started.is_empty()).then_some(""));
         let told = overridden(self.pace.set, own.unwrap_or_default());
+        let is_open = told.contains(OPEN_PEERING);
+        let has_keys = has_keys && !is_open;
         let mut alone = own.map(|_| self.start(&overridden(&told, started), has_keys));
         let shared = &self.shared[usize::from(has_keys)];
         let server = match &alone {
@@ -176,7 +193,8 @@ impl Right {
         target.addresses = addresses.to_vec();
         target.patience = self.pace.patience;
         target.key = has_keys.then(|| KEY.to_owned());
-        target.peer_key = has_keys.then(|| PEER_KEY.1.to_owned());
+        let peer_key = has_keys.then(|| PEER_KEY.1.to_owned());
+        target.peer_key = peer_key.or(is_open.then(String::new));
         let ends = case.isolation == Isolation::Last;
         target.shutdown = ends.then(|| format!("kill -TERM {}", server.id()));
         let verdict = run_one(&Subject::Server(Arc::new(target)), case);

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_conformance::report::Status;
-use mles_conformance::wire::{Request, Response, complete};
+use mles_conformance::wire::{Decoder, Frame, Piece, Request, Response, complete};
 use mles_conformance::{Case, Subject, run_one};
 use rustls::{ServerConnection, StreamOwned};
 
 use crate::choice::slice;
 use crate::hooks::http::is_detection;
+use crate::hooks::parsed;
 use crate::listener::Listener;
 use crate::proxy::Entry;
 use crate::right::{limits, target};
@@ -45,6 +46,7 @@ fn serve(mut tcp: TcpStream, silent: Silent) -> io::Result<()> {
         if request.all("Upgrade").next().is_some() {
             let response = Response::upgraded(&request).with("Mles-Entries", "1");
             stream.write_all(&response.encode())?;
+            answer_detection(&mut stream)?;
         } else if is_detection(&request.target) {
             let response = Response::refusal(200, r#"{"id":"000000000000.1"}"#);
             stream.write_all(&response.encode())?;
@@ -52,6 +54,32 @@ fn serve(mut tcp: TcpStream, silent: Silent) -> io::Result<()> {
         stream.flush()?;
     }
     io::copy(&mut stream, &mut io::sink()).map(drop)
+}
+
+/// Reads the first frame, and answers it if it only detects the history extension.
+fn answer_detection(stream: &mut (impl io::Read + io::Write)) -> io::Result<()> {
+    stream.flush()?;
+    let (mut decoder, mut buffer) = (Decoder::lenient(1 << 12), [0; 1 << 12]);
+    let header = loop {
+        match decoder.next_piece() {
+            Ok(Some(Piece::Frame(frame))) => break parsed(&frame),
+            Ok(Some(Piece::Part { .. })) | Err(_) => return Ok(()),
+            Ok(None) => match stream.read(&mut buffer)? {
+                0 => return Ok(()),
+                count => decoder.push(&buffer[..count]),
+            },
+        }
+    };
+    let text = |name: &str| header[name].as_str().unwrap_or_default();
+    if is_detection(text("channel")) {
+        let answer = "{\"accepted\":0,\"start\":0,\"keep\":\"1y\"}\n";
+        for text in [text("entries"), answer, text("live")] {
+            let mut frame = Frame::text(text);
+            frame.masked = false;
+            stream.write_all(&frame.encode())?;
+        }
+    }
+    Ok(())
 }
 
 /// The times are short: most cases wait for something until they are over.

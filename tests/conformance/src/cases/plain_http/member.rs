@@ -62,7 +62,10 @@ impl fmt::Display for Enveloped {
 #[derive(Debug)]
 pub(crate) struct Member {
     pub(crate) session: Session,
-    /// The frames before the end of the replay, except the answer of E3.2.
+    pub(crate) token: String,
+    /// The answer of E3.2, or null if there was none.
+    pub(crate) answer: Value,
+    /// The other frames before the end of the replay.
     pub(crate) replay: Vec<Enveloped>,
     /// The header fields that the case chose, for failure messages.
     fields: Value,
@@ -111,9 +114,14 @@ impl Member {
         session.hears(&token)?;
         let frames = session.until(&mark)?.into_iter().map(Enveloped::parse);
         let mut replay = frames.collect::<Judged<Vec<_>>>()?;
-        replay.retain(|it| !it.id().is_empty() || it.is_notice());
+        let answer = match replay.first() {
+            Some(first) if first.id().is_empty() && !first.is_notice() => replay.remove(0).envelope,
+            Some(_) | None => Value::Null,
+        };
         Ok(Self {
             session,
+            token,
+            answer,
             replay,
             fields,
         })

@@ -17,7 +17,7 @@ PAGE = (EXAMPLES.parent / "writing-a-client.md").read_text(encoding="utf-8")
 class Page(unittest.TestCase):
     def test_the_page_shows_the_files_in_full(self) -> None:
         shown = re.findall(r"^```python\n(.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
-        names = ["client.py", "siphash.py", "client_entries.py"]
+        names = ["first_client.py", "client.py", "siphash.py", "client_entries.py"]
         self.assertEqual(shown, [(EXAMPLES / name).read_text(encoding="utf-8") for name in names])
 
     def test_the_hashes_on_the_page_are_right(self) -> None:

@@ -123,14 +123,29 @@ fn private_channels_are_optional_for_clients() {
     assert_lacks(refuses, &cases[..1], "private channels");
 }
 
-/// Asserts that a client of `spec/examples` passes every case, except that it skips those that it
-/// `lacks`. `PYTHON` names a Python that has `websockets`.
-fn assert_example_passes(script: &str, lacks: fn(&Case) -> bool) {
+/// A client of `spec/examples`. `PYTHON` names a Python that has `websockets`.
+fn example(script: &str) -> Subject {
     let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/examples");
     let command = format!(r#"no_proxy=localhost "${{PYTHON:-python3}}" -B '{examples}/{script}'"#);
     let mut program = Program::new(&command);
     program.patience = CALM;
-    let subject = Subject::Client(Arc::new(program));
+    Subject::Client(Arc::new(program))
+}
+
+#[test]
+#[ignore = "needs Python's websockets: run by .ci/run"]
+fn the_example_is_right_as_a_first_client() {
+    let subject = example("first_client.py");
+    let is_original = mles_conformance::cases::original::includes;
+    let cases = cases_that(|case| case.is_about_clients() && is_original(case));
+    assert_none(&at_a_time(2, &cases, |case| {
+        not_passed(&until_right(|| run_one(&subject, case)), "first_client.py")
+    }));
+}
+
+/// Asserts that an example passes every case, except that it skips those that it `lacks`.
+fn assert_example_passes(script: &str, lacks: fn(&Case) -> bool) {
+    let subject = example(script);
     let _turn = turn();
     assert_none(&at_a_time(8, &cases_that(Case::is_about_clients), |case| {
         if lacks(case) {

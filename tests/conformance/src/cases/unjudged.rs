@@ -94,12 +94,44 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("N4.1", PUSH),
     ("N4.2", PUSH),
     (
+        "Q1.3",
+        "it is about a second port without TLS, and the tester knows only the address for WebSockets",
+    ),
+    (
         "S2.5",
         "a server corrects dates after its clock was wrong, which no tester can make it",
     ),
     (
         "U1.5",
         "how an operator changes the list of a server that runs is each server's own affair",
+    ),
+    (
+        "V1.5",
+        "it is a rule for clients, and the tester does not offer the history extension to a client",
+    ),
+    (
+        "V3.5",
+        "it shows only on a bridge, and a running server cannot be told to open one to the tester",
+    ),
+    (
+        "V3.7",
+        "filling the log takes about 40,000 deletions, which would displace the server's real ones",
+    ),
+    (
+        "V4.4",
+        "a window is evicted only after 30 days, or by messages that would fill all histories and stay in the archive",
+    ),
+    (
+        "V4.5",
+        "it needs a rule with a from time, which the rules that the tester prescribes do not have",
+    ),
+    (
+        "V4.7",
+        "the tester cannot make the server's archive slow, or make it fail",
+    ),
+    (
+        "V5.5",
+        "the tester would have to replace the server's upstream for more than the ten minutes of C1.2",
     ),
     (
         "L3.8",

@@ -53,15 +53,14 @@ impl Mark {
 }
 
 impl Losses {
-    /// Records a loss. Returns false if a later one of its origin is known.
+    /// Records a loss, unless a later one of its origin is known.
     #[inline]
-    pub(crate) fn record(&mut self, mark: Mark) -> bool {
+    pub(crate) fn record(&mut self, mark: Mark) {
         match self.0.iter_mut().rfind(|it| it.origin == mark.origin) {
-            Some(known) if known.seq >= mark.seq => return false,
+            Some(known) if known.seq >= mark.seq => {}
             Some(known) => *known = mark,
             None => self.add_origin(mark),
         }
-        true
     }
 
     #[cold]

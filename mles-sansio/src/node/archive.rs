@@ -53,14 +53,10 @@ impl Node {
         let cx = &mut self.cx;
         let recorded = cx.channels.update(group, |channel| {
             let mark = Mark::of(&loss, Noticed::After(channel.seq));
-            let was_followed = channel.known_from <= loss.ts;
-            channel
-                .history
-                .losses
-                .record(mark)
-                .then_some((mark, was_followed))
+            channel.history.losses.record(mark);
+            (mark, channel.known_from <= loss.ts)
         });
-        if let Some((mark, was_followed)) = recorded.flatten() {
+        if let Some((mark, was_followed)) = recorded {
             self.sessions.report_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, link, mark); // V5.3
             let loss = Box::new(loss);

@@ -162,6 +162,18 @@ fn a_skipped_number_is_a_loss_only_on_an_older_link() {
 }
 
 #[test]
+fn a_skipped_number_is_a_loss_even_if_the_next_message_is_not_stored() {
+    // V5.4
+    let mut server = Server::kept(0);
+    let peer = server.link(A, false);
+    server.tell(peer, json!({"channel": ROOM, "have": {}}));
+    for seq in [1, 3] {
+        server.forward(peer, &record(A, seq, seq));
+    }
+    assert_eq!(holes(&server), [2]);
+}
+
+#[test]
 fn a_kept_channel_stays_joined_while_its_window_has_an_entry() {
     // V5.5: a watcher leaves no announcement.
     for (keep, watch, leaves) in [

@@ -88,14 +88,18 @@ impl Links {
         }
     }
 
-    /// Reports a hole to the node, unless it has the message.
+    /// Reports a hole to the node, unless it has the message or knows of the loss.
     pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, loss: Loss) -> Option<()> {
         let group = cx.channels.id(&loss.channel)?;
         self.channel_mut(conn, group)
             .filter(|sync| sync.accepts_messages())?;
-        let highest = cx.channels.get(group)?.versions.highest(loss.origin);
+        let channel = cx.channels.get(group)?;
+        let highest = channel.versions.highest(loss.origin);
         let is_accepted = loss.origin == cx.node_id || highest >= Some(loss.seq); // V5.3
-        if !is_accepted {
+        // This is decided before the next message is accepted, which may become a newer loss itself.
+        let mut known = channel.history.losses.iter();
+        let is_known = known.any(|it| it.origin == loss.origin && it.seq >= loss.seq);
+        if !is_accepted && !is_known {
             let effect = Effect::Hole(conn, group, Box::new(loss));
             self.effects.push_back(effect);
         }

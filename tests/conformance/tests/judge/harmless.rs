@@ -248,13 +248,6 @@ const UNUSUAL: [&str; 7] = [
     "max-sessions=20 filelimit=10 ping-interval=1h probe-timeout=1h",
 ];
 
-/// Our servers miss this SHOULD if they cannot store the message after the skipped number: they
-/// send no notice of the gap.
-fn is_known_to_fail(case: &Case, limits: &str) -> bool {
-    let stores_nothing = limits == "limit=0" || limits.contains("channel-bytes=0");
-    stores_nothing && case.name == "V5.4/skipped-number"
-}
-
 /// Whatever a server is configured to: what cannot be tried then is skipped.
 #[test]
 fn servers_with_unusual_limits_are_right() {
@@ -272,8 +265,7 @@ fn servers_with_unusual_limits_are_right() {
         let mut target = target(server.address(), limits);
         target.peer_key = Some(PEER_KEY.1.to_owned());
         let subject = Subject::Server(Arc::new(target));
-        let (mut cases, mut judged) = (cases.clone(), Vec::new());
-        cases.retain(|case| !is_known_to_fail(case, limits));
+        let mut judged = Vec::new();
         run(&subject, &cases, how, |verdict| judged.push(verdict));
         let is_wrong = |verdict: &Verdict| verdict.status() > Status::Pass;
         // With such times a busy machine may leave it open: alone it has to be said.

@@ -260,6 +260,15 @@ pub const STEPS: &[Step] = &[
         title: "Encrypt private channels",
         cases: "D",
     },
+    Step {
+        name: "strict-http",
+        goal: Complete,
+        title: "Refuse invalid requests for channels, and keep the exact limits of plain HTTP",
+        cases: "Q1.1/400-name Q1.1/404-other-path Q1.1/405-messages Q1.2/405-sender Q1.6/404-secret Q2.3/400-name \
+                Q3.1/400-empty Q3.1/400-incomplete Q3.1/401-before-continue Q3.1/411-no-length Q3.1/413-too-large \
+                Q3.1/415-encoded Q3.1/largest Q3.6/above-1-mib Q3.10 Q4.1/1002-message Q4.1/other-type Q5.1/400-values \
+                Q5.3 Q5.4 V6.1/4-mib V6.1/50-by-default V6.1/404-unknown-id V6.4/404-unknown V6.5/404-unknown",
+    },
 ];
 
 /// Where a case stands: the number of its step, and of its name in there. None if the table has no place for it.

@@ -84,7 +84,7 @@ def members(frame):
     if "channel" in frame:
         f["channel"] = frame["channel"]
     if is_ == "message":
-        return f | {name: frame[name] for name in ("node", "seq", "ts")}
+        return f | {name: frame[name] for name in ("node", "seq", "ts", "sent") if frame.get(name) is not None}
     if frame.get("auth") is not None:
         f["auth"] = frame["auth"]
     f["peer"] = is_ != "leave"

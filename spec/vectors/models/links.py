@@ -1,7 +1,7 @@
 """Links: how they open, and channels on them (O1, F1, C1, S1, S2, S3)."""
 from models.frames import members, parse
 from models.headers import Refused, siphash24
-from models.state import HOUR, SECOND, Entry
+from models.state import HOUR, SECOND, Channel, Entry
 
 
 def link_auth(uid, channel, key, nonces):
@@ -167,7 +167,8 @@ class Links:
         self.distribute(channel, entry, link, "S1.2")
 
     def tell(self, link, lane, channel, have):
-        lane.told, lane.woken = dict(have), True
+        lane.told = {origin: seq for origin, seq in have.items() if origin == self.uid or origin in channel.seen}  # S1.5
+        lane.woken = True
         if have.get(self.uid, 0) > channel.seq:
             channel.seq = have[self.uid]  # S1.4
 
@@ -176,7 +177,9 @@ class Links:
             return link.controls.append({"is": "leave", "uid": self.uid, "channel": name})  # C1.8
         channel = self.open_channel(name)
         lane = link.lanes.setdefault(name, Lane("serving"))
-        lane.owed, lane.done, lane.due = lane.owed + 1, False, self.time + 2 * SECOND
+        if lane.done or not lane.due:  # S3.2: a repeated join does not restart the time.
+            lane.due = self.time + 2 * SECOND
+        lane.owed, lane.done = lane.owed + 1, False
         self.tell(link, lane, channel, have)
 
         def late():
@@ -225,9 +228,12 @@ class Links:
     def is_joined(self, channel):
         return sum(channel.name in link.lanes for link in self.links())
 
-    def is_wanted(self, channel):
+    def is_interested(self, channel: Channel) -> bool:
         below = any(link.end == "upper" and channel.name in link.lanes for link in self.links())
-        return bool(channel.members) or below or channel.wanted_until > self.time
+        return bool(channel.members) or below
+
+    def is_wanted(self, channel):
+        return self.is_interested(channel) or channel.wanted_until > self.time
 
     def want(self, channel):
         if self.upstream:
@@ -246,7 +252,7 @@ class Links:
         self.look_at_interest(channel)
 
     def interest_may_end(self, channel):
-        if self.upstream and channel.name in self.upstream.lanes and not self.is_wanted(channel):
+        if self.upstream and channel.name in self.upstream.lanes and not self.is_interested(channel):
             channel.wanted_until = self.time + 600 * SECOND  # C1.2
             self.at(channel.wanted_until, lambda: self.look_at_interest(channel))
 
@@ -335,7 +341,7 @@ class Links:
                 continue  # F1.5
             lane.told[entry.origin] = entry.seq
             self.say(link, "S1.3", **{"is": "message", "uid": entry.uid, "channel": channel.name,
-                                      "node": entry.origin, "seq": entry.seq, "ts": entry.ts})
+                                      "node": entry.origin, "seq": entry.seq, "ts": entry.ts, "sent": entry.sent})
             self.send(link, entry.kind, entry.payload, "F1.3")
         if not early:
             lane.extra = []

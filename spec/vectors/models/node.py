@@ -7,6 +7,7 @@ draw, and is an error of the trace.
 """
 from models.headers import Refused, canonical, expect_auth, header, mark
 from models.links import Links
+from models.receipts import Reader
 from models.state import HOUR, SECOND, Channel, Connection, Entry
 from models.tree import Tree
 
@@ -28,6 +29,7 @@ class Node(Links, Tree):
         self.latest, self.jumped_at = clock, 0  # S2.5
         self.connections, self.channels, self.timers, self.actions = {}, {}, [], []
         self.seq_floor = self.ts_floor = self.armed = 0  # S2.3
+        self.last_sent = {}  # E3.5: (channel, SENDER) → number
         self.start_tree()
 
     @property
@@ -43,6 +45,7 @@ class Node(Links, Tree):
         if name != "clock":
             self.latest = max(self.latest, self.now)
         getattr(self, "on_" + name)(**event)
+        self.read_unread()
         self.tidy()
         self.flush()
         while any(timer[2] <= self.time for timer in self.timers):
@@ -69,6 +72,7 @@ class Node(Links, Tree):
             self.time = max(self.time, timer[2])
             self.latest = max(self.latest, self.now)
             timer[3]()
+            self.read_unread()
             self.tidy()
             self.flush()
         self.time = until
@@ -95,17 +99,29 @@ class Node(Links, Tree):
                 self.close(connection, 4003, "O1.8" if nonces else "H3.1")
         self.at(self.time + 10 * SECOND, late)
 
-    def on_frame(self, frame, kind="text", text=None, length=None):
+    def on_frame(self, frame, kind="text", text=None, length=None, hex=None):
         connection = self.connections.get(frame)
         if not connection:
             return  # X1.6
-        payload = b"x" * length if text is None else text.encode()
+        payload = text.encode() if text is not None else bytes.fromhex(hex) if hex is not None else b"x" * length
+        self.read(connection, kind, payload)
+
+    def read_unread(self) -> None:
+        """H2.3: a newcomer's messages are processed when it has joined."""
+        for connection in list(self.connections.values()):
+            while connection.state == "member" and connection.unread:
+                self.read(connection, *connection.unread.pop(0))
+
+    def read(self, connection: Connection, kind: str, payload: bytes) -> None:
         self.hear(connection, False)
         if connection.state == "new":
             self.first(connection, payload, kind)
+        elif connection.state == "waiting":
+            connection.unread.append((kind, payload))
         elif connection.state == "member":
             channel = self.channels[connection.channel]
-            self.accept(channel, connection.uid, kind, payload, connection, "M1.1")
+            sent = connection.reader and connection.reader.count(channel.seq + 1)
+            self.accept(channel, connection.uid, kind, payload, connection, "M1.1", sent)
         elif connection.state == "asked":
             self.replied(connection, payload, kind)
         else:
@@ -124,6 +140,12 @@ class Node(Links, Tree):
         if connection:
             self.refused_by_peer(connection, code)
             self.close(connection, 1000, "X1.4")
+
+    def on_fault(self, fault: str, **fields: str) -> None:
+        """X1.3, for a member."""
+        codes = {"protocol": 1002, "not_utf8": 1007, "too_big": 1009, "no_room": 4004}
+        if fault in self.connections:
+            self.close(self.connections[fault], codes[fields["is"]], "X1.3")
 
     def on_lost(self, lost):
         if lost in self.connections:
@@ -152,14 +174,10 @@ class Node(Links, Tree):
             self.act(clause, ping=connection.name)
 
     def send(self, connection, kind, payload, clause):
-        text = payload.decode() if kind == "text" else None
-        if text is not None and len(text) < 1000:
-            what = {"text": text}
-        elif text is None and len(payload) < 1000:
-            what = {"hex": payload.hex()}
-        else:
-            assert payload == b"x" * len(payload)
+        if len(payload) >= 1000 and not payload.strip(b"x"):
             what = {"kind": kind, "length": len(payload)}
+        else:
+            what = {"text": payload.decode()} if kind == "text" else {"hex": payload.hex()}
         self.act(clause, send=connection.name, **what)
 
     def close(self, connection, code, clause):
@@ -197,6 +215,7 @@ class Node(Links, Tree):
         if "code" in auth:
             return self.close(connection, 4001, "A2.5")
         connection.uid, connection.channel, connection.mark = said["uid"], said["channel"], mark(payload)
+        connection.reader = Reader.of(payload.decode(), connection.channel, self.last_sent)
         channel = self.channels.get(connection.channel)
         incumbent = channel and channel.members.get(connection.uid)
         if not incumbent:
@@ -219,11 +238,11 @@ class Node(Links, Tree):
         connection.state, connection.heard, connection.pings = "member", self.time, 0
         channel = self.open_channel(connection.channel)
         channel.members[connection.uid] = connection
+        if connection.reader:
+            connection.reader.join()
         self.want(channel)  # C1.1
         if self.is_synchronised(channel):
-            for entry in self.replay(channel):
-                self.send(connection, entry.kind, entry.payload, "J2.1")
-            self.send_mark(connection)
+            self.send_replay(connection, self.replay(channel), "J2.1")
         else:
             connection.wait = {"above": channel.seq, "gone": []}
             self.at(self.time + 2 * SECOND, lambda: self.release(connection, "W1.1"))
@@ -231,10 +250,10 @@ class Node(Links, Tree):
         text = canonical(connection.uid, channel.name).encode()
         self.accept(channel, connection.uid, "text", text, connection, "J3.3")
 
-    def replay(self, channel):
+    def replay(self, channel, kept=()):
         """The history without the announcements of those of whom nothing else is left (J2.9)."""
         messages = [e for e in channel.entries if not e.announcement]
-        known = {e.uid for e in messages} | set(channel.members)
+        known = {e.uid for e in messages} | set(channel.members) | {e.uid for e in kept}  # W1.3
         left_out = [e for e in channel.entries if e.announcement and e.uid not in known
                     and 2 * sum(m.order() > e.order() for m in messages) >= self.limit]
         channel.left_out |= {e.uid for e in left_out}
@@ -246,12 +265,24 @@ class Node(Links, Tree):
             return
         channel, wait = self.channels[connection.channel], connection.wait
         connection.wait = None
-        for entry in sorted(self.replay(channel) + wait["gone"], key=Entry.order):
-            own = entry.origin == self.uid and entry.seq > wait["above"] and entry.uid == connection.uid
-            if not own:
-                self.send(connection, entry.kind, entry.payload, clause)
+        entries = sorted(self.replay(channel, wait["gone"]) + wait["gone"], key=Entry.order)
+        own = [e for e in entries if e.origin == self.uid and e.seq > wait["above"] and e.uid == connection.uid]
+        receipts = [e for e in own if connection.reader and e.seq in connection.reader.numbers]  # E3.1
+        self.send_replay(connection, [e for e in entries if e not in own or e in receipts], clause)
 
+    def send_replay(self, connection: Connection, entries: list[Entry], clause: str) -> None:
+        reader = connection.reader
+        for text in reader.greeting() if reader else []:
+            self.send(connection, "text", text.encode(), "E1.1")
+        for entry in entries:
+            if not (reader and reader.has(entry)):  # E2.1
+                self.send_entry(connection, entry, clause)
         self.send_mark(connection)
+
+    def send_entry(self, connection: Connection, entry: Entry, clause: str) -> None:
+        reader = connection.reader
+        kind, payload = reader.frame(entry, entry.origin == self.uid) if reader else (entry.kind, entry.payload)
+        self.send(connection, kind, payload, clause)
 
     def send_mark(self, connection):
         if connection.mark is not None:
@@ -328,7 +359,7 @@ class Node(Links, Tree):
                 self.gone(quietest, [lost])
         return [e for e in before if e not in channel.entries]
 
-    def accept(self, channel, uid, kind, payload, sender, clause):
+    def accept(self, channel, uid, kind, payload, sender, clause, sent=None):
         """A message of a session of this node."""
         last = channel.last_ts
         if channel.own_ts <= self.now + HOUR:  # M3.1
@@ -336,6 +367,7 @@ class Node(Links, Tree):
         channel.seq += 1
         channel.own_ts = max(self.now, last + 1)
         entry = Entry(self.uid, channel.seq, channel.own_ts, uid, kind, payload, channel.name)
+        entry.sent = sent
         self.distribute(channel, entry, sender, clause)
 
     def distribute(self, channel, entry, source, clause):
@@ -344,13 +376,17 @@ class Node(Links, Tree):
         channel.left_out.discard(entry.uid)
         gone = self.store(channel, entry)
         for member in channel.members.values():
-            if member is not source and not member.wait and not member.lagging:  # M1.2, W1.1, L2.4
-                for announcement in again:
+            has_receipt = member is source and member.reader and entry.seq in member.reader.numbers  # E3.1
+            if (member is not source or has_receipt) and not member.wait and not member.lagging:  # M1.2, W1.1, L2.4
+                for announcement in [] if member.reader else again:  # E1.9
                     self.send(member, "text", announcement.payload, "J3.10")
-                self.send(member, entry.kind, entry.payload, clause)
+                self.send_entry(member, entry, clause)
         # To the link that it came from it does not go back.
         self.gone(channel, gone, entry if source in self.links() else None, source)
         self.wake(channel)
+        kept = {e for member in channel.members.values() if member.wait for e in member.wait["gone"]}
+        if sum(e.cost for e in kept) > self.channel_bytes:
+            self.release_all(channel, "W1.5")
 
     def gone(self, channel, entries, came=None, source=None):
         """What has left the history, or never was in it, stays for those who have not had it yet (W1.3, S1.6)."""

@@ -11,6 +11,7 @@ class Connection:
         self.name, self.state, self.answers, self.nonces = name, state, False, None
         self.heard = self.pings = 0
         self.newcomer, self.wait, self.lagging = None, None, False
+        self.unread, self.reader = [], None  # H2.3, E1.1
         self.__dict__.update(more)
 
 
@@ -26,6 +27,7 @@ class Channel:
 class Entry:
     def __init__(self, origin, seq, ts, uid, kind, payload, channel):
         self.origin, self.seq, self.ts, self.uid, self.kind, self.payload = origin, seq, ts, uid, kind, payload
+        self.sent = None  # E3.3
         self.cost = len(payload) + len(uid.encode()) + 64  # M3.5
         self.announcement = kind == "text" and payload == canonical(uid, channel).encode()  # J3.8
 

@@ -13,12 +13,12 @@ use crate::{Detail, Result};
 /// Limit on an output line, in bytes.
 const ANSWER_MAX: usize = 64 << 20;
 
-/// The error for a variant that was added to the core, but not to this program.
+/// The error for a variant that was added to the core, but not to this program. Clippy warns of
+/// the `match` that lacks it.
 pub(crate) fn unsupported(output: &impl Debug) -> String {
     format!("the core has an output that this program cannot print: {output:?}")
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
     match output {
         Output::Send { conn, frames } => send(runtime, conn, frames.iter()),
@@ -127,7 +127,6 @@ pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
     }
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 fn execute_push(runtime: &mut Runtime, output: push::Output) -> Result<()> {
     use push::Output;
     let (verb, device, fields) = match output {
@@ -157,7 +156,6 @@ fn execute_push(runtime: &mut Runtime, output: push::Output) -> Result<()> {
     write(runtime, verb, subscription::write_stored(&device), fields)
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 fn execute_history(runtime: &mut Runtime, output: history::Output) -> Result<()> {
     use history::Output;
     match output {

@@ -87,7 +87,6 @@ pub(crate) fn write_rejection(rejection: &Rejection) -> Result<Value> {
     })
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 fn denial(denial: Denial) -> Result<&'static str> {
     Ok(match denial {
         Denial::NoKey => "no_key",

@@ -85,7 +85,6 @@ fn read_archived(it: &mut Object) -> Result<Archived> {
     Ok(archived)
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 pub(crate) fn write_refusal(refusal: &DeleteRefusal) -> Result<Value> {
     let word = match refusal {
         DeleteRefusal::Rejected(rejection) => return access::write_rejection(rejection),

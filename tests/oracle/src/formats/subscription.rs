@@ -66,7 +66,6 @@ pub(crate) fn write_notification(it: &Notification) -> Value {
     })
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
 pub(crate) fn write_cause(cause: Cause) -> Result<Value> {
     let word = match cause {
         Cause::TurnedOff => "turned_off",

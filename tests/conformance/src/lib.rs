@@ -15,6 +15,7 @@ mod player;
 mod process;
 pub mod report;
 mod runner;
+pub mod runs;
 mod server_test;
 mod session;
 mod subject;

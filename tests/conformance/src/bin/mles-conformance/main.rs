@@ -21,6 +21,8 @@ fn main() -> ExitCode {
     let options = Options::parse();
     let code = if options.list {
         list(&options).map(|()| 0)
+    } else if options.random.is_given() {
+        options.random.execute(&mut io::stdout())
     } else if options.print_rules {
         print(&cases::rules_to_configure()).map(|()| 0)
     } else {

@@ -36,9 +36,10 @@ use crate::selection::{Aim, no_such_case};
 /// MUSTs it cannot be said. Known failures (--except) do not count.
 #[derive(Debug, Parser)]
 #[command(name = "mles-conformance", version)]
+#[command(mut_group("random_runs", |it| it.conflicts_with_all(["server", "client", "dialer", "list", "print_rules", "only", "json", "html", "junit"])))]
 pub(crate) struct Options {
     /// The server: wss://host:port
-    #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer"], conflicts_with_all = ["client", "dialer"])]
+    #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer", "random_runs"], conflicts_with_all = ["client", "dialer"])]
     server: Option<String>,
     /// Judge a client: the command that runs it, for the shell
     #[arg(long, value_name = "COMMAND")]
@@ -125,6 +126,8 @@ pub(crate) struct Options {
     /// List the clauses and their cases, and why clauses have none
     #[arg(long)]
     pub(crate) list: bool,
+    #[command(flatten)]
+    pub(crate) random: mles_conformance::runs::Options,
 }
 
 impl Options {

@@ -115,7 +115,7 @@ fn the_example_is_right_when_a_peer_asks_for_a_turn() {
     let _example = root.start();
     let below = root.dialed_by(&STD, &[]);
     let other_root = Launch::new(&STD).below(&[]).start();
-    // It finds the other tree, and turns its link to the example. The example declines, so it dials the example again.
+    // It finds the other tree, and turns its link to the example. The example declines (G1.11), so it dials the example again.
     let between = root.dialed_by(&SMOL, &[&other_root]);
     between.log().wait_for_count(3, LINKED);
     other_root.join("alice", "room").send_and_settle("hello");

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::stall::{
-    Before, flooded_in_a_replay, history, outbox, overflow, payloads, read_again, tell,
+    Before, flooded_in_a_replay, history, load, outbox, overflow, payloads, read_again, tell,
 };
 use crate::Limits;
 use crate::case::{Case, Isolation, Judged, Stop, case};
@@ -146,14 +146,15 @@ fn slowest_joiners(test: &mut ServerTest) -> Judged {
         stall.carol.leave();
         stalls.push((stall.alice, test.channel.clone()));
     }
-    // And some more, where it takes the place of nothing that could give way.
-    for (_, channel) in stalls.iter().take(8) {
+    // A server may have stayed within the bound by evicting from the last channels. So two pinned
+    // channels grow, from which it cannot evict. The joiners send, so that their outboxes stay empty.
+    for (joiner, channel) in stalls.iter_mut().take(2) {
         test.channel.clone_from(channel);
-        let mut bob = test.join("bob")?;
         let mut carol = test.join("carol")?;
-        test.acquaint(&mut carol, &mut bob)?;
-        tell(&mut bob, &mut carol, 0, limits.outbox / 2).map_err(Stop::on_the_way)?;
-        bob.leave();
+        test.fence(joiner, &mut carol).map_err(Stop::on_the_way)?;
+        for nth in 0..size / load(test) {
+            tell(joiner, &mut carol, nth as usize, load(test)).map_err(Stop::on_the_way)?;
+        }
         carol.leave();
     }
     // By step 1 of M3.7, a server may end any of these replays first.

@@ -44,6 +44,7 @@ port.main()"#
 }
 
 #[test]
+#[ignore = "needs Python: run by .ci/run"]
 fn the_python_model_agrees_with_the_core() {
     let port = format!("python3 '{VECTORS}/port.py'");
     let levels = [
@@ -65,6 +66,7 @@ fn the_python_model_agrees_with_the_core() {
 
 /// The model without J2.9 and M3.12 is a correct port, unless the run asks for them.
 #[test]
+#[ignore = "needs Python: run by .ci/run"]
 fn a_base_run_needs_only_what_is_required() {
     for port in [
         changed_model(">= self.limit]", "< 0]"),
@@ -81,6 +83,7 @@ fn a_base_run_needs_only_what_is_required() {
 }
 
 #[test]
+#[ignore = "needs Python: run by .ci/run"]
 fn a_port_that_is_wrong_in_one_point_is_caught() {
     for (old, new, options) in [
         (

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Holds a program against the vectors: python3 run.py [FILE…] [-- COMMAND…]
 
-The command gets each case as a line of JSON and answers with one (README.md, "Holding a program against them"). FILE
+The command gets each case as a line of JSON and answers with one (README.md, "Testing a program with the vectors"). FILE
 is headers, auth, ... or traces; without any, all are run. Without a command, the first six are held against the
 functions below, which are a command too: `--answer`. Exit status: 0 all right, 1 a case is wrong, 2 anything else.
 """

@@ -2,6 +2,7 @@
 
 use data_encoding::BASE64URL_NOPAD;
 
+use super::plain_http::call::Call;
 use crate::ServerTest;
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::skip_if;
@@ -19,10 +20,12 @@ pub(super) fn cases() -> Vec<Case> {
 
 /// The response with the key. A web server may answer every path with a page, which is no key.
 fn key_response(test: &ServerTest) -> Judged<Response> {
-    let request = test.plain_request().at("/mles/push-key");
     let why = "the server does not have notifications: /mles/push-key is not a key";
-    let response = test.tls("asker")?.request(&request);
-    let response = response.map_err(|_| Stop::Skip(why.into()))?;
+    let response = Call::new("GET", "/mles/push-key").send(test);
+    let response = response.map_err(|stop| match stop {
+        Stop::Fail { .. } => Stop::Skip(why.into()),
+        Stop::Skip(_) | Stop::Inconclusive(_) => stop,
+    })?;
     let is_word = !response.text().trim().contains([' ', '<', '\n']) && response.body.len() > 40;
     skip_if(response.status != 200 || !is_word, why)?;
     Ok(response)

@@ -75,7 +75,7 @@ fn in_other_words(response: &mut Response, wires: &mut Wires) {
 
 /// The same answer of plain HTTP in chunks, with names in lower case and a further field of JSON.
 fn in_another_form(request: &Request, response: &mut Response) {
-    let is_payload = request.target.contains("/messages/");
+    let is_payload = request.target.contains("/messages/") || request.target == "/mles/push-key";
     if !is_payload {
         objects(response, |object| object["further"] = Value::from([1, 2]));
     }

@@ -35,6 +35,11 @@ fn main() -> ExitCode {
 }
 
 fn judge(options: &Options) -> Result<u8, String> {
+    if options.has_unused_limits() {
+        print(
+            "note: --set is ignored here. A program that the tester starts must use the default limits.\n",
+        )?;
+    }
     let report = Job::run(options)?;
     if let Some(file) = &options.json {
         save(file, &format!("{:#}\n", json::value(&report)))?;

@@ -155,6 +155,11 @@ impl Options {
         [case.is_about_clients(), case.is_about_dialers()] == kind
     }
 
+    /// `--set` describes a running server.
+    pub(crate) fn has_unused_limits(&self) -> bool {
+        !self.set.is_empty() && self.server.is_none()
+    }
+
     /// Whether the run includes the built-in cases for a running server.
     pub(crate) fn is_for_whole_server(&self) -> bool {
         self.server.is_some() && self.begins_with_basics()

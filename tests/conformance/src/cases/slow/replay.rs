@@ -136,6 +136,11 @@ fn slowest_joiners(test: &mut ServerTest) -> Judged {
         measured.bytes
     );
     skip_if(count > CHANNELS as u64, why)?;
+    // Otherwise the server may split its memory between that history and each of the next ones.
+    let (mut dave, mut erin) = test.pair_on(["dave", "erin"], &test.channel.clone())?;
+    (0..limit).try_for_each(|nth| dave.say(&format!("little {nth}")))?;
+    test.fence(&mut dave, &mut erin).map_err(Stop::on_the_way)?;
+    drop((dave, erin));
     // Channel by channel, until replays hold as much as there may be.
     let mut stalls = Vec::new();
     for _ in 0..count {

@@ -37,6 +37,25 @@ def merged(paths):
     return cases, clauses
 
 
+def verdict(cases, name):
+    """Whether the cases that a verdict needs have passed."""
+    needs = {
+        "original": lambda case: case["original"],
+        "interoperable": lambda case: case["goal"] == "interoperable",
+        "complete": lambda case: True,
+    }[name]
+    statuses = [case["status"] for case in cases.values() if case["level"] == "MUST" and needs(case)]
+    if failed := statuses.count("fail") + statuses.count("sometimes"):
+        return f"no, {failed} of {len(statuses) - statuses.count('skip')} fail"
+    return "unclear" if "inconclusive" in statuses else "yes"
+
+
+def extensions(paths):
+    reports = [json.loads(Path(path).read_text()) for path in paths]
+    found = {name for report in reports for name, has in report["extensions"].items() if has}
+    return ", ".join(sorted(found)) or "none"
+
+
 def rank(clause, order):
     return order.index(clause) if clause in order else len(order)
 
@@ -51,12 +70,16 @@ def main():
         found[name] = cases
         for clause in of_run.values():
             clauses.setdefault(clause["clause"], clause)
-    text = "".join((DOCUMENT.parent / name).read_text() for name in ("client.md", "peering.md", "entries.md"))
+    pages = ("client", "peering", "entries", "access", "http", "history", "push")
+    text = "".join((DOCUMENT.parent / f"{page}.md").read_text() for page in pages)
     for line in text.splitlines():
         if line.startswith("**") and line[2:].split("**")[0] in clauses:
             order.append(line[2:].split("**")[0])
 
-    out = [MARKER, "\n## In numbers\n\n| | " + " | ".join(found) + " |\n", "|---" * (len(found) + 1) + "|\n"]
+    out = [MARKER, "\n## Results\n\n| | " + " | ".join(found) + " |\n", "|---" * (len(found) + 1) + "|\n"]
+    for name in ("original", "interoperable", "complete"):
+        out.append(f"| *{name}* | " + " | ".join(verdict(cases, name) for cases in found.values()) + " |\n")
+    out.append("| extensions | " + " | ".join(extensions(paths.split(",")) for _, paths in given) + " |\n")
     for level in ("MUST", "SHOULD", "MAY"):
         row = []
         for cases in found.values():

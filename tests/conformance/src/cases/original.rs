@@ -13,9 +13,8 @@ use crate::wire::Frame;
 use crate::{Event, Message, ServerTest, Session, listed};
 
 /// The cases from other modules that need nothing beyond the description.
-const OTHERS: [&str; 8] = [
+const OTHERS: [&str; 7] = [
     "T1.5/upgrade",
-    "T2.3/selected",
     "T1.1/client-tls",
     "T1.5/client-upgrade",
     "T2.1/client-offer",
@@ -31,12 +30,15 @@ pub fn includes(case: &Case) -> bool {
 }
 
 pub(super) fn cases() -> Vec<Case> {
-    // They see a join by its messages, and belong to *interoperable* unlike most cases of H1.3.
+    // These need messages to see a join, so they come later than the other cases of their clauses.
     let in_talk = |mut case: Case| {
         case.first = STEPS.iter().position(|step| step.name == "talk");
         case
     };
     let cases = [
+        in_talk(case("T2.3/original-subprotocol", subprotocol)).title(
+            "a client that offers mles-websocket gets a working session with that subprotocol",
+        ),
         in_talk(case("H1.3/original-header", header))
             .title("a header that is laid out on several lines joins the channel"),
         in_talk(case("H1.3/original-verified", verified))
@@ -98,6 +100,18 @@ fn never_gets(test: &mut ServerTest, [from, to]: &mut [Session; 2], text: &str) 
     let is_absent = received.iter().all(|it| it.payload != text.as_bytes());
     let expected = format!("{} does not receive {text:?}", to.who());
     holds(is_absent, expected, listed(&received))
+}
+
+fn subprotocol(test: &mut ServerTest) -> Judged {
+    let (_, response) = test.upgrade(test.tls("carol")?, &test.upgrade_request())?;
+    let selected = Vec::from_iter(response.all("Sec-WebSocket-Protocol").map(str::trim));
+    let expected = "Sec-WebSocket-Protocol: mles-websocket";
+    holds(
+        selected == ["mles-websocket"],
+        expected,
+        format!("{selected:?}"),
+    )?;
+    alice_and_bob(test).map(drop)
 }
 
 fn header(test: &mut ServerTest) -> Judged {

@@ -83,13 +83,17 @@ fn it_stops_when_the_basics_fail() {
 #[test]
 fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     let (tester, _server) = behind(echo);
-    let first = |args| tester.run(&format!("--only T2.3 --only M1.2 --only X1.17 {args}"));
+    let first = |args| {
+        tester.run(&format!(
+            "--only T2.3/selected --only M1.2 --only X1.17 {args}"
+        ))
+    };
     first("--first --json report")
         .exits(1)
         .has("✓ Open a WebSocket over TLS")
         .has("✗ Pass on what members say")
         .has("✗ M1.2/not-to-the-sender")
-        .has("A server MUST NOT send a message back to the session it came from.")
+        .has("The server MUST NOT send a message back to the session that sent it.")
         .has("  expected  ")
         .has("  came      ")
         .has(" < text ")
@@ -181,7 +185,7 @@ fn the_exit_status_follows_the_goal_and_ignores_known_failures() {
 fn entries_are_judged_only_if_the_server_says_that_it_has_them() {
     let (tester, _server) =
         behind(|| response(|response, _| *response = response.clone().without("Mles-Entries")));
-    let said = tester.run("--only T2.3 --only E");
+    let said = tester.run("--only T2.3/selected --only E");
     said.exits(0).has("MUST     1 pass  0 fail  0 inconclusive");
     assert_eq!(said.out.matches("not tried: ").count(), 1, "{}", said.out);
     said.has("the server lacks entries");

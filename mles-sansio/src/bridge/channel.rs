@@ -1,6 +1,7 @@
 //! One channel at a server without peering.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
@@ -22,6 +23,8 @@ pub(super) struct BridgedChannel {
     /// Whether it waits for other dials of the same bridge to end.
     pub(super) is_dial_queued: bool,
     pub(super) timer_at: Option<Instant>,
+    /// The client gets no timeout before this time.
+    postponed_to: Option<Instant>,
 }
 
 /// Progress of the comparison of the two histories (B1.6, B1.7).
@@ -70,17 +73,30 @@ impl BridgedChannel {
             close_at: None,
             is_dial_queued: false,
             timer_at: None,
+            postponed_to: None,
         })
     }
 
     pub(super) fn arm_timer(&mut self, cx: &mut Context, (bridge, group): BridgedChannelId) {
         let client = self.client.next_timeout().filter(|_| !self.is_dial_queued);
+        let client = client.map(|due| self.postponed_to.map_or(due, |later| due.max(later)));
         let due = [client, self.close_at].into_iter().flatten().min();
         // A timer that is due early does no harm: it is armed again.
         if !matches!((self.timer_at, due), (Some(armed), Some(due)) if armed <= due) {
             let timer = Timer::Bridge(bridge, group);
             cx.out.timers.reset(&mut self.timer_at, due, timer);
         }
+    }
+
+    /// Postpones a timer that fires long after it was `due`, but only once.
+    ///
+    /// The process was probably suspended, and the server's replay may be waiting in the socket. The
+    /// client would take the silence for the end of the replay, and all of it for new messages.
+    pub(super) fn postpone_if_late(&mut self, due: Option<Instant>, now: Instant) -> bool {
+        let is_late = due.is_some_and(|due| due + LATE <= now) && due != self.postponed_to;
+        let postpones = is_late && self.conn.is_some();
+        self.postponed_to = postpones.then(|| now + LATE);
+        postpones
     }
 
     pub(super) fn client_is_due(&self, now: Instant) -> bool {
@@ -140,6 +156,9 @@ impl BridgedChannel {
         }
     }
 }
+
+/// A timer is late after this time, and is then postponed by the same time.
+const LATE: Duration = Duration::from_secs(1);
 
 /// Number of the server's messages that are recognised in a replay. It exceeds the history limit of
 /// most servers.

@@ -17,7 +17,10 @@ impl Bridges {
         let Some(bridged) = bridge.channels.get_mut(&key.1) else {
             return;
         };
-        bridged.timer_at = None;
+        let due = bridged.timer_at.take();
+        if bridged.postpone_if_late(due, cx.now.mono) {
+            return bridged.arm_timer(cx, key);
+        }
         if bridged.close_at.is_some_and(|until| until <= cx.now.mono) {
             if bridged.is_idle() {
                 return self.close_channel(cx, key);

@@ -32,6 +32,28 @@ fn a_lost_connection_is_replaced() {
 }
 
 #[test]
+fn a_replay_that_arrives_while_the_node_is_suspended_is_recognised() {
+    // B1.8
+    let mut net = net();
+    let (alice, eve) = meet(&mut net, 0);
+    net.foreign_send(eve, "once");
+    net.settle(60);
+    net.older_loses_all();
+    while net.bridge_dials.is_empty() {
+        net.deliver_all();
+        net.advance(Duration::from_millis(100));
+        net.run_timers();
+    }
+    let (host, dial) = net.bridge_dials[0];
+    net.connect_bridge(host, dial, true);
+    // When the process continues, its timers run before it reads the socket.
+    net.time += 12_000_000;
+    net.run_timers();
+    net.settle(60);
+    assert_eq!(net.received(alice), [announcement("eve"), "once".into()]);
+}
+
+#[test]
 fn lost_messages_are_sent_again() {
     // B1.8
     let mut net = net();

@@ -50,6 +50,24 @@ fn archive_case(name: &str, run: fn(&mut ServerTest, &str) -> Judged) -> Case {
     })
 }
 
+/// The cases that expect a server to lose interest in a channel without members.
+const NEED_UNUSED_CHANNELS: [&str; 6] = [
+    "F1.4/done-of-a-channel-left",
+    "C1.3/interest-first",
+    "C1.3/left-when-synchronised",
+    "C1.7/sent-first",
+    "C1.7/synchronised-first",
+    "G1.8/joins-anew",
+];
+
+/// Skips one of those cases if the server has an archive, and therefore stays interested (V5.5).
+pub(super) fn skip_if_it_stays_joined(test: &ServerTest, case: &str) -> Judged {
+    let answer = NEED_UNUSED_CHANNELS.contains(&case).then(|| detect(test));
+    let answer = answer.and_then(Result::ok).unwrap_or_default();
+    let why = "the server has an archive, so it stays joined to channels without members (V5.5)";
+    skip_if(answer["keep"].as_str().is_some_and(|it| it != "off"), why)
+}
+
 /// Returns the answer to a header with `last` (V1.4), or skips the case.
 fn detect(test: &ServerTest) -> Judged<Value> {
     let upgraded = test.upgrade(test.tls("detector")?, &test.upgrade_request());

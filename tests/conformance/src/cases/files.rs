@@ -63,7 +63,10 @@ fn checked(script: Script) -> Result<Case, String> {
         Some(_) => dialer_case(script.id(), move |dialer| {
             player::play_dialer(dialer, &played)
         }),
-        None => case(script.id(), move |test| player::play(test, &played)),
+        None => case(script.id(), move |test| {
+            super::archive::skip_if_it_stays_joined(test, played.id())?;
+            player::play(test, &played)
+        }),
     };
     let mut case = case
         .title(head.text("given").unwrap_or_default())

@@ -1,7 +1,5 @@
 //! Clauses that have no case, and why.
 
-const CLIENT_WITH_ENTRIES: &str = "to a client, the tester is a server without entries; entries.json has vectors for what a client reads and drops";
-
 const PUSH: &str = "notifications show only at a push service that the server knows and trusts, which the tester is not";
 
 /// Each clause that cannot be judged from outside, and the reason.
@@ -23,15 +21,29 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "a header that waits for its check looks like one that is slow on the network",
     ),
     (
+        "G1.11",
+        "it only permits something; the cases that need a turn are skipped for a server that declines turns",
+    ),
+    (
         "A7.1",
         "how a client shows a reason to its user is each client's own affair",
     ),
-    ("E4.1", CLIENT_WITH_ENTRIES),
-    ("E4.2", CLIENT_WITH_ENTRIES),
-    ("E4.3", CLIENT_WITH_ENTRIES),
-    ("E4.4", CLIENT_WITH_ENTRIES),
-    ("E4.5", CLIENT_WITH_ENTRIES),
-    ("E4.6", CLIENT_WITH_ENTRIES),
+    (
+        "D4.2",
+        "a client prints only payloads for the tester, so the sender and the time of a message do not show",
+    ),
+    (
+        "D4.4",
+        "a client reports missing messages in its own words, and its output does not mark a late message",
+    ),
+    (
+        "D4.5",
+        "a client prints live and old messages alike for the tester; private.json has vectors for this rule",
+    ),
+    (
+        "D4.6",
+        "a notification appears on the user's device, not in the client's standard output",
+    ),
     (
         "G2.1",
         "it is about the upper end that a node has in front of its own database, which no tester can take the place of",
@@ -69,8 +81,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("N1.2", PUSH),
     ("N1.3", PUSH),
     ("N1.4", PUSH),
-    ("N1.5", PUSH),
-    ("N1.6", PUSH),
     ("N2.1", PUSH),
     ("N2.2", PUSH),
     ("N2.3", PUSH),
@@ -84,12 +94,44 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("N4.1", PUSH),
     ("N4.2", PUSH),
     (
+        "Q1.3",
+        "it is about a second port without TLS, and the tester knows only the address for WebSockets",
+    ),
+    (
         "S2.5",
         "a server corrects dates after its clock was wrong, which no tester can make it",
     ),
     (
         "U1.5",
         "how an operator changes the list of a server that runs is each server's own affair",
+    ),
+    (
+        "V1.5",
+        "it is a rule for clients, and the tester does not offer the history extension to a client",
+    ),
+    (
+        "V3.5",
+        "it shows only on a bridge, and a running server cannot be told to open one to the tester",
+    ),
+    (
+        "V3.7",
+        "filling the log takes about 40,000 deletions, which would displace the server's real ones",
+    ),
+    (
+        "V4.4",
+        "a window is evicted only after 30 days, or by messages that would fill all histories and stay in the archive",
+    ),
+    (
+        "V4.5",
+        "it needs a rule with a from time, which the rules that the tester prescribes do not have",
+    ),
+    (
+        "V4.7",
+        "the tester cannot make the server's archive slow, or make it fail",
+    ),
+    (
+        "V5.5",
+        "the tester would have to replace the server's upstream for more than the ten minutes of C1.2",
     ),
     (
         "L3.8",

@@ -16,6 +16,8 @@ mod harmless;
 mod hooks;
 mod listener;
 mod mutants;
+mod options;
+mod peering_example;
 mod program;
 mod proxy;
 mod right;

@@ -2,6 +2,7 @@
 
 mod access;
 mod announcement;
+mod archive;
 mod auth;
 mod bridges;
 mod channels;
@@ -17,7 +18,10 @@ mod leaving;
 mod link_messages;
 mod links;
 pub(crate) mod messages;
+mod original;
 mod pair;
+mod plain_http;
+mod push;
 mod replay;
 mod slow;
 pub(crate) mod transport;
@@ -117,6 +121,10 @@ pub(crate) fn servers() -> Vec<Mutant> {
         link_messages::mutants,
         waiting::mutants,
         entries::mutants,
+        plain_http::mutants,
+        archive::mutants,
+        original::mutants,
+        push::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

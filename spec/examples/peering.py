@@ -120,7 +120,7 @@ class Link:
         async for text in self.peer:
             match json.loads(text):  # The order of the cases is that of F1.4.
                 case {"node": str(node), "channel": str(name), "uid": str(uid), "seq": int(seq), "ts": int(ts)}:
-                    payload = await self.peer.recv()  # also if the message is dropped: F1.3
+                    payload = await self.peer.recv()  # even if the message is dropped: F1.3
                     channel_named(name).accept_from_link(self, Entry(ts, node, seq, uid, payload))
                 case {"turn": True}:
                     return await self.peer.close(1000, "This server only accepts links, and stays the root.")

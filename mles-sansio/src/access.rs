@@ -18,8 +18,11 @@
 
 use alloc::vec::Vec;
 use core::fmt;
+use core::time::Duration;
 
 use crate::api::{ConnId, Key, Name};
+use crate::control::SendRate;
+use crate::control::buckets::Terms;
 
 mod names;
 mod rules;
@@ -48,6 +51,9 @@ pub struct Rule {
     pub may_moderate: bool,
     /// Older messages are hidden from it, in microseconds since 1970 (V4.5).
     pub from: Option<u64>,
+    /// How much its key may send, or each address if the key is shared or missing. `None` selects
+    /// the [default rate](crate::control::Input::SetDefaultRate) (A8.1).
+    pub rate: Option<SendRate>,
 }
 
 impl Rule {
@@ -64,6 +70,7 @@ impl Rule {
             is_shared: false,
             may_moderate: false,
             from: None,
+            rate: None,
         }
     }
 
@@ -146,6 +153,7 @@ pub struct Grant {
     pub may_moderate: bool,
     /// The earliest [`from`](Rule::from) among those that may read; 0 if nothing is hidden (V4.5).
     pub from: u64,
+    pub(crate) terms: Terms,
 }
 
 /// Why no rule applies (A4.4).
@@ -156,9 +164,22 @@ pub struct Refusal {
     pub denial: Denial,
     /// Of the rule with the client's key that comes closest.
     pub who: Option<Name>,
+    /// When to try again, if the refusal is temporary.
+    pub retry_after: Option<Duration>,
 }
 
-/// Why the rules keep a client out, or end its session. The close code is 4001.
+impl Refusal {
+    pub(crate) fn new(denial: Denial, who: Option<Name>) -> Self {
+        Self {
+            denial,
+            who,
+            retry_after: None,
+        }
+    }
+}
+
+/// Why the rules keep a client out, or end its session. The close code is 4001, or 4004 for
+/// [`Blocked`](Self::Blocked).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Denial {
@@ -180,6 +201,10 @@ pub enum Denial {
     WriteOnly,
     /// No rule has the key of a session any more (A6.1).
     Withdrawn,
+    /// The operator has kicked the client (A9.2).
+    Blocked,
+    /// A client without a session is above its send rate (A8.4).
+    RateExceeded,
 }
 
 impl Denial {
@@ -196,6 +221,8 @@ impl Denial {
             Self::ReadOnly => "this key may only read: ask for one that may write",
             Self::WriteOnly => "this key may only write: ask for one that may read",
             Self::Withdrawn => "this key was withdrawn: ask for a new invitation",
+            Self::Blocked => "the operator has blocked this client: try again later",
+            Self::RateExceeded => "this client has reached its send rate: try again later",
         }
     }
 
@@ -211,6 +238,7 @@ impl Denial {
             ReadOnly,
             WriteOnly,
             Withdrawn,
+            Self::Blocked,
         ];
         all.iter().any(|denial| denial.reason() == reason)
     }

@@ -79,7 +79,8 @@
 //!
 //! Neither a pong nor the reply to a close frame confirms a message there. After
 //! [`ClientEvent::Finish`], the client waits up to 2 s for its receipts. If some are missing, it
-//! reconnects, and the server's first answer says how many messages were accepted.
+//! reconnects, and the server's first answer says how many messages were accepted. A client that
+//! sends pings counts the 2 s from its pong, because a server that slows it is still reading.
 //!
 //! # Other servers
 //!

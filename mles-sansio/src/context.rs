@@ -4,6 +4,8 @@
 use crate::Arc;
 use crate::api::{Config, GroupId, Instant, NodeId, Now, Output, Seed};
 use crate::channel::channels::Channels;
+use crate::control::blocks::Blocks;
+use crate::control::buckets::Buckets;
 use crate::history::log::DeletionLog;
 use crate::history::{self, Retention, Retentions};
 
@@ -19,7 +21,7 @@ pub(crate) use conn_event::ConnEvent;
 pub(crate) use sink::Sink;
 use wall_clock::WallClock;
 
-/// A part changes `channels` and `out`, and reads the rest.
+/// A part changes `channels`, `buckets` and `out`, and reads the rest.
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     /// The time of the current event.
@@ -31,6 +33,8 @@ pub(crate) struct Context {
     pub(crate) shutting_down: bool,
     pub(crate) channels: Channels,
     pub(crate) deletions: DeletionLog,
+    pub(crate) buckets: Buckets,
+    pub(crate) blocks: Blocks,
     /// `None` until the runtime enables [`history`].
     pub(crate) retentions: Option<Arc<Retentions>>,
     /// When the expiry timer is due, if it is armed.
@@ -49,6 +53,8 @@ impl Context {
             node_id: NodeId::of(seed),
             shutting_down: false,
             deletions: DeletionLog::default(),
+            buckets: Buckets::default(),
+            blocks: Blocks::default(),
             retentions: None,
             expiry_at: None,
             out: Sink::default(),

@@ -181,6 +181,7 @@
 //! | stored history | [`Config::store_history`] | [`Output::Store`], [`Output::CorrectDates`] |
 //! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
 //! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
+//! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`] |
 //! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
 //! | bridges to servers without peering | [`Config::bridges`] | [`Output::DialBridge`] |
 //!
@@ -199,6 +200,9 @@
 //!
 //! **Notifications.** The node decides whom to notify. You store the subscriptions, encrypt and
 //! send each notification, and report the push service's answer with [`Input::Push`].
+//!
+//! **Send rates.** A session with a rate gets a [`control::Pace`] before its [`Output::Resume`]. Read
+//! its messages only as the pace permits. The node stores no message for later.
 //!
 //! **Links and bridges.** Answer each dial request exactly once, with [`Event::Opened`] or with the
 //! failure. Links exchange [`Nonces`] in the upgrade ([O1.1](clauses#o11)); report an accepted
@@ -259,6 +263,7 @@ mod channel;
 pub mod clauses {}
 pub mod client;
 mod context;
+pub mod control;
 pub mod history;
 mod node;
 pub mod peering;

@@ -17,6 +17,7 @@ use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
 
 mod archive;
+mod control;
 mod deletion;
 mod effects;
 pub(crate) mod history;
@@ -77,8 +78,8 @@ impl Node {
     ///
     /// The work of a step is bounded: one pass over the history of a channel, and [`BATCH`] each of
     /// timers, evictions and headers that wait (A4.5). Remaining work is due at once, as a timeout.
-    /// Only a shutdown, new rules, the expiry of a session's key (A6.1) and a change of the node id
-    /// (S1.4) visit every connection.
+    /// Only a shutdown, new rules or rates, a kick, the expiry of a session's key (A6.1) and a change
+    /// of the node id (S1.4) visit every connection.
     pub fn step(&mut self, now: Now, input: impl Into<Input>) -> Outputs<'_> {
         self.handle_input(now, input.into());
         Outputs(&mut self.cx.out.queue)
@@ -106,7 +107,7 @@ impl Node {
                 effects.into_iter().for_each(|effect| self.apply(effect));
             }
             Input::Identify { caller, needs } => {
-                let result = self.identify(now, &caller, needs);
+                let result = self.admit(&caller, needs);
                 self.cx.out.emit(Output::Identified(result));
             }
             Input::Publish { caller, frame } => {
@@ -115,6 +116,7 @@ impl Node {
             }
             Input::Push(input) => self.subscribers.handle(&mut self.cx, input),
             Input::History(input) => self.handle_history(input),
+            Input::Control(input) => self.handle_control(input),
         }
         self.finish_step(now);
     }
@@ -249,8 +251,8 @@ impl Node {
         }
         match role {
             _ if cx.shutting_down => cx.out.close(conn, Closing::Restarting),
-            Role::Accepted => sessions.handle_opened(cx, conn, None),
-            Role::Peer(nonces) => sessions.handle_opened(cx, conn, Some((nonces, source))),
+            Role::Accepted => sessions.handle_opened(cx, conn, source, None),
+            Role::Peer(nonces) => sessions.handle_opened(cx, conn, source, Some(nonces)),
             Role::Dialed { peer, nonces } => {
                 peering.start_handshake(cx, conn, peer, nonces, source)
             }
@@ -295,7 +297,7 @@ impl Node {
             Timer::Review => peering.links.recheck_due_channels(cx),
             Timer::Bridge(bridge, group) => self.bridges.handle_timer(cx, (bridge, group)),
             Timer::Expiry => cx.expire_history(),
-            Timer::Relief => {}
+            Timer::Relief => sessions.end_due_holds(cx),
         }
         None
     }

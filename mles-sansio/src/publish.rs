@@ -19,7 +19,8 @@
 //! ```
 
 use crate::access::{Denial, Refusal, Rights, Rules};
-use crate::api::{EntryId, Key, Name};
+use crate::api::{EntryId, Key, Name, Source};
+use crate::control::buckets::Terms;
 
 /// A client without a session. Its names must be valid in a header (H1.4, H1.9, H2.1).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +34,8 @@ pub struct Caller {
     pub name: Option<Name>,
     /// Its name, unless the key is bound to one.
     pub user: Option<Name>,
+    /// Its address, for [send rates and blocks](crate::control).
+    pub source: Source,
 }
 
 /// What a caller may do (Q2).
@@ -49,6 +52,7 @@ pub struct Identity {
     pub may_moderate: bool,
     /// It may not read older messages (V4.5).
     pub from: u64,
+    pub(crate) terms: Terms,
 }
 
 /// An accepted message.
@@ -68,7 +72,7 @@ pub struct Published {
 /// Why a caller is turned away.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Rejection {
-    /// Its key does not allow it.
+    /// Its key does not allow it, or it has to [wait](Refusal::retry_after).
     Denied(Refusal),
     /// The node is shutting down.
     ShuttingDown,
@@ -83,6 +87,7 @@ impl Caller {
             key: None,
             name: None,
             user: None,
+            source: Source::default(),
         }
     }
 
@@ -96,7 +101,7 @@ impl Caller {
             }
         };
         if let Some(denial) = denial {
-            return Err(Refusal { denial, who: None });
+            return Err(Refusal::new(denial, None));
         }
         let name = self.name.as_ref().or(self.user.as_ref());
         Ok(Identity {
@@ -105,6 +110,7 @@ impl Caller {
             who: None,
             may_moderate: false,
             from: 0,
+            terms: Terms::default(),
         })
     }
 
@@ -149,6 +155,7 @@ impl Caller {
                     who: Some(grant.who),
                     may_moderate: grant.may_moderate,
                     from: grant.from,
+                    terms: grant.terms,
                 });
             }
         };
@@ -166,7 +173,7 @@ impl Caller {
         let who = key
             .and_then(|key| rules.of_key(key).first())
             .map(|it| it.who.clone());
-        Err(Refusal { denial, who })
+        Err(Refusal::new(denial, who))
     }
 }
 

@@ -22,7 +22,9 @@ mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
+mod moderation;
 mod notices;
+mod pacing;
 mod plan;
 mod receipts;
 mod replay;
@@ -31,6 +33,8 @@ mod watch;
 
 use access::{Access, AwaitCheck, Permit};
 use catch_up::{CatchUp, CatchUps};
+use moderation::Usage;
+use pacing::{Held, Pacing};
 use receipts::{EndedSenders, Numbering};
 use slowdown::Slowdown;
 
@@ -49,6 +53,7 @@ pub(crate) struct Sessions {
     access: Access,
     catch_ups: CatchUps,
     slowdown: Slowdown,
+    held: Held,
 }
 
 /// What a session asks of the node.
@@ -78,6 +83,7 @@ pub(crate) struct Joiner {
     pub(crate) conn: ConnId,
     pub(crate) uid: Name,
     pub(crate) channel: Name,
+    source: Source,
     extensions: Extensions,
     /// If the node has rules.
     permit: Option<Box<Permit>>,
@@ -87,11 +93,22 @@ pub(crate) struct Joiner {
 type PeerUpgrade = Option<(Nonces, Source)>;
 
 impl Sessions {
-    pub(crate) fn handle_opened(&mut self, cx: &mut Context, conn: ConnId, upgrade: PeerUpgrade) {
+    /// `nonces` are present if the request was that of a peer.
+    pub(crate) fn handle_opened(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        source: Source,
+        nonces: Option<Nonces>,
+    ) {
         let deadline = cx.now.mono + cx.config.header_timeout;
         cx.out.timers.arm(deadline, Timer::Header(conn)); // H3.1
-        self.conns
-            .insert(conn, Conn::AwaitHeader { deadline, upgrade });
+        let state = Conn::AwaitHeader {
+            deadline,
+            source,
+            nonces,
+        };
+        self.conns.insert(conn, state);
     }
 
     /// Handles an event of a connection. If the connection is unknown, the event came too late.
@@ -106,9 +123,9 @@ impl Sessions {
             return None;
         };
         match (input, state) {
-            (ConnEvent::Frame(frame), &mut Conn::AwaitHeader { upgrade, .. }) => {
+            (ConnEvent::Frame(frame), &mut Conn::AwaitHeader { source, nonces, .. }) => {
                 self.remove(cx, conn); // The header decides what the connection becomes.
-                return self.handle_header(cx, conn, upgrade, frame);
+                return self.handle_header(cx, conn, (source, nonces), frame);
             }
             (ConnEvent::Frame(_), Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
@@ -128,6 +145,11 @@ impl Sessions {
                 let sent = numbering.and_then(|it| it.count(cx, group, &self.ended_senders));
                 cx.out.stats.messages += 1;
                 cx.out.stats.message_bytes += frame.payload.len() as u64;
+                session.usage.messages += 1;
+                session.usage.bytes += frame.payload.len() as u64;
+                if session.pacing.is_some() {
+                    session.charge(cx, conn, &mut self.held, frame.payload.len());
+                }
                 if let Some(newcomer) = session.newcomer {
                     self.incumbent_heard(cx, newcomer, false);
                 }
@@ -245,7 +267,8 @@ enum Conn {
     /// The header has not arrived. It is due at the deadline (H3.1).
     AwaitHeader {
         deadline: Instant,
-        upgrade: PeerUpgrade,
+        source: Source,
+        nonces: Option<Nonces>,
     },
     /// The header waits for its turn to be checked against the rules (A4.5).
     AwaitCheck(Box<AwaitCheck>),
@@ -259,6 +282,7 @@ enum Conn {
 #[derive(Clone, Debug)]
 struct AwaitIncumbent {
     incumbent: ConnId,
+    source: Source,
     extensions: Box<Extensions>,
     permit: Option<Box<Permit>>,
     deadline: Instant,
@@ -284,6 +308,9 @@ struct Session {
     numbering: Option<Box<Numbering>>,
     /// If the node has rules.
     permit: Option<Box<Permit>>,
+    /// If it has a send rate.
+    pacing: Option<Box<Pacing>>,
+    usage: Usage,
 }
 
 /// What a session currently receives.

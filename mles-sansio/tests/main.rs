@@ -14,6 +14,7 @@ mod client;
 mod client_world;
 mod common;
 mod contract;
+mod control;
 mod digest;
 #[path = "../../crates/backbone/tests/model/mod.rs"]
 mod engine;

@@ -1,4 +1,5 @@
-//! Random bytes as inputs for a node: sessions, entries, keys, publishing, push and the archive.
+//! Random bytes as inputs for a node: sessions, entries, keys, publishing, push, the archive, send
+//! rates and blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use crate::recording::inputs::{self, ENDPOINTS, KEYS, RIGHTS};
 use crate::recording::{Recorder, kinds};
 
 mod archive;
+mod control;
 
 use archive::Archive;
 
@@ -48,7 +50,10 @@ fn seeded_runs_reach_every_input_and_every_feature() {
     let runs: Vec<_> = runs.collect();
     assert_eq!(kinds::unreached(runs.iter().cloned()), [""; 0]);
     let reached = kinds::reached(runs.into_iter());
-    let unreached = archive::KINDS.iter().filter(|it| !reached.contains(**it));
+    let unreached = archive::KINDS
+        .iter()
+        .chain(&control::KINDS)
+        .filter(|it| !reached.contains(**it));
     assert_eq!(Vec::from_iter(unreached.copied()), [""; 0]);
 }
 
@@ -167,7 +172,9 @@ impl<'a> Life<'a> {
                 (self.pick(&KEYS), self.pick(&RIGHTS), self.rarely(&NAMES));
             let lifetime = self.rarely(&[0, 1_000_000, 10_000_000]);
             let end = lifetime.map(|it| self.now.unix.saturating_add(it));
-            inputs::rule(key, rights, channel, end, self.rarely(&NAMES))
+            let mut rule = inputs::rule(key, rights, channel, end, self.rarely(&NAMES));
+            rule.rate = self.rarely(&control::rates());
+            rule
         });
         let rules = Rules::new(rules.collect());
         self.handle(Input::SetRules(Arc::new(rules)));
@@ -210,7 +217,7 @@ impl<'a> Life<'a> {
     }
 
     fn step(&mut self) {
-        match self.byte() % 40 {
+        match self.byte() % 41 {
             0..=2 => drop(self.connect()),
             3..=6 => {
                 let (conn, header) = (self.conn(), self.header());
@@ -291,6 +298,7 @@ impl<'a> Life<'a> {
                 self.handle(push::Input::Gone(endpoint));
             }
             32..=37 => self.history_step(),
+            40 => self.control_step(),
             _ => self.rare(),
         }
     }
@@ -371,6 +379,7 @@ impl<'a> Life<'a> {
                     channel, record, ..
                 } => self.archive.store(channel, record),
                 Output::History(output) => self.execute_history(output),
+                Output::Control(output) => self.execute_control(&output),
                 Output::CorrectDates(_)
                 | Output::Decision(_)
                 | Output::Push(_)

@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -62,10 +62,12 @@ complete -c mles -n "__fish_mles_needs_command" -l handshake-timeout -d 'Time li
 complete -c mles -n "__fish_mles_needs_command" -l header-timeout -d 'Time limit for a client to send its header (the first message) after the WebSocket upgrade' -r
 complete -c mles -n "__fish_mles_needs_command" -l ping-interval -d 'Time after which the server pings a silent client' -r
 complete -c mles -n "__fish_mles_needs_command" -l probe-timeout -d 'Time limit for a member to answer a ping when another client wants to join with the same name' -r
+complete -c mles -n "__fish_mles_needs_command" -l stop-timeout -d 'Time limit for clients to read their queued messages, and for downloads to finish, when the server stops or restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-sessions -d 'Maximum number of concurrent sessions' -r
 complete -c mles -n "__fish_mles_needs_command" -s f -l filelimit -d 'Maximum number of concurrent connections that have not joined a channel' -r
 complete -c mles -n "__fish_mles_needs_command" -l rate-limit -d 'Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network' -r
 complete -c mles -n "__fish_mles_needs_command" -l per-ip-limit -d 'Maximum number of concurrent connections from one IPv4 address or IPv6 /64 network' -r
+complete -c mles -n "__fish_mles_needs_command" -l send-rate -d 'Maximum rate at which a client may send messages, bytes, or both' -r
 complete -c mles -n "__fish_mles_needs_command" -l threads -d 'Number of threads that serve connections' -r
 complete -c mles -n "__fish_mles_needs_command" -l backbone -d 'Valkey or Redis database through which any number of servers share their channels and history' -r
 complete -c mles -n "__fish_mles_needs_command" -l peer -d 'Peer server to connect to' -r
@@ -84,6 +86,7 @@ complete -c mles -n "__fish_mles_needs_command" -l control -d 'Unix socket throu
 complete -c mles -n "__fish_mles_needs_command" -l config -d 'Read settings from a TOML file' -r
 complete -c mles -n "__fish_mles_needs_command" -s V -l version -d 'Print version'
 complete -c mles -n "__fish_mles_needs_command" -l check-config -d 'Check the configuration and exit'
+complete -c mles -n "__fish_mles_needs_command" -l check-restart -d 'Check whether this program can replace the running server, and exit'
 complete -c mles -n "__fish_mles_needs_command" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_needs_command" -f -a "talk" -d 'Chat on a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "pub" -d 'Publish to a channel'
@@ -91,6 +94,13 @@ complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a c
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
 complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_needs_command" -f -a "who" -d 'List the connected clients'
+complete -c mles -n "__fish_mles_needs_command" -f -a "channels" -d 'List the channels in the server\'s memory'
+complete -c mles -n "__fish_mles_needs_command" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
+complete -c mles -n "__fish_mles_needs_command" -f -a "kick" -d 'Disconnect clients for a while'
+complete -c mles -n "__fish_mles_needs_command" -f -a "revoke" -d 'Revoke the keys of a person or a device'
+complete -c mles -n "__fish_mles_needs_command" -f -a "restart" -d 'Restart the server without closing its port'
 complete -c mles -n "__fish_mles_needs_command" -f -a "erase" -d 'Delete messages on a running server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c mles -n "__fish_mles_using_subcommand talk" -s c -l channel -d 'Channel to join' -r
@@ -141,6 +151,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print he
 complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens the first channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
@@ -156,6 +167,49 @@ complete -c mles -n "__fish_mles_using_subcommand history" -l export -d 'Print t
 complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete the messages of this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand status" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand status" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand status" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand status" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand who" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -s c -l channel -d 'Select clients on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand who" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand who" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand channels" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand channels" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand channels" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand channels" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand messages" -l name -d 'Select messages that were sent under this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -s c -l channel -d 'The channel whose messages are listed' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -l last -d 'The number of messages, at most 1000' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand messages" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand messages" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand kick" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -s c -l channel -d 'Select clients on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l for -d 'Block the clients for this time, such as 30s, 2h or 7d. With 0, only close their sessions' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand kick" -l lift -d 'End the blocks that have all given conditions. Without conditions, end all blocks'
+complete -c mles -n "__fish_mles_using_subcommand kick" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand kick" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l line -d 'Revoke only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand revoke" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand restart" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand restart" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand restart" -l check -d 'Only run the check'
+complete -c mles -n "__fish_mles_using_subcommand restart" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand restart" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID. This option requires --channel' -r
@@ -164,12 +218,20 @@ complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supp
 complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
 complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
 complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "erase" -d 'Delete messages on a running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "who" -d 'List the connected clients'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "kick" -d 'Disconnect clients for a while'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "restart" -d 'Restart the server without closing its port'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

@@ -39,6 +39,7 @@ impl Started {
     pub(crate) fn new(server: Server) -> Result<Self, String> {
         let (context, incoming) = (server.context.clone(), server.incoming_budget());
         let own = Worker::new(0, server.config(), context, incoming)?;
+        own.io.connections().set_stop_timeout(server.stop_timeout());
         let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
         let others: Handovers = others.collect::<Result<_, _>>()?;
         let admission = server.context.admission.clone();
@@ -85,13 +86,14 @@ fn spawn(thread: u8, server: &Server) -> Result<Arc<Handover<Accepted>>, String>
     let handover = Arc::new(Handover::default());
     let node = handover.clone();
     let (config, context) = (server.config().clone(), server.context.clone());
-    let incoming = server.incoming_budget();
+    let (incoming, stop_timeout) = (server.incoming_budget(), server.stop_timeout());
     let body = move || {
         let _exit = OnDrop(exit);
         let worker = match Worker::new(thread, &config, context, incoming) {
             Ok(worker) => worker,
             Err(error) => return tracing::error!("{error}"),
         };
+        worker.io.connections().set_stop_timeout(stop_timeout);
         let inner = worker.clone();
         // A task, so that it is scheduled fairly with the connections.
         let relay = worker.executor.spawn(async move {

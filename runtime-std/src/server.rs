@@ -19,6 +19,7 @@ pub(crate) fn run(mut settings: Settings) -> Result<(), String> {
     let server = Server::new(settings)?;
     let mut connections = Connections::new(0, &**server.config());
     connections.share_budget(server.incoming_budget());
+    connections.set_stop_timeout(server.stop_timeout());
     let main_loop = MainLoop::new(connections, server.context.admission.clone());
     let main_loop = main_loop.map_err(|error| format!("cannot wait for sockets: {error}"))?;
     let handshakes = Handshakes::start(&server.context, &main_loop.inbox);

@@ -74,6 +74,8 @@ class Reader:
             "HOME": str(home),
             "PATH": f"{home / 'bin'}:{os.environ['PATH']}",
             "DIRECTORY_FILE": str(self.directory_file),
+            # Otherwise `mles restart` could find a packaged server of this machine.
+            "MLES_CONTROL": str(home / "control.sock"),
         }
         self.loopback = {"MLES_LISTEN": "127.0.0.1", "MLES_PORT": str(port)}
 

@@ -21,7 +21,8 @@ pub(crate) fn spell(name: &str) -> String {
     spelled
 }
 
-fn is_visible(c: char) -> bool {
+/// Whether a character outside ASCII prints something.
+pub(crate) fn is_visible(c: char) -> bool {
     // The library keeps these, because some letters need them.
     let is_selector = matches!(c, '\u{34f}' | '\u{180b}'..='\u{180f}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}');
     let is_blank = matches!(

@@ -16,7 +16,9 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
         say("Waiting for the server to count the messages.");
     })?;
     let socket = server.socket().display();
-    print(&format!("Found {counted} (server: {socket})."));
+    if !command.is_json {
+        print(&format!("Found {counted} (server: {socket})."));
+    }
     if !command.is_confirmed {
         confirm(counted)?;
     }
@@ -24,7 +26,13 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
         say("Waiting for the server, which rewrites its history file. This can take minutes.");
     })?;
     check(&outcome)?;
-    print(&format!("Deleted {}.", outcome.deleted));
+    let Matches {
+        messages, channels, ..
+    } = outcome.deleted;
+    print(&match command.is_json {
+        true => format!(r#"{{"messages":{messages},"channels":{channels}}}"#),
+        false => format!("Deleted {}.", outcome.deleted),
+    });
     Ok(ExitCode::SUCCESS)
 }
 

@@ -83,11 +83,11 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         }),
         (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
-        (rule.may_moderate || rule.from.is_some()).then(|| "Older servers reject moderate and from=. Upgrade every server that uses this key file.".to_owned()),
+        (rule.may_moderate || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
         (keys > 1).then(|| format!("{} has {keys} lines now; the earlier keys stay valid.", rule.who)),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
-        is_first.then(|| "Restart the server: until then it does not use this file.".to_owned()),
+        is_first.then(|| "Restart the server with mles restart: until then it does not use this file.".to_owned()),
     ];
     notes.into_iter().flatten().collect()
 }
@@ -147,6 +147,7 @@ fn addition(invitation: &Invitation, before: &[u8]) -> Result<(String, KeyList),
 fn append(path: &Path, addition: &str) -> io::Result<()> {
     let mut options = OpenOptions::new();
     let mut file = options.append(true).create(true).mode(0o600).open(path)?;
+    let _ = file.lock(); // `mles revoke` may be changing the file. Some file systems have no locks.
     file.write_all(addition.as_bytes())?;
     file.sync_all()
 }

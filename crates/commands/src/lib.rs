@@ -1,5 +1,5 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, and `invite`, `secret`, `history` and
-//! `erase`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, `invite`, `secret` and
+//! `history`, and the commands for a running server, such as `status`.
 
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -14,8 +14,8 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, EraseCommand, HistoryCommand, InviteCommand, SecretCommand, Settings,
-    Task, variable_warnings,
+    CommandConfig, Config, ControlCommand, EraseCommand, HistoryCommand, InviteCommand,
+    SecretCommand, Settings, Task, variable_warnings,
 };
 use mles_server::program::startup;
 use mles_server::tls;
@@ -23,6 +23,7 @@ use mles_server::tls::self_signed::{data_directory, kept_certificates};
 
 mod channel_names;
 mod chat;
+mod control;
 mod default_name;
 mod erase;
 mod held;
@@ -65,6 +66,11 @@ fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     match EraseCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
         Ok(Some(command)) => return exit_code(erase::run(&command)),
+        Err(exit) => return startup::quit(&exit),
+    }
+    match ControlCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(control::run(&command)),
         Err(exit) => return startup::quit(&exit),
     }
     match HistoryCommand::load(std::env::args_os()) {
@@ -231,6 +237,9 @@ struct ConnectionStatus {
     met: bool,
 }
 
+/// How the client library's explanation of a block begins.
+const BLOCKED: &str = "the operator has blocked";
+
 impl ConnectionStatus {
     fn new(url: &str) -> Self {
         Self {
@@ -245,8 +254,21 @@ impl ConnectionStatus {
         }
     }
 
+    /// Whether the last connection ended because the operator has blocked the client.
+    fn is_blocked(&self) -> bool {
+        self.lost
+            .as_deref()
+            .is_some_and(|it| it.starts_with(BLOCKED))
+    }
+
     fn line(&mut self, event: &Event) -> Option<String> {
         match event {
+            // A blocked client connects at each attempt, and is then refused.
+            Event::Connected if self.is_blocked() => None,
+            Event::CaughtUp { .. } if self.is_blocked() => {
+                self.lost = None;
+                Some(format!("mles: connected to {} again", self.url))
+            }
             Event::Connected => {
                 let again = if self.met { " again" } else { "" };
                 self.met = true;
@@ -302,6 +324,18 @@ mod tests {
         assert!(state.line(&waiting).is_some());
         let first = Some("mles: connected to wss://h".to_owned());
         assert_eq!(state.line(&Event::Connected), first);
+    }
+
+    #[test]
+    fn a_blocked_client_is_connected_only_when_it_has_joined() {
+        let why = format!("{BLOCKED} this client; trying again in 1.0 s");
+        let (blocked, mut state) = (Event::Waiting { why }, ConnectionStatus::new("wss://h"));
+        assert!(state.line(&blocked).is_some());
+        for event in [Event::Connected, blocked, Event::Connected] {
+            assert_eq!(state.line(&event), None);
+        }
+        let joined = state.line(&Event::CaughtUp { resent: 0 });
+        assert_eq!(joined.as_deref(), Some("mles: connected to wss://h again"));
     }
 
     #[test]

@@ -31,6 +31,8 @@ pub(crate) fn run(
         &form,
         config.filename.as_deref(),
     )?;
+    // Without this limit, the jobs of a timer would pile up during a block.
+    let waits_for_block = message.is_none() || options.config.patient;
     let program = Program::start(config, options)?;
     let client = &program.client;
     let mut publish = Publish::new(&config.url, task.timeout);
@@ -53,6 +55,12 @@ pub(crate) fn run(
                     return publish.ended(end, &why, source.outcome());
                 }
                 publish.event(&event, given, accepted);
+                if publish.status.is_blocked() && !waits_for_block {
+                    say(
+                        "error: the message is not known to be accepted; to wait until the block ends, add --retry",
+                    );
+                    return Ok(ExitCode::from(3));
+                }
             }
             Some(ProgramEvent::InputEnded(sent)) => publish.input_ended(sent),
             Some(ProgramEvent::Interrupted) => {

@@ -12,7 +12,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::RandomState;
 use std::net::{IpAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use mles_common::io::network::ipv6_bits;
@@ -45,6 +45,9 @@ pub struct Admission {
     loads: Vec<AtomicUsize>,
     counters: Mutex<ConnectionCounters>,
     sockets: Mutex<Sockets>,
+    /// Set before a restart. An [`Acceptor`] holds the lock until it has counted its connection.
+    is_draining: RwLock<bool>,
+    last_refusal: Mutex<Option<(Instant, Refused)>>,
 }
 
 /// Sockets of connections that are not sessions.
@@ -96,6 +99,8 @@ impl Admission {
             loads: (0..threads).map(|_| AtomicUsize::new(0)).collect(),
             counters: Mutex::default(),
             sockets: Mutex::default(),
+            is_draining: RwLock::new(false),
+            last_refusal: Mutex::default(),
         }
     }
 
@@ -150,8 +155,38 @@ impl Admission {
 
     /// Counts and logs a refusal.
     fn refuse(&self, address: IpAddr, why: Refused) {
-        lock(&self.counters).refused(why);
+        self.count_refusal(why);
         refusals::log_refusal(address.to_canonical(), why);
+    }
+
+    fn count_refusal(&self, why: Refused) {
+        lock(&self.counters).refused(why);
+        *lock(&self.last_refusal) = Some((Instant::now(), why));
+    }
+
+    /// When a limit last refused a connection, and which limit that was.
+    pub fn last_refusal(&self) -> Option<(Instant, Refused)> {
+        *lock(&self.last_refusal)
+    }
+
+    /// Leaves new connections in the kernel's queue, for the program that replaces this one. When this returns, every
+    /// accepted connection is counted.
+    pub fn begin_draining(&self) {
+        let is_draining = self.is_draining.write();
+        *is_draining.unwrap_or_else(PoisonError::into_inner) = true;
+    }
+
+    /// Whether [`begin_draining`](Self::begin_draining) has been called.
+    pub fn is_draining(&self) -> bool {
+        *self
+            .is_draining
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Pending connections that do anything but wait for their next request.
+    pub fn active(&self) -> u32 {
+        lock(&self.limiter).active()
     }
 
     /// Identifies the client of a request that came through a trusted proxy. Returns a refusal if it has too many
@@ -184,7 +219,7 @@ impl Admission {
         };
         let Admitted { evict } = admitted.inspect_err(|refused| self.refuse(address, *refused))?;
         if evict.is_some() {
-            lock(&self.counters).refused(Refused::NotPending);
+            self.count_refusal(Refused::NotPending);
         }
         self.loads[thread].fetch_add(1, Ordering::Relaxed);
         let connection = AdmittedConnection {
@@ -241,10 +276,9 @@ impl Admission {
 
     /// Counts an HTTP response other than 101.
     pub fn answered(&self, status: u16) {
-        let mut counters = lock(&self.counters);
-        counters.answered(status);
+        lock(&self.counters).answered(status);
         if status == 503 && !self.stopping.load(Ordering::Relaxed) {
-            counters.refused(Refused::Sessions);
+            self.count_refusal(Refused::Sessions);
         }
     }
 

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use mles_sansio::access::{Decision, Denial};
 use mles_sansio::{Action, Closing, ConnId, Ending, Event, Role, Source};
@@ -120,6 +120,11 @@ impl<S: Socket> Connections<S> {
     /// the first session opens.
     pub fn share_budget(&mut self, incoming: IncomingBudget) {
         self.incoming = incoming;
+    }
+
+    /// Sets the time in which a session has to read its backlog when the server stops (X1.5).
+    pub fn set_stop_timeout(&mut self, timeout: Duration) {
+        self.outbound.stop_timeout = timeout;
     }
 
     /// Starts a session. `transport` gets its id. If it fails, the node is told that the connection is lost.
@@ -241,6 +246,7 @@ impl<S: Socket> Connections<S> {
             Instruction::Command(command) => self.execute(command),
             Instruction::Pause(conn) => self.change(conn, |inbound| inbound.set_throttled(true)),
             Instruction::Unpause(conn) => self.change(conn, |inbound| inbound.set_throttled(false)),
+            Instruction::Pace(conn, pace) => self.change(conn, |inbound| inbound.set_pace(pace)),
         }
     }
 

@@ -4,6 +4,7 @@
 //! [`resume`](Inbound::resume), [`set_waiting`](Inbound::set_waiting) and [`begin_close`](Inbound::begin_close).
 
 use mles_common::websocket::{ControlPayload, Incoming, Reader};
+use mles_sansio::control::Pace;
 use mles_sansio::{ConnId, Ending, Event, HEADER_MAX};
 
 /// The reading side of a session.
@@ -25,6 +26,10 @@ pub struct Inbound {
     pub(crate) is_ignored: bool,
     /// The node has paused the session to slow its client down (V4.7). This is independent of the phase.
     is_throttled: bool,
+    /// What the session's send rate permits (A8.2).
+    pace: Pace,
+    /// `rest` begins with a message that the pace does not permit yet.
+    has_held_message: bool,
 }
 
 /// What a session reads.
@@ -75,6 +80,8 @@ impl Inbound {
             discard_budget: DISCARD_MAX,
             is_ignored: false,
             is_throttled: false,
+            pace: Pace::Free,
+            has_held_message: false,
         }
     }
 
@@ -90,7 +97,8 @@ impl Inbound {
             Phase::First | Phase::Open if self.finished => 0, // The node will close the session.
             Phase::First => HEADER_BUFFER_MAX.saturating_sub(self.reader.buffered()),
             Phase::Waiting => HEADER_BUFFER_MAX.saturating_sub(self.rest.len()),
-            Phase::Open => most,
+            Phase::Open if self.pace == Pace::Free => most,
+            Phase::Open => self.reader.buffered().max(PACED_READ),
             // After a fault, input is discarded for a while: closing a socket with unread bytes could destroy the close
             // frame.
             Phase::Closing => self.discard_budget,
@@ -148,6 +156,11 @@ impl Inbound {
                 self.has_trailing_bytes = true;
                 return;
             }
+            if self.pace == Pace::Hold && self.begins_message(bytes[at]) {
+                self.rest = bytes[at..].to_vec();
+                self.has_held_message = true;
+                return;
+            }
             seen.anything = true;
             let (used, item) = self.reader.read(&mut bytes[at..]);
             at += used;
@@ -157,6 +170,9 @@ impl Inbound {
                     if self.phase == Phase::First {
                         self.phase = Phase::Paused;
                         seen.first = true;
+                    }
+                    if self.pace == Pace::OneMessage {
+                        self.pace = Pace::Hold;
                     }
                     seen.message = true;
                     report(Event::Frame { conn, frame });
@@ -188,6 +204,17 @@ impl Inbound {
         }
     }
 
+    /// Whether this next byte begins a message for the node. Control frames have the bit 8 (RFC 6455 section 5.5).
+    fn begins_message(&self, byte: u8) -> bool {
+        self.phase == Phase::Open && self.reader.is_between_messages() && byte & 8 == 0
+    }
+
+    /// Sets how messages are read (A8.2). Returns whether reading continues.
+    pub(crate) fn set_pace(&mut self, pace: Pace) -> bool {
+        self.pace = pace;
+        pace != Pace::Hold && std::mem::take(&mut self.has_held_message)
+    }
+
     /// The node accepted the header, or expects none. Returns whether reading continues.
     pub fn resume(&mut self, max_message: usize) -> bool {
         let was_paused = matches!(self.phase, Phase::First | Phase::Paused | Phase::Waiting);
@@ -214,7 +241,7 @@ impl Inbound {
 
     /// Whether input has to stay in the socket. A closing session always reads, to find the close frame.
     pub(crate) fn is_throttled(&self) -> bool {
-        self.is_throttled && self.phase != Phase::Closing
+        (self.is_throttled || self.has_held_message) && self.phase != Phase::Closing
     }
 
     /// The node closes the session. Its incomplete message is freed. Returns whether this is new.
@@ -272,6 +299,10 @@ const NO_CODE: u16 = 1005;
 
 /// Bytes before the first message is accepted (H2.2).
 const HEADER_BUFFER_MAX: usize = 8 * 1024;
+
+/// Bytes of a read for a session with a send rate, unless its message is larger. The unused bytes are copied after each
+/// message.
+const PACED_READ: usize = 4096;
 
 /// Bytes to discard from a closing connection.
 const DISCARD_MAX: usize = 1 << 20;

@@ -1,6 +1,7 @@
 //! What the node's thread tells the threads that have the sessions.
 
 use mles_sansio::access::Decision;
+use mles_sansio::control::Pace;
 use mles_sansio::{Action, ConnId};
 
 use crate::connections::Command;
@@ -19,6 +20,8 @@ pub enum Instruction {
     Pause(ConnId),
     /// Continue to read from a session. One of these ends any number of pauses.
     Unpause(ConnId),
+    /// Change how the messages of a session are read (A8.2). This is independent of pauses.
+    Pace(ConnId, Pace),
 }
 
 impl Instruction {
@@ -28,6 +31,7 @@ impl Instruction {
         match self {
             Self::Command(Command::Action(_)) => None,
             Self::Command(Command::Decision(Decision { conn, .. }))
+            | Self::Pace(conn, _)
             | Self::Pause(conn)
             | Self::Unpause(conn) => Some(*conn),
         }

@@ -37,6 +37,8 @@ pub struct Outbound {
     evictions: Vec<Eviction>,
     /// Closing sessions with their deadlines. A session may have two, and the earlier one ends it.
     lingering: BTreeSet<(Instant, ConnId)>,
+    /// Time for a session to read its backlog during a shutdown.
+    pub(crate) stop_timeout: Duration,
 }
 
 /// What the runtime has to do after an action.
@@ -108,6 +110,7 @@ impl Outbound {
             delivered: None,
             evictions: Vec::new(),
             lingering: BTreeSet::new(),
+            stop_timeout: SHUTDOWN_BACKLOG_LINGER,
         }
     }
 
@@ -184,7 +187,7 @@ impl Outbound {
         self.groups.close_with_reason(conn, code, reason);
         self.pending_sessions.push(conn);
         let linger = match code == Closing::Restarting.code() {
-            true => SHUTDOWN_BACKLOG_LINGER,
+            true => self.stop_timeout,
             false => LINGER,
         };
         self.lingering.insert((Instant::now() + linger, conn));
@@ -291,13 +294,12 @@ impl Outbound {
 /// Time for the other end to answer a close frame (X1.7).
 const LINGER: Duration = Duration::from_secs(5);
 
-/// Time for a session to read its backlog during a shutdown (X1.5). The server needs the rest of its time to finish its
-/// files and notifications.
+/// Time for a session to read its backlog during a shutdown (X1.5), unless the runtime sets another time.
 const SHUTDOWN_BACKLOG_LINGER: Duration = Duration::from_millis(3500);
 
 /// Time to answer the close frame during a shutdown. It is short, because the port is closed until the next server starts, and a phone
 /// that sleeps never answers.
-const SHUTDOWN_LINGER: Duration = Duration::from_secs(1);
+const SHUTDOWN_LINGER: Duration = Duration::from_millis(500);
 
 #[cfg(test)]
 mod tests {

@@ -1,7 +1,9 @@
 //! The control socket, on which the operator's commands reach a running server.
 //!
-//! A command sends one line of JSON for each request, and gets one line back. Anyone who can open the socket's file is
-//! the operator. The server may have fewer privileges than the command, so a command must not trust its replies.
+//! A command sends one line of JSON for each request, and gets one line back, after the rows of a list. Anyone who can
+//! open the socket's file is the operator.
+//!
+//! The server may have fewer privileges than the command, so a command must not trust its replies.
 //!
 //! ```text
 //! > {"request":"count","filter":{"who":"guest"}}
@@ -15,20 +17,41 @@
 //! | `protocol.rs` | requests, replies and their lines |
 //! | `socket_file.rs` | creates and removes the socket's file |
 //! | `service.rs` | accepts connections, each with its own thread |
-//! | `requests.rs` | answers requests |
+//! | `requests.rs` | parses requests, and answers those of `mles erase` |
+//! | `operator.rs`, `lists.rs`, `diagnosis.rs` | answer the other requests |
+//! | `rows.rs`, `status.rs` | the content of replies |
+//! | `node.rs` | asks the node's thread |
+//! | `http_senders.rs` | remembers who has published over HTTP |
 //! | `client.rs` | finds a server, and sends requests |
 //!
-//! A new request needs a variant of `Request`, an arm in `requests::answer`, and a method of [`Client`].
+//! A new request needs a variant of `Request`, an arm in `Operator::operate`, and a method of [`Client`].
 
 mod client;
+mod diagnosis;
+mod http_senders;
+mod lists;
+mod node;
+mod operator;
 mod protocol;
 mod requests;
+mod rows;
 mod service;
 mod socket_file;
+mod status;
 
 pub use client::{Client, Location};
-pub use protocol::{EraseOutcome, Matches, MessageFilter};
+pub(crate) use http_senders::HttpSenders;
+pub use node::Question;
+pub(crate) use node::{Job, NodeHandle};
+pub(crate) use operator::Operator;
+pub(crate) use protocol::{BLOCK_MAX, Reply, write_line};
+pub use protocol::{ClientFilter, EraseOutcome, Matches, MessageFilter, Restarted};
+pub use rows::{ChannelRow, ClientRow, MessageRow};
 pub(crate) use service::Control;
+pub use status::{
+    BlockStatus, CertificateStatus, HistoryStatus, KeyStatus, PeerStatus, Problem, PushStatus,
+    Status,
+};
 
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,12 @@
 //! Passes inputs to the node, and each output to the part of the server that executes it.
 
+use mles_connection::admission::refusals;
 use mles_connection::connections::Command;
 use mles_connection::instruction::Instruction;
-use mles_sansio::history;
+use mles_sansio::access::Denial;
 use mles_sansio::publish::{Identity, Rejection};
 use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
+use mles_sansio::{control, history};
 
 use crate::Node;
 use crate::accept::Arrival;
@@ -73,6 +75,7 @@ impl<'a> Driver<'a> {
             Message::Session(arrival) => return Some(arrival),
             Message::ListHistory => self.history.list(self.node),
             Message::History(request) => self.answer_question(now, request.0, &mut execute),
+            Message::Control(question) => self.answer_operator(now, question, &mut execute),
             Message::Barrier(_) => {}
         }
         None
@@ -138,6 +141,13 @@ impl<'a> Driver<'a> {
                     }
                     execute_history(self.history, output, execute);
                 }
+                Output::Control(control::Output::Pace(conn, pace)) => {
+                    execute(Instruction::Pace(conn, pace));
+                }
+                Output::Control(control::Output::Slowed { who, source }) => {
+                    refusals::log_slowed(source, who.as_deref());
+                }
+                Output::Control(_) => answer = Some(output),
                 Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
                 Output::Push(output) => for_push.push(output),
                 Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),
@@ -158,8 +168,11 @@ impl<'a> Driver<'a> {
                         // Programs that embed version 0.1 log refusals from this notice.
                         run_side_effect(SideEffect::Notice(Notice::Violated { conn, violation }));
                     }
+                    match why {
+                        CloseReason::Denied(Denial::Blocked) => meter.count_blocked(),
+                        _ => meter.count_close(why.closing()),
+                    }
                     let why = why.closing();
-                    meter.count_close(why);
                     execute(Action::Close { conn, why }.into());
                 }
                 Output::Send { .. }

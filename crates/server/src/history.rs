@@ -26,6 +26,7 @@ mod backlog;
 pub mod config;
 pub(crate) mod counters;
 pub(crate) mod erase;
+pub(crate) mod latest;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")

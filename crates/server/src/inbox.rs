@@ -8,8 +8,8 @@ use mles_common::io::thread::lock;
 use mles_sansio::Input;
 
 use crate::accept::Arrival;
-use crate::history;
 use crate::web::channels::Call;
+use crate::{control, history};
 
 /// What another thread wants from the node's thread. [`Driver::receive`](crate::Driver::receive) handles it.
 #[derive(Debug)]
@@ -25,6 +25,8 @@ pub enum Message {
     ListHistory,
     /// A question about the history, or a deletion. The sender waits for the answer.
     History(Box<history::Request>),
+    /// A request of the operator. The sender waits for the answer.
+    Control(control::Question),
     /// Dropping this tells the sender that its earlier messages have been handled.
     Barrier(Sender<()>),
 }

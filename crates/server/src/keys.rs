@@ -19,8 +19,10 @@ mod ineffective_from;
 mod line;
 pub(crate) mod patterns;
 mod permissions;
+pub(crate) mod rate;
 mod reload;
 mod resemblance;
+mod revoke;
 
 pub use crate::released::WatchedKeys;
 pub(crate) use counters::{KeyCounters, Usage};
@@ -30,6 +32,8 @@ pub use line::Line;
 pub(crate) use line::{DAY_MICROS, last_day};
 pub(crate) use line::{end_of, parse_last_day, parse_who};
 pub use reload::KeysWatch;
+pub(crate) use reload::digest;
+pub use revoke::Revocation;
 
 use line::Parsed;
 
@@ -125,6 +129,7 @@ impl KeyList {
             peer_key: None,
         };
         mistakes.extend(list.key_that_ends_with_another());
+        mistakes.extend(list.key_with_two_rates());
         match mistakes.is_empty() {
             true => Ok(list),
             false => Err(mistakes),
@@ -222,6 +227,18 @@ impl KeyList {
         let lines = self.lines.iter();
         let lines = lines.map(|(number, Line(rule))| (Some(*number), rule));
         lines.chain(self.shared.iter().map(|rule| (None, rule)))
+    }
+
+    /// A rate belongs to the key (A8.1).
+    fn key_with_two_rates(&self) -> Option<String> {
+        let mut rates = HashMap::new();
+        self.lines.iter().find_map(|(number, Line(rule))| {
+            let (key, rate) = (rule.key.as_ref()?, rule.rate?);
+            let (first, other) = *rates.entry(key).or_insert((number, rate));
+            (other != rate).then(|| format!(
+                "line {number}: the key has another rate in line {first}: a rate belongs to the key, so write it once"
+            ))
+        })
     }
 
     /// The hash has no separator between channel and key (A1.1), so the server could not tell such keys apart.

@@ -1,10 +1,13 @@
-//! The programs `mles` and `mles-std` as processes: startup, signals, shutdown and logging.
+//! The programs `mles` and `mles-std` as processes: startup, signals, restarts, shutdown and logging.
 
 pub mod banner;
-mod changed_settings;
+pub(crate) mod changed_settings;
+pub(crate) mod handover;
 pub mod listen;
 pub mod logging;
 pub(crate) mod periodic;
+pub(crate) mod restart;
+mod restart_check;
 mod service_manager;
 pub mod services;
 pub(crate) mod signals;

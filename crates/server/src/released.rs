@@ -105,6 +105,9 @@ impl Startup {
     pub fn new(config: Config) -> Result<Self, String> {
         let (ready, watch) = Self::prepare(config)?;
         if let Some(watch) = watch {
+            if watch.rules.iter().any(|rule| rule.rate.is_some()) {
+                tracing::warn!("--keys: this program applies rate= only to HTTP requests");
+            }
             let keys = || WatchedKeys::new(watch.counters.clone(), Some(watch));
             ready.meter.released_keys.get_or_init(keys);
         }
@@ -135,9 +138,12 @@ impl Services {
         });
         let keys = meter.keys().and_then(|keys| lock(&keys.watch).take());
         let watchers = self.start_threads(keys, &inbox)?;
-        signals::start(signals, watchers, &meter, move || {
-            _ = inbox.send(Event::Shutdown)
-        })
+        let reactions = signals::Reactions {
+            stop: Box::new(move || _ = inbox.send(Event::Shutdown)),
+            stop_timeout: std::time::Duration::ZERO,
+            restarter: None,
+        };
+        signals::start(signals, watchers, &meter, reactions)
     }
 }
 

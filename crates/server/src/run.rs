@@ -1,38 +1,42 @@
 //! Starts each feature of a server, and stops them in the right order.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
-use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use mles_common::io::clock::Clock;
-use mles_common::io::thread::lock;
-use mles_connection::admission::{Acceptor, Admission};
+use mles_connection::admission::Acceptor;
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::AcceptConfig;
-use mles_sansio::{Event, Now, history};
+use mles_sansio::{Input, Now, control, history};
 
 use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
 use crate::config::{Config, Settings, session_budget};
-use crate::control::Control;
+use crate::control::{Control, HttpSenders, NodeHandle, Operator};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
-use crate::history::config::ArchiveSettings;
-use crate::history::erase::Eraser;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
 use crate::peers::dialer::Dialer;
+use crate::program::handover;
+use crate::program::restart::Restarter;
 use crate::program::services::{Services, Watchers};
-use crate::program::signals::{self, Signals, receive_signals};
+use crate::program::signals::{self, Reactions, Signals, receive_signals};
 use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
 use crate::push::Push;
-use crate::web::Web;
 use crate::web::hosting::Hosting;
+use crate::web::{SENDING_INTERVAL, Web};
+
+mod stop;
+
+pub use stop::Stop;
+
+/// After a start, new connections wait for a free place for this long.
+const WARM_UP: Duration = Duration::from_secs(10);
 
 /// A server that is ready to start.
 #[derive(Debug)]
@@ -42,11 +46,9 @@ pub struct Server {
     signals: Option<Signals>,
     pub(crate) ready: Startup,
     pub(crate) keys: Option<KeysWatch>,
-    archive: ArchiveSettings,
+    settings: Settings,
     /// Whether the main loop has the [interface of version 0.1](crate::released), which cannot carry deletions.
     pub(crate) is_released: bool,
-    /// The path of the control socket, if the operator has given one.
-    control: Option<PathBuf>,
     /// Makes the thread that orders certificates try again.
     reload: Option<Sender<()>>,
     incoming: IncomingBudget,
@@ -63,6 +65,7 @@ impl Server {
     pub fn new(settings: impl Into<Settings>) -> Result<Self, String> {
         mles_allocator::return_large_buffers();
         let signals = Some(receive_signals()?);
+        handover::enable();
         Ok(Self {
             signals,
             ..Self::embedded(settings)?
@@ -75,13 +78,9 @@ impl Server {
     /// # Errors
     /// One line that says what to do.
     pub fn embedded(settings: impl Into<Settings>) -> Result<Self, String> {
-        let Settings {
-            config,
-            archive,
-            control,
-        } = settings.into();
-        archive.create_directory()?;
-        let (ready, keys) = Startup::prepare(config)?;
+        let settings: Settings = settings.into();
+        settings.archive.create_directory()?;
+        let (ready, keys) = Startup::prepare(settings.config.clone())?;
         let Hosting { tls, web, reload } = Hosting::start(&ready)?;
         let admission = ready.admission().clone();
         let config = Arc::new(AcceptConfig {
@@ -97,9 +96,8 @@ impl Server {
         Ok(Self {
             signals: None,
             keys,
-            archive,
+            settings,
             is_released: false,
-            control,
             incoming,
             ready,
             reload,
@@ -122,6 +120,11 @@ impl Server {
         self.incoming.clone()
     }
 
+    /// Pass it to [`Connections::set_stop_timeout`](mles_connection::connections::Connections::set_stop_timeout).
+    pub fn stop_timeout(&self) -> Duration {
+        self.settings.stop_timeout
+    }
+
     /// The addresses on which the server accepts TLS connections.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.ready.bound.addresses
@@ -134,7 +137,7 @@ impl Server {
 
     /// The lines that tell people how to connect.
     pub fn banner(&self) -> String {
-        self.ready.banner_with(Some(&self.archive))
+        self.ready.banner_with(Some(&self.settings.archive))
     }
 
     /// Starts the threads of all features, which send their messages to `inbox`. The runtime has to accept connections
@@ -148,8 +151,7 @@ impl Server {
             mut ready,
             is_released,
             keys,
-            archive,
-            control,
+            settings,
             reload,
             incoming,
             context,
@@ -157,27 +159,26 @@ impl Server {
         let AcceptContext { admission, web, .. } = context;
         let closing = CloseOnDrop(inbox.clone());
         if !is_released {
-            let enable = history::Input::Enable(archive.retentions.clone());
-            ready
-                .node
-                .step(
-                    Now {
-                        unix: Clock::new().now().unix,
-                        ..Now::default()
-                    },
-                    enable,
-                )
-                .for_each(drop);
+            enable_features(&mut ready.node, &settings);
         }
-        let history = Recorder::start(&mut ready, &archive, inbox)?;
-        let shared = (!is_released).then(|| history.share(inbox));
+        let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
+        let http_senders = Arc::<HttpSenders>::default();
         if let Some(web) = &web {
-            web.start_channels(&ready.config, inbox, incoming.clone(), shared.clone());
+            let shared = (!is_released).then(|| history.share(inbox));
+            web.start_channels(
+                &ready.config,
+                inbox,
+                incoming.clone(),
+                shared,
+                http_senders.clone(),
+            );
         }
-        let banner = ready.banner_with((!is_released).then_some(&archive));
-        let port = ready.bound.addresses.first().map_or(0, SocketAddr::port);
-        let acceptor =
-            |(listener, is_plain): (_, bool)| Acceptor::new(listener, !is_plain, &admission);
+        let banner = ready.banner_with((!is_released).then_some(&settings.archive));
+        let addresses = ready.bound.addresses.clone();
+        let warm_up = if is_released { Duration::ZERO } else { WARM_UP };
+        let acceptor = |(listener, is_plain): (_, bool)| {
+            Acceptor::new(listener, !is_plain, &admission).map(|it| it.patient_for(warm_up))
+        };
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();
         let acceptors = acceptors.map_err(|error| format!("cannot listen: {error}"))?;
         let push = Push::start(&ready, inbox);
@@ -193,25 +194,44 @@ impl Server {
             reload,
         };
         let watchers = services.start_threads(keys, inbox)?;
-        // An embedded server has a control socket only on request.
-        let control = (signals.is_some() && !is_released || control.is_some())
-            .then(|| Control::start(control, port, Eraser(history.share(inbox))))
-            .flatten();
-        // The control socket closes first, so that a successor that gets the port also gets the socket.
-        let control = control.map(|it| Box::new(move || it.close()) as Closer);
-        let listeners = acceptors.iter().map(|it| Box::new(it.closer()) as Closer);
-        let closers = control.into_iter().chain(listeners);
-        let stop = Arc::new(Stop {
-            listeners: Mutex::new(closers.collect()),
-            is_embedded: signals.is_none(),
-            admission: admission.clone(),
-            meter: meter.clone(),
+        let is_program = signals.is_some() && !is_released;
+        let stop = Arc::new(Stop::new(
+            &acceptors,
+            signals.is_none(),
+            (&admission, &meter),
             incoming,
-            inbox: inbox.clone(),
-        });
+            inbox,
+        ));
+        let restarter = (is_program && startup::LOADED.get().is_some())
+            .then(|| Restarter::new(history.share(inbox), admission.clone(), stop.clone()));
+        let stop_timeout = settings.stop_timeout;
+        // An embedded server has a control socket only on request.
+        if is_program || settings.control.is_some() {
+            let (path, port) = (
+                settings.control.clone(),
+                addresses.first().map_or(0, SocketAddr::port),
+            );
+            let operator = Operator {
+                node: NodeHandle::new(inbox.clone()),
+                history: history.share(inbox),
+                http_senders,
+                meter: meter.clone(),
+                admission: admission.clone(),
+                watchers: watchers.clone(),
+                settings,
+                addresses,
+                restarter: restarter.clone(),
+            };
+            stop.set_control(Control::start(path, port, Arc::new(operator)));
+        }
         if let Some(signals) = signals {
             let stop = stop.clone();
-            signals::start(signals, watchers.clone(), &meter, move || stop.begin())?;
+            let reactions = Reactions {
+                stop: Box::new(move || stop.begin()),
+                stop_timeout,
+                restarter,
+            };
+            signals::start(signals, watchers.clone(), &meter, reactions)?;
             startup::announce_ready(&banner)?;
         }
         let dialer = Dialer {
@@ -231,10 +251,26 @@ impl Server {
             meter,
             web,
             stop,
+            download_time: (!is_released).then_some(stop_timeout),
             _watchers: watchers,
             _closing: closing,
         };
         Ok((running, acceptors))
+    }
+}
+
+/// The runtime's clock starts later. Without sessions, these steps have no outputs.
+fn enable_features(node: &mut Node, settings: &Settings) {
+    let now = Now {
+        unix: Clock::new().now().unix,
+        ..Now::default()
+    };
+    let inputs: [Input; 2] = [
+        history::Input::Enable(settings.archive.retentions.clone()).into(),
+        control::Input::SetDefaultRate(settings.send_rate).into(),
+    ];
+    for input in inputs {
+        node.step(now, input).for_each(drop);
     }
 }
 
@@ -247,6 +283,8 @@ pub struct Running {
     pub(crate) meter: Arc<Meter>,
     web: Option<Arc<Web>>,
     stop: Arc<Stop>,
+    /// How long downloads may go on after the shutdown has begun.
+    download_time: Option<Duration>,
     /// The threads that watch files end when this is dropped.
     _watchers: Watchers,
     _closing: CloseOnDrop,
@@ -282,7 +320,7 @@ impl Running {
     /// says whether downloads go on: until they end, clients without a session still get their responses.
     pub fn finish(self) -> impl Fn() -> bool + Send {
         // An idle main loop may end while another thread still announces the shutdown.
-        drop(lock(&self.stop.listeners));
+        let began = self.stop.wait_until_announced();
         let unread = self.stop.inbox.close().into_iter();
         // Dropping the other messages refuses the requests that wait for an answer.
         let for_push: Vec<_> = unread.filter_map(crate::push::input_of).collect();
@@ -291,40 +329,16 @@ impl Running {
         if let Some(push) = &self.push {
             push.finish(for_push);
         }
-        let web = self.web;
-        move || web.as_ref().is_some_and(|web| web.is_sending())
-    }
-}
-
-/// Begins the shutdown of a server.
-pub struct Stop {
-    /// Locked while the shutdown is announced.
-    listeners: Mutex<Vec<Closer>>,
-    is_embedded: bool,
-    admission: Arc<Admission>,
-    meter: Arc<Meter>,
-    incoming: IncomingBudget,
-    inbox: Inbox,
-}
-
-/// Closes a listening socket.
-type Closer = Box<dyn Fn() + Send>;
-
-impl Stop {
-    /// Stops accepting connections, and makes the node close all sessions. Only the first call counts.
-    pub fn begin(&self) {
-        let listeners = lock(&self.listeners);
-        if self.admission.stopping.load(Ordering::Relaxed) {
-            return;
+        let (web, deadline) = (self.web, self.download_time.map(|it| began + it));
+        // A request that has waited for the history file still needs a moment for its response.
+        let deadline = deadline.map(|it| it.max(Instant::now() + SENDING_INTERVAL));
+        move || {
+            let is_sending = web.as_ref().is_some_and(|web| web.is_sending());
+            let is_late = is_sending && deadline.is_some_and(|it| it <= Instant::now());
+            if is_late {
+                tracing::info!("some clients did not finish in time (--stop-timeout)");
+            }
+            is_sending && !is_late
         }
-        // No socket is listening when the shutdown is logged.
-        listeners.iter().for_each(|close| close());
-        match self.is_embedded {
-            true => startup::stop_admission(&self.admission, &self.meter),
-            false => startup::begin_shutdown(&self.admission, &self.meter),
-        }
-        self.incoming.refuse_uploads();
-        drop(listeners); // Sending can block in a program that uses `released`.
-        self.inbox.send(Event::Shutdown);
     }
 }

@@ -21,6 +21,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::Config;
+use crate::control::HttpSenders;
 use crate::history::shared::History;
 use crate::inbox::Inbox;
 use mles_common::io::deadline::DeadlineStream;
@@ -119,9 +120,10 @@ impl Web {
         inbox: &Inbox,
         budget: IncomingBudget,
         history: Option<History>,
+        senders: Arc<HttpSenders>,
     ) {
         let mut channels = Channels::new(config, inbox.clone(), Some(budget));
-        channels.history = history;
+        (channels.history, channels.senders) = (history, senders);
         self.channels.get_or_init(|| channels);
     }
 

@@ -9,6 +9,7 @@ use core::time::Duration;
 use super::names::BoundNames;
 use super::{Denial, Grant, Refusal, Rule};
 use crate::api::{Key, Name, Violation};
+use crate::control::buckets::Terms;
 use crate::wire::auth::{self, Auth};
 
 /// All rules of a server.
@@ -115,7 +116,14 @@ impl Rules {
         if let Some(first) = applying.next() {
             let all = || [first].into_iter().chain(applying.clone());
             let reading = || all().filter(|rule| rule.rights.may_read());
+            let is_personal = first.key.is_some() && !first.is_shared;
+            // A8.1
+            let rate = match first.key {
+                Some(_) => own.iter().find_map(|rule| rule.rate),
+                None => all().find_map(|rule| rule.rate),
+            };
             let grant = Grant {
+                terms: Terms { rate, is_personal },
                 who: first.who.clone(),
                 rights: first.rights,
                 end: first.end,
@@ -148,7 +156,7 @@ impl Rules {
             (Denial::OtherChannel, None)
         };
         let who = rule.or(own.first()).map(|rule| rule.who.clone());
-        Err(Refusal { denial, who })
+        Err(Refusal::new(denial, who))
     }
 
     /// Whether a uid belongs to a name that this key is bound to (A4.3).

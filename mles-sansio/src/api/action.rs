@@ -158,6 +158,7 @@ impl TryFrom<Output> for Action {
             | Output::Decision(_)
             | Output::Push(_)
             | Output::History(_)
+            | Output::Control(_)
             | Output::Identified(_)
             | Output::Published(_) => return Err(output),
         })

@@ -12,7 +12,8 @@ pub struct ConnId(pub u64);
 /// A uid or a channel name: UTF-8, not empty, without NUL (H1, H2).
 pub type Name = Arc<str>;
 
-/// Remote address of a connection as an opaque key, for notices. The node does not interpret it.
+/// Remote address of a connection. Only [send rates and blocks](crate::control) interpret it, as an
+/// IPv6 address.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Source(pub u128);
 

@@ -4,7 +4,7 @@ use crate::Arc;
 use crate::access::{Rights, Rules};
 use crate::api::{Event, Frame, Name, Record};
 use crate::publish::Caller;
-use crate::{history, push};
+use crate::{control, history, push};
 
 /// One thing that the node has to know. A runtime without optional features needs only
 /// [`Event`](Self::Event).
@@ -48,6 +48,14 @@ pub enum Input {
     Push(push::Input),
     /// Delete messages, or report what the archive has read.
     History(history::Input),
+    /// Set the default send rate, or block clients.
+    Control(control::Input),
+}
+
+impl From<control::Input> for Input {
+    fn from(input: control::Input) -> Self {
+        Self::Control(input)
+    }
 }
 
 impl From<history::Input> for Input {

@@ -10,7 +10,7 @@ use crate::api::{
 };
 use crate::channel::DateCorrection;
 use crate::publish::{Identity, Published, Rejection};
-use crate::{history, push};
+use crate::{control, history, push};
 
 /// One thing for the runtime to do.
 ///
@@ -143,6 +143,8 @@ pub enum Output {
     Published(Result<Published, Rejection>),
     /// An occurrence to log or count.
     Notice(Notice),
+    /// Slow a session down, or pass an answer to the operator.
+    Control(control::Output),
 }
 
 /// Why the node closes a connection.
@@ -151,7 +153,7 @@ pub enum Output {
 pub enum CloseReason {
     /// A reason of the base protocol or of peering.
     Protocol(Closing),
-    /// The access rules refuse the client.
+    /// The access rules refuse the client, or the operator has blocked it.
     Denied(Denial),
 }
 
@@ -190,6 +192,9 @@ impl From<Closing> for CloseReason {
 impl Denial {
     /// The nearest violation of the base protocol.
     pub(crate) const fn violation(self) -> Violation {
+        if matches!(self, Self::Blocked | Self::RateExceeded) {
+            return Violation::NoRoom; // A9.2
+        }
         match matches!(self, Self::NoKey) {
             true => Violation::AuthMissing,
             false => Violation::AuthMismatch,

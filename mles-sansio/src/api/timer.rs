@@ -24,7 +24,8 @@ pub enum Timer {
     /// A bridged channel has a timeout (B1).
     Bridge(BridgeId, GroupId),
     /// Work that exceeded the limit for one event continues, such as evictions (M3.7) and the
-    /// checks of headers (A4.5). Or a device is due for a notification (N2.2).
+    /// checks of headers (A4.5). Or a device is due for a notification (N2.2), or a slowed session
+    /// for its next message (A8.2).
     Relief,
     /// The history of a channel without members may have expired (L1.3).
     Expiry,

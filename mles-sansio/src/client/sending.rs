@@ -129,6 +129,12 @@ impl Client {
         if frames == 0 && (self.finishing || full) && !unproved {
             // The server discards waiting receipts when it gets a close frame.
             if has_receipts && self.queue.len() > 0 && self.rights.may_write() {
+                // A8.5: until its pong, the server may still be reading at the client's send rate.
+                let awaits_pong = session.liveness.sends_pings && !session.written.is_empty();
+                if awaits_pong && session.replay.is_none() {
+                    session.receipts_deadline = None;
+                    return;
+                }
                 let deadline = session.receipts_deadline.get_or_insert(now + RECEIPT_WAIT);
                 if now < *deadline {
                     return;

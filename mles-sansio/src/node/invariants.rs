@@ -16,6 +16,7 @@
 //! 12. Entries are in history order.
 //! 13. Between events, no effect of a part is pending.
 //! 14. A subscribed device is present, due or idle, and its channel is marked.
+//! 15. The index of sessions that wait for their send rate is complete, and the first has a timer.
 
 use core::hash::Hash;
 
@@ -40,6 +41,8 @@ impl Node {
         self.subscribers.hash(now.mono, &mut hasher);
         self.cx.channels.hash(now.mono, &mut hasher);
         self.cx.deletions.hash(&mut hasher);
+        self.cx.buckets.hash(now.mono, &mut hasher);
+        self.cx.blocks.hash(now.mono, &mut hasher);
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
         expiry.hash(&mut hasher);

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::effects::Sender;
-use crate::access::Rights;
+use crate::access::{Denial, Rights};
 use crate::api::{EntryId, Frame, Name, Now};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
@@ -16,6 +16,29 @@ impl Node {
     ///
     /// Why a message or a join would fail now.
     pub fn identify(
+        &self,
+        now: Now,
+        caller: &Caller,
+        needs: Rights,
+    ) -> Result<Identity, Rejection> {
+        let identity = self.check_permissions(now, caller, needs)?;
+        let within_limits = self.check_limits(now, caller, &identity, needs);
+        within_limits.map(|()| identity).map_err(Rejection::Denied)
+    }
+
+    /// The same within a step, which also notes that the caller is at its send rate.
+    pub(super) fn admit(&mut self, caller: &Caller, needs: Rights) -> Result<Identity, Rejection> {
+        let identity = self.check_permissions(self.cx.now, caller, needs)?;
+        let Err(refusal) = self.check_limits(self.cx.now, caller, &identity, needs) else {
+            return Ok(identity);
+        };
+        if let (Denial::RateExceeded, Some(wait)) = (refusal.denial, refusal.retry_after) {
+            self.note_slowed(caller, &identity, wait);
+        }
+        Err(Rejection::Denied(refusal))
+    }
+
+    fn check_permissions(
         &self,
         now: Now,
         caller: &Caller,
@@ -36,30 +59,33 @@ impl Node {
         caller: &Caller,
         frame: Frame,
     ) -> Result<Published, Rejection> {
-        self.identify(self.cx.now, caller, Rights::Write)
-            .map(|sender| {
-                let (uid, name) = (&sender.uid, &caller.channel);
-                let channel = self.cx.channels.by_name(name);
-                let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
-                if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
-                    // Its replay would leave the message out as its own (W1.4).
-                    self.sessions.end_wait(&mut self.cx, member); // Q3.2
-                } else if caller.name.is_some() && !is_announced {
-                    self.accept_published(name, &sender, header::announcement(uid, name)); // Q3.3
-                }
-                self.cx.out.stats.messages += 1;
-                self.cx.out.stats.message_bytes += frame.payload.len() as u64;
-                let (ts, origin, seq) = self.accept_published(name, &sender, frame);
-                self.enforce_budget(self.cx.now);
-                let channel = self.cx.channels.by_name(name);
-                let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
-                Published {
-                    id: EntryId::new(origin, seq),
-                    ts,
-                    is_kept,
-                    sender,
-                }
-            })
+        self.admit(caller, Rights::Write).map(|sender| {
+            if let Some(account) = self.account_of(caller, &sender) {
+                let (cx, length) = (&mut self.cx, frame.payload.len());
+                cx.buckets.charge(cx.now.mono, &account, length); // A8.4
+            }
+            let (uid, name) = (&sender.uid, &caller.channel);
+            let channel = self.cx.channels.by_name(name);
+            let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
+            if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
+                // Its replay would leave the message out as its own (W1.4).
+                self.sessions.end_wait(&mut self.cx, member); // Q3.2
+            } else if caller.name.is_some() && !is_announced {
+                self.accept_published(name, &sender, header::announcement(uid, name)); // Q3.3
+            }
+            self.cx.out.stats.messages += 1;
+            self.cx.out.stats.message_bytes += frame.payload.len() as u64;
+            let (ts, origin, seq) = self.accept_published(name, &sender, frame);
+            self.enforce_budget(self.cx.now);
+            let channel = self.cx.channels.by_name(name);
+            let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
+            Published {
+                id: EntryId::new(origin, seq),
+                ts,
+                is_kept,
+                sender,
+            }
+        })
     }
 
     /// Returns the position of the entry. The channel may exist only for this moment.

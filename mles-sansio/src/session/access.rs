@@ -11,6 +11,7 @@ use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
 use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output, Timer};
 use crate::context::Context;
+use crate::control::buckets::Terms;
 use crate::wire::auth::Auth;
 
 /// The rules, and the headers that wait to be checked against them.
@@ -109,7 +110,7 @@ impl Sessions {
                 joiner.permit = Some(self.access.permit(key.cloned(), grant));
                 self.claim_uid(cx, joiner)
             }
-            Err(Refusal { denial, who }) => self.deny(cx, conn, denial, who),
+            Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
         }
     }
 
@@ -130,7 +131,9 @@ impl Sessions {
             }
         }
         let check = |(conn, member)| self.check_again(cx, &rules, conn, member);
-        conns.into_iter().chain(members).filter_map(check).collect()
+        let effects = conns.into_iter().chain(members).filter_map(check).collect();
+        self.update_rates(cx); // A8.1
+        effects
     }
 
     /// `member` has the uid and the channel of `conn`.
@@ -215,6 +218,14 @@ impl Access {
 }
 
 impl Permit {
+    pub(super) fn who(&self) -> &Name {
+        &self.grant.who
+    }
+
+    pub(super) fn terms(&self) -> &Terms {
+        &self.grant.terms
+    }
+
     pub(super) fn admission(&self, conn: ConnId) -> Decision {
         Decision {
             conn,

@@ -1,6 +1,7 @@
 //! Duplicate uids: a newcomer claims the uid of an incumbent session (spec: J1).
 
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
+use crate::access::Denial;
 use crate::api::{ConnId, Output, Timer, Violation};
 use crate::context::Context;
 
@@ -9,6 +10,9 @@ impl Sessions {
     /// otherwise the incumbent is pinged (J1.2).
     pub(super) fn claim_uid(&mut self, cx: &mut Context, joiner: Joiner) -> Option<Effect> {
         let conn = joiner.conn;
+        if joiner.is_blocked(cx) {
+            return self.deny(cx, conn, Denial::Blocked, joiner.who()); // A9.2
+        }
         let channel = cx.channels.by_name(&joiner.channel);
         let incumbent = channel.and_then(|channel| channel.members.get(&joiner.uid));
         let Some(incumbent) = incumbent.copied().filter(|_| !joiner.is_watcher()) else {
@@ -27,6 +31,7 @@ impl Sessions {
         cx.out.timers.arm(deadline, Timer::Probe(conn));
         let state = AwaitIncumbent {
             incumbent,
+            source: joiner.source,
             extensions: joiner.extensions.into(),
             permit: joiner.permit,
             deadline,
@@ -57,7 +62,7 @@ impl Sessions {
         let Conn::AwaitIncumbent(waiting) = self.conns.get(&newcomer)? else {
             return None;
         };
-        let is_alive = waiting.incumbent_alive || self.slowdown.is_paused(waiting.incumbent); // V4.7
+        let is_alive = waiting.incumbent_alive || self.is_paused(waiting.incumbent); // V4.7, A8.3
         match is_alive {
             true => self.close_for_violation(cx, newcomer, Violation::Duplicate),
             false => self.close_for_violation(cx, waiting.incumbent, Violation::NoAnswer),

@@ -22,8 +22,9 @@ impl Sessions {
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
-                Conn::AwaitHeader { deadline, upgrade } => {
-                    let nonces = upgrade.map(|(nonces, _)| nonces);
+                Conn::AwaitHeader {
+                    deadline, nonces, ..
+                } => {
                     (0, deadline.micros_since(now), nonces).hash(state);
                 }
                 Conn::AwaitIncumbent(waiting) => {
@@ -41,6 +42,10 @@ impl Sessions {
                     (2, session.group, &session.uid, session.newcomer).hash(state);
                     (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
                     session.permit.hash(state);
+                    if let Some(pacing) = &session.pacing {
+                        let wait = pacing.held_until.map(|until| until.micros_since(now));
+                        (&pacing.account, wait).hash(state);
+                    }
                     match &session.delivery {
                         DeliveryState::Live => 0.hash(state),
                         DeliveryState::Lagging => 1.hash(state),
@@ -61,7 +66,7 @@ impl Sessions {
     /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
     #[cfg(debug_assertions)]
     pub(crate) fn check(&self, cx: &crate::context::Context) -> usize {
-        let mut sessions = 0;
+        let (mut sessions, mut held) = (0, 0);
         let mut timers = self.catch_ups.orphans.len();
         for (&conn, state) in &self.conns {
             match state {
@@ -78,6 +83,10 @@ impl Sessions {
                 }
                 Conn::Joined(session) => {
                     sessions += 1;
+                    if let Some(until) = session.pacing.as_ref().and_then(|it| it.held_until) {
+                        held += 1;
+                        assert!(self.held.contains(&(until, conn)), "invariant 15: {conn:?}");
+                    }
                     timers += 1 + usize::from(matches!(
                         session.delivery,
                         DeliveryState::Replaying { .. } | DeliveryState::AwaitHistory(_)
@@ -90,6 +99,12 @@ impl Sessions {
                     assert!(own, "invariant 1: {conn:?} is not a member");
                 }
             }
+        }
+        assert_eq!(held, self.held.len(), "invariant 15");
+        if let Some(&(first, _)) = self.held.first() {
+            let mut armed = cx.out.timers.iter();
+            let has_timer = armed.any(|&(at, it)| it == crate::Timer::Relief && at <= first);
+            assert!(has_timer, "invariant 15: timer");
         }
         assert_eq!(sessions, cx.out.stats.sessions, "invariant 1: sessions");
         timers

@@ -3,9 +3,9 @@
 use alloc::boxed::Box;
 
 use super::{
-    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, PeerUpgrade, Session, Sessions,
+    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Session, Sessions, Usage,
 };
-use crate::api::{Closing, ConnId, Frame, GroupId, Key, Notice, Output, Timer};
+use crate::api::{Closing, ConnId, Frame, GroupId, Key, Nonces, Notice, Output, Source, Timer};
 use crate::context::Context;
 use crate::wire::{auth, header, push};
 
@@ -23,7 +23,7 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        upgrade: PeerUpgrade,
+        (source, nonces): (Source, Option<Nonces>),
         frame: Frame,
     ) -> Option<Effect> {
         let (header, extensions) = match header::parse_all(&frame) {
@@ -33,7 +33,7 @@ impl Sessions {
         if header.peer {
             return Some(Effect::Handshake {
                 conn,
-                upgrade,
+                upgrade: nonces.map(|nonces| (nonces, source)),
                 frame,
             });
         }
@@ -41,6 +41,7 @@ impl Sessions {
             conn,
             uid: header.uid,
             channel: header.channel,
+            source,
             extensions,
             permit: None,
         };
@@ -85,7 +86,15 @@ impl Sessions {
             newcomer: None,
             numbering: numbering.map(Box::new),
             permit: joiner.permit,
+            pacing: None,
+            usage: Usage {
+                source: joiner.source,
+                joined: cx.now.mono,
+                messages: 0,
+                bytes: 0,
+            },
         };
+        session.update_rate(cx, conn, &mut self.held);
         if let Some(permit) = &session.permit {
             cx.out.emit(Output::Decision(permit.admission(conn)));
         }
@@ -123,6 +132,7 @@ impl Sessions {
         session.end_replay(cx, conn);
         self.catch_ups.leave(cx, conn, &mut session);
         self.slowdown.forget(conn);
+        session.end_hold(conn, &mut self.held);
         cx.out
             .timers
             .disarm(session.keep_alive_at, Timer::KeepAlive(conn));
@@ -162,6 +172,7 @@ impl Sessions {
             conn,
             uid: session.uid,
             channel,
+            source: waiting.source,
             extensions: *waiting.extensions,
             permit: waiting.permit,
         }))

@@ -9,9 +9,9 @@ impl Sessions {
     /// due (K1.2).
     pub(crate) fn keep_alive(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
         let interval = cx.config.ping_interval;
-        let is_paused = self.slowdown.is_paused(conn);
+        let is_paused = self.is_paused(conn);
         let session = self.session_mut(conn)?;
-        // V4.7: its answers are not read.
+        // V4.7, A8.3: its answers are not read.
         if is_paused {
             session.unanswered_pings = 0;
         }

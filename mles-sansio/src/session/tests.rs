@@ -12,12 +12,13 @@ fn a_channel_is_not_left_while_a_newcomer_takes_over_the_uid() {
         conn,
         uid: "bob".into(),
         channel: "room".into(),
+        source: Source(0),
         extensions: Extensions::default(),
         permit: None,
     };
     let (first, second) = (ConnId(1), ConnId(2));
-    sessions.handle_opened(cx, first, None);
-    sessions.handle_opened(cx, second, None);
+    sessions.handle_opened(cx, first, Source(0), None);
+    sessions.handle_opened(cx, second, Source(0), None);
 
     let effect = sessions.handle(cx, first, header());
     assert_eq!(effect, Some(Effect::Join(joiner(first))));

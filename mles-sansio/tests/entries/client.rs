@@ -78,6 +78,38 @@ fn a_finishing_client_waits_for_its_receipts() {
     assert_eq!(run.log(), "close, Done");
 }
 
+/// A8.5
+#[test]
+fn a_slowed_client_waits_for_its_receipts_until_the_pong() {
+    let mut run = Run::new(config());
+    run.client.server_marks(true);
+    run.client.server_has_entries(true);
+    run.client.watch_connections();
+    run.opened();
+    run.answer("0");
+    run.replay_and_mark("");
+    run.send_message("a b");
+    run.event(ClientEvent::Finish);
+    run.wait(1.0);
+    let conn = run.client.take_ping(run.now).unwrap();
+    for _ in 0..10 {
+        run.wait(24.0);
+        run.client.pinged(run.now);
+    }
+    run.receipt((1, 1), 1);
+    run.wait(24.0);
+    assert_eq!(run.log(), "> a, > b");
+
+    let mut ignored = run.clone();
+    ignored.client.ponged(ignored.now, conn).for_each(drop);
+    ignored.wait(2.0);
+    assert_eq!(ignored.log(), "close");
+
+    run.receipt((1, 2), 2);
+    run.closed(1000);
+    assert_eq!(run.log(), "close, Done");
+}
+
 /// E4.6
 #[test]
 fn the_answer_to_a_close_frame_does_not_replace_a_receipt() {

@@ -85,6 +85,8 @@ fn input_kind(input: &Input) -> String {
         "Restore with sent".into()
     } else if let Input::History(input) = input {
         format!("history {}", variant(input))
+    } else if let Input::Control(input) = input {
+        format!("control {}", variant(input))
     } else if let Input::Push(input) = input {
         variant(input)
     } else {
@@ -110,6 +112,8 @@ fn output_kind(output: &Output) -> String {
         format!("history Answer {}", variant(why))
     } else if let Output::History(output) = output {
         format!("history {}", variant(output))
+    } else if let Output::Control(output) = output {
+        format!("control {}", variant(output))
     } else if let Output::Push(output) = output {
         variant(output)
     } else {

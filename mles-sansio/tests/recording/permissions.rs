@@ -101,6 +101,7 @@ impl Permissions {
         };
         match result {
             Ok(identity) => assert!(is_allowed(&identity.uid), "Q2.1: {caller:?}"),
+            Err(Rejection::Denied(refusal)) if refusal.retry_after.is_some() => {} // A8.4, A9.2
             Err(Rejection::Denied(refusal)) => {
                 // A bound name can be a further reason for a refusal (A4.3).
                 let mut rules = self.rules.iter().flat_map(|rules| rules.iter());

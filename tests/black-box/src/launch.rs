@@ -24,6 +24,11 @@ impl Launch {
         Self::of(binary, Command::new(binary.path()))
     }
 
+    /// The same for a program with this path, such as a script that a test replaces later.
+    pub fn at(binary: &Binary, program: &Path) -> Self {
+        Self::of(binary, Command::new(program))
+    }
+
     /// The same for a process that may have only so many file descriptors.
     pub fn with_descriptors(binary: &Binary, count: u32) -> Self {
         let mut shell = Command::new("sh");
@@ -139,6 +144,7 @@ impl Launch {
             addresses: Vec::new(),
             config: tls::config(),
             home: self.home,
+            allows_errors: false,
         }
     }
 }

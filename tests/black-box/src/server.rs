@@ -20,6 +20,7 @@ pub struct Server {
     pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) config: Arc<ClientConfig>,
     pub(crate) home: Arc<TempDir>,
+    pub(crate) allows_errors: bool,
 }
 
 impl Server {
@@ -152,7 +153,7 @@ impl Server {
     }
 
     /// Returns a member whose socket is full, so that it can't take a close frame. A shutdown waits for this member
-    /// until it is dropped, or for 3.5 s.
+    /// until it is dropped, or for the server's `--stop-timeout`.
     #[must_use]
     pub fn delay_shutdown(&self) -> Client {
         let stalled = self.join_narrow("stalled", "delay");
@@ -324,6 +325,14 @@ impl Server {
         self.process.wait()
     }
 
+    /// Kills the process, and accepts the errors that it has logged.
+    pub fn expect_errors(mut self) {
+        self.process.kill();
+        self.log().wait_for_end();
+        assert_eq!(self.log().count("panicked at"), 0);
+        self.allows_errors = true;
+    }
+
     /// Asks the process to end, waits for that, and checks what it left behind.
     pub fn stop(mut self) -> Ended {
         self.signal(Signal::TERM);
@@ -334,7 +343,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         self.process.kill();
-        if std::thread::panicking() {
+        if std::thread::panicking() || self.allows_errors {
             return;
         }
         self.log().wait_for_end();

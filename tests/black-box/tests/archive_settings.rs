@@ -29,7 +29,7 @@ fn a_reload_says_what_is_still_kept(binary: &Binary) {
     let server = Server::start(binary, &format!("--config {file}"));
     dir.file("mles.toml", "history-file = 'h.db'\nkeep = '7d'\n");
     server.signal(Signal::HUP);
-    server.wait_for_warning(&["restart to use them", "the archive keeps 1y"]);
+    server.wait_for_warning(&["run mles restart to use them", "the archive keeps 1y"]);
 }
 
 fn invite_says_how_far_back_a_key_can_read(binary: &Binary) {

@@ -42,9 +42,13 @@ fn a_reload_says_what_takes_a_restart(binary: &Binary) {
     let file = dir.file("mles.toml", "key-file = \"key\"\n");
     let server = Server::start(binary, &format!("--config {file}"));
     for (name, text, warning) in [
-        ("key", "second", "changed: restart to use them"),
+        ("key", "second", "changed: run mles restart to use them"),
         ("mles.toml", "lmit = 2\n", "a restart would fail"),
-        ("mles.toml", "limit = 2\n", "changed: restart to use them"),
+        (
+            "mles.toml",
+            "limit = 2\n",
+            "changed: run mles restart to use them",
+        ),
     ] {
         let before = server.log().count(warning);
         dir.file(name, text);

@@ -32,6 +32,7 @@ mod load;
 mod many_sessions;
 mod monitor;
 mod network;
+mod operations;
 mod page;
 mod peering;
 mod peers_url;

@@ -55,7 +55,7 @@ fn a_line_of_numbers(binary: &Binary) {
 
 /// It is no signal to end, not even while the server ends.
 fn numbers_to_the_end(binary: &Binary) {
-    let mut server = Server::start(binary, "");
+    let mut server = Server::start(binary, "--stop-timeout 1m");
     let stays = server.delay_shutdown();
     server.signal(Signal::TERM);
     server.log().wait_for("stopping");

@@ -81,8 +81,8 @@ fn help_and_version(binary: &Binary) {
     }
     for (flag, part) in [
         ("--help", "--listen"),
-        ("-h", "<talk|pub|sub|invite|secret|history|erase>"),
-        ("help", "<talk|pub|sub|invite|secret|history|erase>"),
+        ("-h", "  invite   Invite a person"),
+        ("help", "  invite   Invite a person"),
         ("--version", &*version),
         ("-V", &version),
     ] {

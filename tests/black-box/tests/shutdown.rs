@@ -118,7 +118,7 @@ fn a_sleeping_client_and_a_slow_upload_are_not_waited_for(binary: &Binary) {
 
 /// It does not wait for anybody then.
 fn a_second_signal(binary: &Binary) {
-    let mut server = Server::start(binary, "");
+    let mut server = Server::start(binary, "--stop-timeout 1m");
     let client = server.delay_shutdown();
     server.signal(Signal::TERM);
     server.log().wait_for("stopping");
@@ -134,7 +134,7 @@ fn a_second_signal(binary: &Binary) {
 /// X1.10: while it ends it takes no connections, and an upgrade under way gets 503, as does who asks
 /// how it is.
 fn no_newcomers(binary: &Binary) {
-    let mut server = Server::start(binary, "");
+    let mut server = Server::start(binary, "--stop-timeout 1m");
     let stays = server.delay_shutdown();
     let (late, probe) = (server.tls(), server.tls());
     server.signal(Signal::TERM);

@@ -123,7 +123,7 @@ pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             write(runtime, "notice", json!(notice.to_string()), Value::Null)
         }
         Output::Notice(_) => Ok(()),
-        other => Err(unsupported(&other)),
+        other @ (Output::Control(_) | _) => Err(unsupported(&other)),
     }
 }
 

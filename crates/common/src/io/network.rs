@@ -13,6 +13,15 @@ pub struct Network {
 }
 
 impl Network {
+    /// The first and the last address, as [`ipv6_bits`] returns them.
+    #[must_use]
+    pub fn bounds(&self) -> (u128, u128) {
+        let fixed = u32::from(self.bits) + if self.address.is_ipv4() { 96 } else { 0 };
+        let free = u128::MAX.checked_shr(fixed).unwrap_or(0);
+        let address = ipv6_bits(self.address);
+        (address & !free, address | free)
+    }
+
     /// Whether an address belongs to the network. An IPv4-mapped address counts as IPv4.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {

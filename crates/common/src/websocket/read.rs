@@ -123,8 +123,8 @@ impl Reader {
     }
 
     /// Whether no frame and no message is in progress. False after a fault or a close frame.
-    #[cfg(test)]
-    pub(super) fn is_between_messages(&self) -> bool {
+    #[must_use]
+    pub fn is_between_messages(&self) -> bool {
         matches!(self.phase, Phase::Header { len: 0, .. }) && self.open.is_none()
     }
 

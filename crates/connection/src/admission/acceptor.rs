@@ -2,8 +2,8 @@
 
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, PoisonError};
+use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 use socket2::SockRef;
@@ -19,6 +19,8 @@ pub struct Acceptor {
     /// Whether clients begin with TLS.
     has_tls: bool,
     backoff: AcceptBackoff,
+    /// Until then, new connections wait in the kernel's queue instead of evicting others.
+    patient_until: Option<Instant>,
 }
 
 /// The result of an attempt.
@@ -44,7 +46,19 @@ impl Acceptor {
             admission: admission.clone(),
             has_tls,
             backoff: AcceptBackoff::new(),
+            patient_until: None,
         })
+    }
+
+    /// For this time from now, stops accepting at the limit on pending connections, instead of evicting one. After a
+    /// start, all clients return at once, and would evict each other.
+    #[must_use]
+    pub fn patient_for(self, time: Duration) -> Self {
+        let patient_until = Some(Instant::now() + time);
+        Self {
+            patient_until,
+            ..self
+        }
     }
 
     /// A function for any thread that stops listening before it returns, where the system supports it.
@@ -59,6 +73,16 @@ impl Acceptor {
 
     /// Accepts a connection if one waits.
     pub fn accept(&mut self) -> Attempt {
+        let is_draining = self.admission.is_draining.read();
+        let is_draining = is_draining.unwrap_or_else(PoisonError::into_inner);
+        if *is_draining {
+            return Attempt::Closed;
+        }
+        self.patient_until.take_if(|end| *end <= Instant::now());
+        let is_full = || self.admission.pending() >= self.admission.limits.filelimit.max(1);
+        if self.patient_until.is_some() && is_full() {
+            return Attempt::Pause(PATIENT_PAUSE);
+        }
         // Each of them still has a descriptor.
         if lock(&self.admission.sockets).evicted.len() >= EVICTED_MAX {
             return Attempt::Pause(EVICTION);
@@ -89,3 +113,6 @@ const EVICTED_MAX: usize = 8;
 
 /// Time for their owners to close them.
 const EVICTION: Duration = Duration::from_millis(1);
+
+/// Between two checks for a free place.
+const PATIENT_PAUSE: Duration = Duration::from_millis(2);

@@ -130,6 +130,8 @@ pub struct Limiter {
     /// Sources with pending connections. The last one is evicted from first.
     ranking: BTreeSet<Rank>,
     pending: u32,
+    /// The pending connections that do not wait for their next request.
+    active: u32,
     /// Next sequence number.
     next: u64,
     /// The state of a linear congruential generator.
@@ -182,6 +184,7 @@ impl Limiter {
             sources: HashMap::new(),
             ranking: BTreeSet::new(),
             pending: 0,
+            active: 0,
             next: 0,
         }
     }
@@ -265,6 +268,7 @@ impl Limiter {
         self.connections
             .insert(connection, Connection { source, pending });
         self.pending += u32::from(pending.is_some());
+        self.active += u32::from(pending.is_some_and(|place| place.active));
         self.change(source, |connections| match pending {
             Some(place) => drop(connections.pending.insert(place, connection)),
             None => connections.sessions += 1,
@@ -312,6 +316,7 @@ impl Limiter {
             return;
         };
         self.pending -= u32::from(pending.is_some());
+        self.active -= u32::from(pending.is_some_and(|place| place.active));
         self.change(source, |connections| match pending {
             Some(place) => drop(connections.pending.remove(&place)),
             None => connections.sessions -= 1,
@@ -321,6 +326,10 @@ impl Limiter {
     /// Connections that are not sessions yet.
     pub fn pending(&self) -> u32 {
         self.pending
+    }
+
+    pub(super) fn active(&self) -> u32 {
+        self.active
     }
 
     /// Number of sessions.

@@ -146,12 +146,24 @@ pub fn log_denial(address: IpAddr, denial: Denial, who: Option<&str>, was_member
         Denial::OtherChannel => format!("{key} is not for this channel"),
         Denial::ReadOnly => format!("{key} may only read"),
         Denial::WriteOnly => format!("{key} may only write"),
+        Denial::Blocked => match who {
+            Some(who) => format!("the operator has blocked this client (key {who})"),
+            None => "the operator has blocked this client".to_owned(),
+        },
+        Denial::RateExceeded => return, // See `log_slowed`.
         Denial::Withdrawn | Denial::UnknownKey | _ => format!("{key} was withdrawn"),
     };
     match was_member {
         true => log_member(address, format_args!("closed {address}: {reason}")),
         false => log(address, reason, None, false),
     }
+}
+
+/// Logs a client that has reached its send rate.
+pub fn log_slowed(client: mles_sansio::Source, who: Option<&str>) {
+    let address = Ipv6Addr::from_bits(client.0).to_canonical();
+    let who = who.unwrap_or("a client without a personal key");
+    log_member(address, format_args!("slowed {address}: {who}"));
 }
 
 /// These lines have a window of their own, so that they hide no refusals.

@@ -8,6 +8,7 @@ use crate::testing::{BINARY, CLOSE, Client, HEADER, TEXT, Wire, frame, server_tl
 use crate::tls::ServerTls;
 use crate::transport::Tls;
 
+mod pace;
 mod pause;
 
 /// The sessions of a thread. All their sockets are always ready.

@@ -15,19 +15,32 @@ const EXAMPLES: [(&str, &str); 3] = [
     ),
 ];
 
+/// Commands that share the line of another command.
+const GROUPS: [(&str, [&str; 3]); 2] = [
+    ("status", ["who", "channels", "messages"]),
+    ("kick", ["revoke", "erase", "restart"]),
+];
+
 /// Lists the commands, the options that have a summary, and the examples.
 pub(super) fn text(program: &Command) -> String {
     let name = program.get_name();
     let about = |command: &Command| command.get_about().unwrap_or_default().to_string();
     let command_names = program.get_subcommand_value_name().unwrap_or_default();
     let commands = program.get_subcommands();
-    let commands = commands.map(|command| (command.get_name().to_owned(), about(command)));
+    let is_grouped = |name: &str| GROUPS.iter().any(|(_, others)| others.contains(&name));
+    let commands = commands.filter(|command| !is_grouped(command.get_name()));
+    let commands = commands.map(|command| {
+        let group = GROUPS.iter().find(|(name, _)| *name == command.get_name());
+        let others = group.map(|(_, others)| format!("; also {}", others.join(", ")));
+        let text = about(command) + &others.unwrap_or_default();
+        (command.get_name().to_owned(), text)
+    });
     let options = program.get_arguments();
     let options = options.filter(|option| !option.is_hide_short_help_set());
     let examples = EXAMPLES.map(|(line, purpose)| (format!("{name} {line}"), purpose.to_owned()));
     format!(
         "{}\n\
-         Usage: {name} [OPTIONS]\n       {name} <{command_names}>\n\n\
+         Usage: {name} [OPTIONS]  or  {name} {command_names}\n\n\
          Commands:\n{}\n\
          Common server options ({name} --help lists all options):\n{}\n\
          Examples:\n{}",

@@ -9,7 +9,7 @@ use super::arguments::matches;
 use super::exit::Exit;
 use super::kind::Kind;
 use super::settings::{CONFIG, GENERAL, SECTIONS, Setting};
-use super::{brief_help, client, erase, history_file, invite, secret, settings, units};
+use super::{brief_help, client, control, erase, history_file, invite, secret, settings, units};
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -18,6 +18,9 @@ fn server() -> Command {
          The exit status is 0 if the server can start. Otherwise it is 2, and each error is printed on its own line. \
          A port that is in use or requires privileges only causes a note.";
     let check_config = Arg::new("check-config").action(ArgAction::SetTrue);
+    let restart = "Check whether this program can replace the running server, and exit. The server uses this option \
+         itself when it restarts. To run the check, use mles restart --check.";
+    let check_restart = Arg::new("check-restart").action(ArgAction::SetTrue);
     let version = Arg::new("version").short('V').long("version");
     let sections = SECTIONS.iter().flat_map(|(section, settings)| {
         let heading = (*section != GENERAL).then_some(*section);
@@ -31,7 +34,7 @@ fn server() -> Command {
         .allow_negative_numbers(true)
         // Without a command it is the server, whose options no command has.
         .args_conflicts_with_subcommands(true)
-        .subcommand_value_name("talk|pub|sub|invite|secret|history|erase")
+        .subcommand_value_name("COMMAND")
         .after_help("Without a command, the program runs the server. --help lists all options.")
         .after_long_help(include_str!("after_help.txt").trim_end())
         .args(sections)
@@ -44,6 +47,12 @@ fn server() -> Command {
         ))
         .arg(argument(CONFIG))
         .arg(describe(check_config.long("check-config"), "", check, &[]))
+        .arg(describe(
+            check_restart.long("check-restart"),
+            "",
+            restart,
+            &[],
+        ))
 }
 
 /// The option of a setting.
@@ -168,8 +177,9 @@ pub fn command() -> Command {
             invite::options::command(),
             secret::command(),
             history_file::command(),
-            erase::command(),
         ])
+        .chain(control::commands())
+        .chain([erase::command()])
         .map(|command| {
             let about = command.get_about().map(ToString::to_string);
             command.about(first_sentence(&about.unwrap_or_default()).to_owned())

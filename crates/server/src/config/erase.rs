@@ -6,9 +6,10 @@ use clap::Parser;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use mles_sansio::{EntryId, HEADER_MAX};
+use mles_sansio::EntryId;
 
 use super::exit::Exit;
+use super::filter_names::name;
 use super::server_location::ServerLocation;
 use super::{arguments, hyphens, units};
 use crate::control::{Location, MessageFilter};
@@ -21,6 +22,8 @@ pub struct EraseCommand {
     pub filter: MessageFilter,
     /// Whether the operator has confirmed in advance.
     pub is_confirmed: bool,
+    /// Whether the result is printed as JSON.
+    pub is_json: bool,
     /// Where to find the server.
     pub server: Location,
 }
@@ -68,6 +71,10 @@ struct Erase {
     #[arg(short, long)]
     yes: bool,
 
+    /// Print the result as a JSON object.
+    #[arg(long)]
+    json: bool,
+
     #[command(flatten)]
     server: ServerLocation,
 }
@@ -97,6 +104,7 @@ impl EraseCommand {
         Ok(Some(Self {
             filter: filter.map_err(|error| Exit::mistakes(&[error]))?,
             is_confirmed: given.yes,
+            is_json: given.json,
             server: given.server.resolve(env),
         }))
     }
@@ -142,32 +150,6 @@ impl Erase {
     }
 }
 
-fn name(option: &str, given: Option<&str>) -> Result<Option<String>, String> {
-    match given.map(unescape) {
-        // Most likely a script's variable is not set.
-        Some(name) if name.is_empty() => Err(format!("{option} is empty: give a name")),
-        Some(name) if name.len() > HEADER_MAX => Err(format!(
-            "{option} is too long: a name has at most {HEADER_MAX} bytes"
-        )),
-        name => Ok(name),
-    }
-}
-
-/// Replaces codes such as `\u{200b}` with their characters. Other backslashes stay.
-fn unescape(text: &str) -> String {
-    const START: &str = "\\u{";
-    let decode = |part: &'_ str| {
-        let (digits, rest) = part.split_once('}')?;
-        let is_hex = digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let code = u32::from_str_radix(digits, 16).ok().filter(|_| is_hex)?;
-        Some(format!("{}{rest}", char::from_u32(code)?))
-    };
-    let mut parts = text.split(START);
-    let mut name = parts.next().unwrap_or_default().to_owned();
-    name.extend(parts.map(|part| decode(part).unwrap_or_else(|| format!("{START}{part}"))));
-    name
-}
-
 /// An age, a date or a time, in microseconds since 1970.
 fn parse_since(text: &str, now: Timestamp) -> Option<u64> {
     let microseconds = |time: Timestamp| u64::try_from(time.as_microsecond()).unwrap_or(0);
@@ -188,6 +170,7 @@ fn parse_since(text: &str, now: Timestamp) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::filter_names::unescape;
 
     fn load_with(line: &str, variables: &[(&str, &str)]) -> Result<Option<EraseCommand>, Exit> {
         let env = |name: &str| {

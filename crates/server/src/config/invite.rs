@@ -1,7 +1,6 @@
 //! The command line of `mles invite`, which adds a line to the file of `--keys`.
 
 use std::ffi::OsString;
-use std::path::Path;
 use std::time::SystemTime;
 
 use jiff::tz::Offset;
@@ -15,10 +14,9 @@ use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::exit::Exit;
-use super::layer::Env;
 use super::page_address::{PAGE, page_at};
-use super::server::{Config, Settings};
-use super::{arguments, hyphens};
+use super::server::Config;
+use super::{arguments, hyphens, key_file_location};
 use crate::keys::{self, Line};
 use crate::program::banner;
 use crate::tls::reload::Certificates;
@@ -53,9 +51,6 @@ pub struct InviteCommand {
     pub reach: Option<String>,
 }
 
-/// The settings of the packaged service.
-const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
-
 impl Invitation {
     /// The invitation of [`InviteCommand::load`].
     ///
@@ -86,7 +81,8 @@ impl InviteCommand {
         let mistake = |line: String| Exit::mistakes(&[line]);
         let now = Timestamp::now();
         let rule = given.rule(now).map_err(mistake)?;
-        let (settings, config_file) = given.server(env)?;
+        let (settings, config_file) =
+            key_file_location::load(given.config.clone(), given.keys.clone(), env)?;
         // Without either, the server probably has options that this command can't see.
         let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
         let reach = reach::describe(&rule, is_known.then_some(&settings), micros(now));
@@ -155,6 +151,8 @@ impl Invite {
         rule.end = end.transpose().map_err(|why| format!("--until: {why}"))?;
         let from = self.from.as_deref().map(|text| from(unquoted(text), now));
         (rule.from, rule.may_moderate) = (from.transpose()?, self.moderate);
+        let rate = self.rate.as_deref().map(unquoted).map(keys::rate::parse);
+        rule.rate = rate.transpose().map_err(|why| format!("--rate: {why}"))?;
         if !rights.may_read() && (rule.may_moderate || rule.from.is_some()) {
             let option = if rule.may_moderate {
                 "--moderate"
@@ -171,27 +169,6 @@ impl Invite {
             );
         }
         Ok(rule)
-    }
-
-    /// The settings as the server would load them, and their file.
-    fn server(&self, env: Env<'_>) -> Result<(Settings, Option<OsString>), Exit> {
-        let variable = |name| env(name).filter(|value| !value.is_empty());
-        let names_keys = self.keys.is_some() || variable("MLES_KEYS").is_some();
-        let of_service =
-            (!names_keys && Path::new(SERVICE_CONFIG).exists()).then(|| SERVICE_CONFIG.into());
-        let file = self
-            .config
-            .clone()
-            .or_else(|| variable("MLES_CONFIG"))
-            .or(of_service);
-        let options = [("--config", file.clone()), ("--keys", self.keys.clone())];
-        let options = options
-            .into_iter()
-            .filter_map(|(option, value)| Some([option.into(), value?]));
-        // `keep` needs a history file, which the service gets from its own environment. This command never opens it.
-        let start = ["mles", "--history-file", "history.db"].map(OsString::from);
-        let args = start.into_iter().chain(options.flatten());
-        Ok((Settings::load(args, env, &|_| Vec::new())?, file))
     }
 }
 

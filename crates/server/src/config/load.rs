@@ -5,12 +5,19 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::SystemTime;
 
+use mles_sansio::control::SendRate;
+
 use super::check::Check;
 use super::exit::Exit;
 use super::key_variables::SHARED_KEY;
 use super::layer::Env;
 use super::server::{Config, LogFormat, Obstacle, Settings};
 use super::{cli, listen, report};
+use crate::keys::rate;
+
+/// The settings that only [`Settings`] can contain.
+pub(super) const NOT_IN_CONFIG: [&str; 5] =
+    ["keep", "keep-bytes", "control", "send-rate", "stop-timeout"];
 
 impl Config {
     /// The configuration of these arguments (the first is the program's name) and this environment, which is best
@@ -27,7 +34,7 @@ impl Config {
         look: &dyn Fn(&Config) -> Vec<Obstacle>,
     ) -> Result<Config, Exit> {
         let (settings, mut check, only_checks) = Settings::read(args, env)?;
-        for key in ["keep", "keep-bytes", "control"] {
+        for key in NOT_IN_CONFIG {
             let what = "a server that supports it: remove the setting, or run mles or mles-std";
             check.lacks(key, what);
         }
@@ -126,13 +133,23 @@ impl Settings {
         let settings = Settings {
             archive: check.archive(&mut config, env),
             control: check.path("control"),
+            send_rate: check.send_rate(),
+            stop_timeout: check.duration("stop-timeout"),
+            file: check.path("config"),
             config,
         };
-        Ok((settings, check, options.get_flag("check-config")))
+        let only_checks = options.get_flag("check-config") || options.get_flag("check-restart");
+        Ok((settings, check, only_checks))
     }
 }
 
 impl Check {
+    fn send_rate(&mut self) -> SendRate {
+        let parse = |text: &str| rate::parse(text).map_err(|why| format!("'{text}': {why}"));
+        let given = self.text("send-rate", parse, rate::write);
+        given.unwrap_or_default()
+    }
+
     fn log_format(&mut self) -> LogFormat {
         let parse = |text: &str| match &*text.to_ascii_lowercase() {
             "text" => Ok(LogFormat::Text),

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use mles_common::io::file::NamedFile;
 use mles_sansio::Key;
+use mles_sansio::control::SendRate;
 use rustls::pki_types::ServerName;
 
 use super::behind_proxy::BehindProxy;
 use super::listen::Listen;
-use super::settings::THREADS_MAX;
+use super::settings::{self, THREADS_MAX};
 use super::variables::variable_warnings;
 use crate::acme::config::AcmeConfig;
 use crate::history::config::ArchiveSettings;
@@ -30,15 +31,25 @@ pub struct Settings {
     pub archive: ArchiveSettings,
     /// The path of the control socket, if the operator has given one.
     pub control: Option<PathBuf>,
+    /// The rate of clients whose key has none (A8.1).
+    pub send_rate: SendRate,
+    /// Time for clients to read what is queued when the server stops (X1.5).
+    pub stop_timeout: Duration,
+    /// The configuration file, if the settings come from one.
+    pub(crate) file: Option<PathBuf>,
 }
 
 impl From<Config> for Settings {
     /// Gives the other settings their defaults.
     fn from(config: Config) -> Self {
+        let stop_timeout = settings::get("stop-timeout").default_number();
         Self {
             config,
             archive: ArchiveSettings::default(),
             control: None,
+            send_rate: SendRate::default(),
+            stop_timeout: Duration::from_millis(stop_timeout.unwrap_or_default()),
+            file: None,
         }
     }
 }

@@ -96,7 +96,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "key-file": File(1), example: &["shared.key"];
 
         /// Key file, which lists a personal key and its permissions for each person or device. The command mles invite
-        /// adds a line to this file. To revoke a key, delete its line. The server reloads a changed file within
+        /// adds a line to this file. To revoke a key, run mles revoke. The server reloads a changed file within
         /// seconds, and closes the sessions that are no longer allowed. A shared key (`key-file`) remains valid in
         /// addition to the personal keys.
         "keys": File(1), example: &["keys"], summary: "Require a personal key from this key file";
@@ -226,6 +226,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
 
         /// Time limit for a member to answer a ping when another client wants to join with the same name.
         "probe-timeout": TIMEOUT, default: "5s";
+
+        /// Time limit for clients to read their queued messages when the server stops or restarts. It also applies to
+        /// downloads. Clients that use entries get the remaining messages from the history after they reconnect.
+        "stop-timeout": Number(Time, 100..=60_000), default: "750ms";
     }
     "Limits" {
         /// Maximum number of concurrent sessions. At this limit, the server refuses new sessions.
@@ -233,8 +237,9 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
             default: "80% of the file descriptor limit", example: &["10000"];
 
         /// Maximum number of concurrent connections that have not joined a channel. Above this limit, the server closes
-        /// a connection from the address that has the most such connections. Despite its name, which comes from the
-        /// original Mles server, this setting does not limit files.
+        /// a connection from the address that has the most such connections. In the first 10 s after a start, new
+        /// connections wait instead. Despite its name, which comes from the original Mles server, this setting does not
+        /// limit files.
         "filelimit": Number(Count("N"), 1..=1_000_000), short: Some('f'), default: "256";
 
         /// Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network. The server checks
@@ -244,6 +249,13 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// Maximum number of concurrent connections from one IPv4 address or IPv6 /64 network. Connections from the
         /// server's own machine are not counted. 0 means no limit.
         "per-ip-limit": Number(Count("N"), 0..=1_000_000), default: "256";
+
+        /// Maximum rate at which a client may send messages, bytes, or both. For example, 120/m,256MiB/h allows 120
+        /// messages per minute and 256 MiB per hour. The amount is also the burst. The rate applies to each personal
+        /// key, and to each IPv4 address or IPv6 /64 network of other clients. The server slows a session that exceeds
+        /// its rate, and answers an HTTP request with status 429. A line of the key file can override this setting with
+        /// rate=.
+        "send-rate": Text("RATE", 1), default: "none", example: &["120/m,256MiB/h"];
 
         /// Number of threads that serve connections. Each thread after the second raises the memory limit for messages
         /// by four times `max-message`.

@@ -273,9 +273,9 @@ fn every_setting_from_each_place() {
         "ab".repeat(32),
         "CD".repeat(32)
     );
-    // `archive` tests the last three.
-    let others = ["tls-self-signed", "keep", "keep-bytes", "control"];
-    let settings = settings::all().filter(|setting| !others.contains(&setting.key));
+    let is_tested_elsewhere =
+        |key| key == "tls-self-signed" || super::load::NOT_IN_CONFIG.contains(&key);
+    let settings = settings::all().filter(|setting| !is_tested_elsewhere(setting.key));
     let settings: Vec<_> = settings.zip(values.split(' ')).collect();
     assert_eq!(settings.len(), values.split(' ').count());
 

@@ -8,11 +8,15 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::protocol::{
-    EraseOutcome, Matches, MessageFilter, NoLine, Reply, Request, read_line, write_line,
+    ClientFilter, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX, Reply, Request,
+    Restarted, UNSUPPORTED, read_line, write_line,
 };
+use super::rows::{ChannelRow, ClientRow, MessageRow};
 use super::socket_file::{connect, identity, name_for, port_in};
+use super::status::Status;
 
 /// Where a command looks for the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,35 +90,126 @@ impl Client {
         self.ask(&Request::Erase { filter, until }, unknown, on_wait)
     }
 
-    /// `if_no_reply` tells the operator what it means if the request gets no valid reply.
+    /// The server's figures and problems.
+    pub fn status(&self) -> Result<Status, String> {
+        self.ask_briefly(&Request::Status, "it may be suspended", STATUS_TIMEOUT)
+    }
+
+    /// The matching clients, in no particular order.
+    pub fn clients(&self, filter: &ClientFilter) -> Result<Vec<ClientRow>, String> {
+        let filter = filter.clone();
+        self.list(&Request::Who { filter })
+    }
+
+    /// The channels, in no particular order.
+    pub fn channels(&self) -> Result<Vec<ChannelRow>, String> {
+        self.list(&Request::Channels)
+    }
+
+    /// The `last` matching messages, oldest first.
+    pub fn messages(&self, filter: &MessageFilter, last: u16) -> Result<Vec<MessageRow>, String> {
+        let filter = filter.clone();
+        self.list(&Request::Messages { filter, last })
+    }
+
+    /// Closes and blocks clients. Returns the number of closed sessions.
+    pub fn kick(&self, filter: &ClientFilter, duration: Duration) -> Result<u64, String> {
+        let (filter, millis) = (filter.clone(), duration.as_millis() as u64);
+        self.ask_briefly(&Request::Kick { filter, millis }, REPEAT, TIMEOUT)
+    }
+
+    /// Ends blocks, and returns their number.
+    pub fn lift(&self, filter: &ClientFilter) -> Result<u64, String> {
+        let filter = filter.clone();
+        self.ask_briefly(&Request::Lift { filter }, REPEAT, TIMEOUT)
+    }
+
+    /// Waits until the server uses the key file with this decoded text.
+    pub fn reload_keys(&self, text: &[u8]) -> Result<(), String> {
+        let digest = crate::keys::digest(text);
+        self.ask_briefly(&Request::ReloadKeys { digest }, REPEAT, TIMEOUT)
+    }
+
+    /// Restarts the server, or only checks whether that is possible.
+    pub fn restart(&self, check: bool, on_wait: impl FnMut()) -> Result<Restarted, String> {
+        let unknown = "check its log, and run mles status";
+        self.ask(&Request::Restart { check }, unknown, on_wait)
+    }
+
+    /// Whether an error means that the server is too old for the request.
+    #[must_use]
+    pub fn is_unsupported(error: &str) -> bool {
+        error.starts_with("the server, version") && error.contains(UNSUPPORTED)
+    }
+
+    /// Waits for any time.
     fn ask<T: DeserializeOwned>(
         &self,
         request: &Request,
         if_no_reply: &str,
         mut on_wait: impl FnMut(),
     ) -> Result<T, String> {
+        let goes_on = || {
+            on_wait();
+            true
+        };
+        let (reply, _) = self.exchange::<T, ()>(request, if_no_reply, FIRST_NOTICE, goes_on)?;
+        Ok(reply)
+    }
+
+    fn ask_briefly<T: DeserializeOwned>(
+        &self,
+        request: &Request,
+        if_no_reply: &str,
+        timeout: Duration,
+    ) -> Result<T, String> {
+        Ok(self
+            .exchange::<T, ()>(request, if_no_reply, timeout, || false)?
+            .0)
+    }
+
+    fn list<R: DeserializeOwned>(&self, request: &Request) -> Result<Vec<R>, String> {
+        Ok(self
+            .exchange::<(), R>(request, REPEAT, LIST_TIMEOUT, || false)?
+            .1)
+    }
+
+    /// Returns the reply and the rows before it. `if_no_reply` tells the operator what it means if there is no valid
+    /// reply. `goes_on` decides whether to keep waiting, for the first time after `patience`.
+    fn exchange<T: DeserializeOwned, R: DeserializeOwned>(
+        &self,
+        request: &Request,
+        if_no_reply: &str,
+        mut patience: Duration,
+        mut goes_on: impl FnMut() -> bool,
+    ) -> Result<(T, Vec<R>), String> {
         let stream = connect(&self.socket).map_err(|error| unreachable(&self.socket, &error))?;
         let failed = |what: &str| {
             let socket = self.socket.display();
             format!("the server at '{socket}' {what}: {if_no_reply}")
         };
+        let invalid = |_| failed("sent an invalid reply");
         // A server that refuses the connection closes it at once, and its reply says why.
         let _ = write_line(&stream, request);
-        let (mut reader, mut line, mut patience) =
-            (BufReader::new(&stream), Vec::new(), FIRST_NOTICE);
+        let mut reader = BufReader::with_capacity(64 << 10, &stream);
+        let (mut line, mut rows) = (Vec::new(), Vec::new());
         loop {
-            match read_line(&mut reader, &mut line, Instant::now() + patience) {
-                Ok(()) => break,
-                Err(NoLine::Late) => on_wait(),
+            match read_line(&mut reader, &mut line, Instant::now() + patience, REPLY_MAX) {
+                Ok(()) => {}
+                Err(NoLine::Late) if goes_on() => {
+                    patience = NOTICE_INTERVAL;
+                    continue;
+                }
+                Err(NoLine::Late) => return Err(failed("does not answer")),
                 Err(NoLine::TooLong) => return Err(failed("sent a reply that is too long")),
                 Err(NoLine::Closed) => return Err(failed("closed the connection without a reply")),
             }
-            patience = NOTICE_INTERVAL;
-        }
-        match serde_json::from_slice(&line) {
-            Ok(Reply::Ok(value)) => Ok(value),
-            Ok(Reply::Error(why)) => Err(why),
-            Err(_) => Err(failed("sent an invalid reply")),
+            match serde_json::from_slice::<Reply<Value>>(&line).map_err(invalid)? {
+                Reply::Row(row) => rows.push(R::deserialize(row).map_err(invalid)?),
+                Reply::Ok(value) => return Ok((T::deserialize(value).map_err(invalid)?, rows)),
+                Reply::Error(why) => return Err(why),
+            }
+            line.clear();
         }
     }
 }
@@ -213,3 +308,10 @@ fn quoted(paths: &[PathBuf], separator: &str) -> String {
 /// When the operator first learns that the command is waiting, and how often after that.
 const FIRST_NOTICE: Duration = Duration::from_secs(2);
 const NOTICE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Limits on the wait for a line. A list of messages may have to search the archive.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(40);
+const LIST_TIMEOUT: Duration = Duration::from_secs(300);
+
+const REPEAT: &str = "run mles status, and then this command again";

@@ -1,20 +1,40 @@
-//! The requests and replies of the control socket. They are private: a command works with a server of its own version.
+//! The requests and replies of the control socket. Every upgrade runs a new command against an old server, so
+//! `status` and `restart` are stable. The other requests are private.
 
 use std::fmt;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
 /// What a command asks.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "request", rename_all = "snake_case")]
-pub(super) enum Request {
+pub(crate) enum Request {
     /// The reply is [`Matches`].
     Count { filter: MessageFilter },
     /// The reply is [`EraseOutcome`]. Messages that are newer than `until` stay.
     Erase { filter: MessageFilter, until: u64 },
+    /// The reply is [`Status`](super::Status).
+    Status,
+    /// The rows are [`ClientRow`](super::ClientRow).
+    Who { filter: ClientFilter },
+    /// The rows are [`ChannelRow`](super::ChannelRow).
+    Channels,
+    /// The rows are [`MessageRow`](super::MessageRow).
+    Messages { filter: MessageFilter, last: u16 },
+    /// The reply is the number of closed sessions.
+    Kick { filter: ClientFilter, millis: u64 },
+    /// The reply is the number of ended blocks.
+    Lift { filter: ClientFilter },
+    /// The reply comes when the node uses the key file whose text has this digest.
+    ReloadKeys { digest: String },
+    /// The reply is [`Restarted`]. After a restart, it comes from the new program.
+    Restart {
+        #[serde(default)]
+        check: bool,
+    },
     /// A request of a newer command.
     #[serde(other)]
     Unknown,
@@ -23,10 +43,47 @@ pub(super) enum Request {
 /// What the server answers.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Reply<T> {
+pub(crate) enum Reply<T> {
     Ok(T),
     /// One sentence for the operator.
     Error(String),
+    /// An item of a list. Further lines follow.
+    Row(T),
+}
+
+/// Begins the error for [`Request::Unknown`], after the server's version. Older servers send it too.
+pub(super) const UNSUPPORTED: &str = "does not support this request";
+
+/// Selects the clients that match every field that is present.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ClientFilter {
+    /// The first column of the key file.
+    pub who: Option<String>,
+    /// The client's name.
+    pub name: Option<String>,
+    /// An address or a network.
+    pub address: Option<String>,
+    /// The client's channel.
+    pub channel: Option<String>,
+}
+
+/// The result of a restart, or of its check.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Restarted {
+    /// The version of the old program.
+    pub from: String,
+    /// The version of the new program.
+    pub to: String,
+    /// The number of sessions that are asked to reconnect.
+    pub sessions: u64,
+    /// The number of blocks that end.
+    pub blocks: u64,
+    /// Whether a history file keeps the history.
+    pub keeps_history: bool,
 }
 
 /// Selects the messages that match every field that is present.
@@ -79,7 +136,7 @@ pub struct EraseOutcome {
     pub not_rewritten: Option<String>,
 }
 
-pub(super) fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
+pub(crate) fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io::Result<()> {
     let mut line = serde_json::to_vec(value)?;
     line.push(b'\n');
     stream.write_all(&line)
@@ -90,17 +147,18 @@ pub(super) fn write_line(mut stream: &UnixStream, value: &impl Serialize) -> io:
 pub(super) enum NoLine {
     /// The deadline has passed. Reading can continue with the same line.
     Late,
-    /// It has more than [`LINE_MAX`] bytes.
+    /// It has too many bytes.
     TooLong,
     /// The connection has ended.
     Closed,
 }
 
-/// Appends to `line` until that is complete.
+/// Appends to `line` until that is complete, or has more than `most` bytes.
 pub(super) fn read_line(
     reader: &mut BufReader<&UnixStream>,
     line: &mut Vec<u8>,
     deadline: Instant,
+    most: usize,
 ) -> Result<(), NoLine> {
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
@@ -118,7 +176,7 @@ pub(super) fn read_line(
         let count = end.map_or(bytes.len(), |end| end + 1);
         line.extend_from_slice(&bytes[..count]);
         reader.consume(count);
-        if line.len() > LINE_MAX {
+        if line.len() > most {
             return Err(NoLine::TooLong);
         }
         if end.is_some() {
@@ -136,5 +194,11 @@ fn is_temporary(error: &io::Error) -> bool {
     .contains(&error.kind())
 }
 
-/// The bytes of a request or a reply, including the line feed.
+/// The bytes of a request, including the line feed.
 pub(super) const LINE_MAX: usize = 64 * 1024;
+
+/// The bytes of one line of a reply.
+pub(super) const REPLY_MAX: usize = 4 << 20;
+
+/// The longest block.
+pub(crate) const BLOCK_MAX: Duration = Duration::from_secs(366 * 24 * 3600);

@@ -1,41 +1,41 @@
 //! Answers the requests of the control socket.
 
+use std::os::unix::net::UnixStream;
+
 use mles_sansio::EntryId;
 use serde_json::{Value, json};
 
-use super::protocol::{EraseOutcome, Matches, MessageFilter, Reply, Request};
-use crate::history::erase::{Count, Erased, Eraser, Filter};
+use super::protocol::{EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED};
+use crate::history::erase::{Count, Erased, Filter};
 
 /// The parts of the server that do the work. Each connection has a clone, and the methods may block.
 pub(crate) trait Backend: Clone + Send + 'static {
     fn count(&self, filter: &Filter) -> Result<Count, String>;
     fn erase(&self, filter: &Filter) -> Result<Erased, String>;
+    /// Answers any other request. The rows of a list go to `stream`.
+    fn operate(&self, request: Request, stream: &UnixStream) -> Result<Value, String>;
 }
 
-impl Backend for Eraser {
-    fn count(&self, filter: &Filter) -> Result<Count, String> {
-        Eraser::count(self, filter)
-    }
-
-    fn erase(&self, filter: &Filter) -> Result<Erased, String> {
-        Eraser::erase(self, filter)
-    }
-}
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The reply to one line.
-pub(super) fn answer(line: &[u8], backend: &impl Backend) -> Reply<Value> {
-    let version = env!("CARGO_PKG_VERSION");
+pub(super) fn answer(line: &[u8], stream: &UnixStream, backend: &impl Backend) -> Reply<Value> {
     let result = match serde_json::from_slice(line) {
         Ok(Request::Count { filter }) => count(filter, backend).map(|it| json!(it)),
         Ok(Request::Erase { filter, until }) => erase(filter, until, backend).map(|it| json!(it)),
-        Ok(Request::Unknown) => Err(format!(
-            "the server, version {version}, does not support this request: if you have upgraded Mles, restart the server"
-        )),
+        Ok(Request::Unknown) => Err(unsupported()),
+        Ok(request) => backend.operate(request, stream),
         Err(error) => Err(format!(
-            "the server, version {version}, cannot read the request: {error}"
+            "the server, version {VERSION}, cannot read the request: {error}"
         )),
     };
     result.map_or_else(Reply::Error, Reply::Ok)
+}
+
+pub(super) fn unsupported() -> String {
+    format!(
+        "the server, version {VERSION}, {UNSUPPORTED}: if you have upgraded Mles, restart the server"
+    )
 }
 
 fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Matches, String> {
@@ -61,7 +61,7 @@ fn erase(
 }
 
 /// The command checks the same, but any program can use the socket.
-fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filter, String> {
+pub(super) fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filter, String> {
     if filter == MessageFilter::default() {
         return Err("the filter is empty, and would select every message".to_owned());
     }

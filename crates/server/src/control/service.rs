@@ -109,8 +109,8 @@ fn serve(stream: &UnixStream, idle_max: Duration, backend: &impl Backend) {
     let mut reader = BufReader::new(stream);
     let why = loop {
         let mut line = Vec::new();
-        match read_line(&mut reader, &mut line, Instant::now() + idle_max) {
-            Ok(()) if write_line(stream, &answer(&line, backend)).is_ok() => {}
+        match read_line(&mut reader, &mut line, Instant::now() + idle_max, LINE_MAX) {
+            Ok(()) if write_line(stream, &answer(&line, stream, backend)).is_ok() => {}
             Ok(()) | Err(NoLine::Closed) => return,
             Err(NoLine::Late) => break format!("no request arrived within {idle_max:?}"),
             Err(NoLine::TooLong) => break format!("a request has at most {LINE_MAX} bytes"),
@@ -128,4 +128,4 @@ pub(super) const CONNECTIONS_MAX: usize = 8;
 
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
-const ADVICE: &str = "to use mles erase, choose another path with --control";
+const ADVICE: &str = "to use commands such as mles status, choose another path with --control";

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use mles_sansio::EntryId;
 
-use super::protocol::LINE_MAX;
+use super::protocol::{LINE_MAX, REPLY_MAX, Request};
 use super::requests::{Backend, log_line};
 use super::service::CONNECTIONS_MAX;
 use super::socket_file::CreationLock;
@@ -37,6 +37,10 @@ impl Backend for Fake {
             stored: Ok(()),
             overwritten: self.disk_error.map_or(Ok(()), |why| Err(why.to_owned())),
         })
+    }
+
+    fn operate(&self, request: Request, _: &UnixStream) -> Result<serde_json::Value, String> {
+        panic!("unexpected: {request:?}")
     }
 }
 
@@ -176,7 +180,7 @@ fn an_invalid_request_deletes_nothing() {
     let erase = |filter| format!(r#"{{"request":"erase","filter":{filter},"until":9}}"#);
     for (request, expected) in [
         (
-            r#"{"request":"kick","for":1}"#.to_owned(),
+            r#"{"request":"reboot","for":1}"#.to_owned(),
             "does not support this request",
         ),
         ("erase".to_owned(), "cannot read the request"),
@@ -268,7 +272,7 @@ fn a_missing_or_invalid_reply_is_no_success() {
         (String::new(), "closed the connection"),
         (r#"{"ok":"#.to_owned(), "closed the connection"),
         ("{\"ok\":{}}\n".to_owned(), "invalid reply"),
-        (" ".repeat(LINE_MAX + 1), "too long"),
+        (" ".repeat(REPLY_MAX + 1), "too long"),
     ] {
         let result = std::thread::scope(|scope| {
             scope.spawn(|| {

@@ -1,14 +1,31 @@
-//! Answers the questions of other threads about the history.
+//! Answers the questions of other threads about the history, and those of the operator.
 
 use mles_connection::instruction::Instruction;
 use mles_sansio::history::{self, DeleteRefusal};
 use mles_sansio::{Now, Output};
 
 use super::Driver;
+use crate::control::{self, Job};
 use crate::history::erase::Selection;
 use crate::history::shared::Question;
 
 impl Driver<'_> {
+    pub(super) fn answer_operator(
+        &mut self,
+        now: Now,
+        question: control::Question,
+        execute: &mut impl FnMut(Instruction),
+    ) {
+        match question.0 {
+            Job::Inspect(inspect) => inspect(self.node, now),
+            Job::Step(input, reply) => {
+                if let Some(Output::Control(answer)) = self.step(now, input.into(), execute) {
+                    let _ = reply.try_send(answer); // The command may have stopped waiting.
+                }
+            }
+        }
+    }
+
     /// Sending the answer fails only if the caller has stopped waiting.
     pub(super) fn answer_question(
         &mut self,

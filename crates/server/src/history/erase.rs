@@ -132,7 +132,7 @@ impl<'a> Candidate<'a> {
 }
 
 impl Filter {
-    fn matches(&self, it: &Candidate<'_>) -> bool {
+    pub(super) fn matches(&self, it: &Candidate<'_>) -> bool {
         self.channel
             .as_deref()
             .is_none_or(|channel| *channel == **it.channel)

@@ -55,6 +55,8 @@ struct State {
     backlog: Backlog,
     /// The level that the node was last told.
     level: Level,
+    /// Since when that level is above the lowest.
+    raised_at: Option<Instant>,
     last_listed: Option<StoredAt>,
     /// Whether there is something that the writer should not wait with.
     is_urgent: bool,
@@ -339,6 +341,16 @@ impl Queue {
         lock(&self.state).backlog.is_saved()
     }
 
+    /// Whether the writer can't write, or hangs.
+    pub(crate) fn has_failed(&self) -> bool {
+        lock(&self.state).backlog.has_failed()
+    }
+
+    /// For how long senders have been paused.
+    pub(crate) fn paused_for(&self) -> Option<Duration> {
+        lock(&self.state).raised_at.map(|at| at.elapsed())
+    }
+
     /// Blocks while a sender of this many bytes has to be paused. `None` is an unknown length.
     pub(crate) fn wait_for_room(&self, bytes: Option<u64>) {
         let is_small = bytes.is_some_and(|bytes| bytes <= SMALL_BODY);
@@ -365,6 +377,8 @@ impl Queue {
     fn announce_level(&self, state: &mut State) {
         let level = state.backlog.level();
         if std::mem::replace(&mut state.level, level) != level {
+            let since = state.raised_at.unwrap_or_else(Instant::now);
+            state.raised_at = (level != Level::Low).then_some(since);
             self.inbox.send(Input::Backlog(level));
             self.level_changed.notify_all();
         }

@@ -169,6 +169,33 @@ impl History {
             .is_some_and(|(queue, _)| flush(queue, channel) == Progress::End)
     }
 
+    /// Waits until the file is so far that the rest would be written within a second.
+    ///
+    /// # Errors
+    /// The file can't be written, or has not caught up at the deadline.
+    pub(crate) fn catch_up(&self, deadline: Instant) -> Result<(), &'static str> {
+        let Some((queue, _)) = &self.file else {
+            return Ok(());
+        };
+        loop {
+            let start = Instant::now();
+            for commit in queue.commit_all() {
+                match commit.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+                    Ok(()) => {}
+                    Err(RecvTimeoutError::Timeout) => {
+                        return Err("the disk is too slow, or busy with mles erase");
+                    }
+                    Err(RecvTimeoutError::Disconnected) => {
+                        return Err("the server can't write to the history file");
+                    }
+                }
+            }
+            if start.elapsed() < Duration::from_secs(1) {
+                return Ok(());
+            }
+        }
+    }
+
     /// Blocks while the archive is too slow for a message of this length (V4.7).
     pub(crate) fn wait_for_room(&self, channel: &str, length: Option<u64>) {
         if let Some((queue, _)) = self

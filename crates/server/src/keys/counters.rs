@@ -1,10 +1,11 @@
 //! How the lines of the key file are used, for the metrics.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use mles_common::io::thread::lock;
 use mles_sansio::Name;
+use mles_sansio::access::Rules;
 
 /// Written by the node's thread, and by the thread that reads the file.
 #[derive(Debug, Default)]
@@ -18,6 +19,10 @@ pub(crate) struct Usage {
     pub(crate) rules: usize,
     /// Whether the file has an error, so that former rules are in use.
     pub(crate) is_outdated: bool,
+    /// The rules that were last sent to the node.
+    pub(crate) applied: Arc<Rules>,
+    /// The [digest](super::digest) of their text.
+    pub(crate) digest: String,
 }
 
 impl KeyCounters {

@@ -1,13 +1,14 @@
-//! The optional fields of a line: the expiry date and `from=`. They follow the channels or the name, in any order.
+//! The optional fields of a line: the expiry date, `from=` and `rate=`. They follow the channels or the name, in any order.
 
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::Offset;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Rule;
+use mles_sansio::control::SendRate;
 
-use super::dates;
 use super::line::{DATE_FORM, DAY_MICROS, Mistake, is_date, parse_last_day};
+use super::{dates, rate};
 
 /// Sets the fields that stand between the channels and `name=`.
 pub(super) fn read(words: &[&str], rule: &mut Rule) -> Result<(), Mistake> {
@@ -16,10 +17,12 @@ pub(super) fn read(words: &[&str], rule: &mut Rule) -> Result<(), Mistake> {
             if rule.from.replace(parse_from(time)?).is_some() {
                 return Err("from= is given twice: remove one");
             }
-        } else if word.to_ascii_lowercase().starts_with("rate=") {
-            return Err("this version does not support rate=: remove it");
+        } else if let Some(text) = value(word, "rate=") {
+            if rule.rate.replace(rate::parse(text)?).is_some() {
+                return Err("rate= is given twice: remove one");
+            }
         } else if rule.end.is_some() {
-            return Err("only from= and name= may follow the date; a comment begins with #");
+            return Err("only from=, rate= and name= may follow the date; a comment begins with #");
         } else if is_date(word) {
             rule.end = Some(parse_last_day(word)?);
         } else if rule.from.is_some() && word.contains(':') {
@@ -47,6 +50,7 @@ pub(super) fn read_after_name<'a>(text: &'a str, rule: &mut Rule) -> Result<&'a 
         let word = word.trim_start_matches(is_blank);
         match valid_from(word) {
             Some(time) if rule.from.is_none() => rule.from = Some(time),
+            _ if rule.rate.is_none() && valid_rate(word).is_some() => rule.rate = valid_rate(word),
             _ if rule.end.is_none() && is_date(word) => rule.end = Some(parse_last_day(word)?),
             _ => break,
         }
@@ -57,8 +61,17 @@ pub(super) fn read_after_name<'a>(text: &'a str, rule: &mut Rule) -> Result<&'a 
 
 /// The text after `from=`, if the word begins with that.
 pub(super) fn from_value(word: &str) -> Option<&str> {
-    let (start, value) = word.split_at_checked("from=".len())?;
-    start.eq_ignore_ascii_case("from=").then_some(value)
+    value(word, "from=")
+}
+
+fn value<'a>(word: &'a str, field: &str) -> Option<&'a str> {
+    let (start, value) = word.split_at_checked(field.len())?;
+    start.eq_ignore_ascii_case(field).then_some(value)
+}
+
+/// The rate of a word that is a valid `rate=`.
+pub(super) fn valid_rate(word: &str) -> Option<SendRate> {
+    rate::parse(value(word, "rate=")?).ok()
 }
 
 /// The time of a word that is a valid `from=`.
@@ -91,7 +104,7 @@ pub(crate) fn write_from(from: u64) -> String {
     }
 }
 
-const AFTER_CHANNELS: Mistake = "only an expiry date, from= and name= may follow the channels: separate channels with \
+const AFTER_CHANNELS: Mistake = "only an expiry date, from=, rate= and name= may follow the channels: separate channels with \
      commas, and write a space in a channel's name as %20";
 
 const FROM_FORM: Mistake = "from= must be a date such as 2026-12-26, or a time with its offset such as 2026-12-26T18:00:00Z";

@@ -1,4 +1,4 @@
-//! The syntax of one line: `WHO KEY PERMISSIONS CHANNELS [EXPIRY] [from=TIME] [name=NAME]`.
+//! The syntax of one line: `WHO KEY PERMISSIONS CHANNELS [EXPIRY] [from=TIME] [rate=RATE] [name=NAME]`.
 
 use std::fmt::{self, Write};
 
@@ -13,7 +13,7 @@ use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
 use super::permissions::Permissions;
-use super::{dates, diagnosis, fields, patterns};
+use super::{dates, diagnosis, fields, patterns, rate};
 
 /// A rule as the file has it. `Display` writes the line, with its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +91,11 @@ impl Parsed {
         warnings.extend(diagnosis::of_from(&rule, comment));
         rule.name = name.map(parse_name).transpose()?;
         let unquoted = name.filter(|name| !is_quoted(name));
+        if unquoted.is_some_and(|name| split_at_word(name, "rate=").1.is_some()) {
+            return Err(
+                "the name contains rate=: write rate= once, before name=, or put the name in quotes",
+            );
+        }
         let date = unquoted.and_then(dates::find_after_first_word);
         let from = unquoted.and_then(find_from);
         let is_dated = date.is_some() || unquoted.is_some_and(has_date);
@@ -166,6 +171,9 @@ impl Line {
         if let Some(from) = rule.from.map(fields::write_from) {
             _ = write!(text, "; can't read messages from before {from} (UTC)");
         }
+        if let Some(rate) = &rule.rate {
+            _ = write!(text, "; send rate {}", rate::write(rate));
+        }
         text
     }
 }
@@ -185,6 +193,9 @@ impl fmt::Display for Line {
         if let Some(from) = rule.from {
             write!(f, "  from={}", fields::write_from(from))?;
         }
+        if let Some(rate) = &rule.rate {
+            write!(f, "  rate={}", rate::write(rate))?;
+        }
         // The name comes last, because version 0.1.0 would read a later field as a part of it.
         match &rule.name {
             Some(name) => write!(f, "  name={}", write_name(name)),
@@ -194,7 +205,7 @@ impl fmt::Display for Line {
 }
 
 /// Splits before the first word that begins with `start`, in any case. The second part is what follows `start`.
-fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<&'a str>) {
+pub(super) fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<&'a str>) {
     let mut is_word_start = true;
     for (at, c) in text.char_indices() {
         let end = at + start.len();
@@ -256,6 +267,9 @@ fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
         }
         if fields::valid_from(item).is_some() {
             return Err("from= is among the channels: it follows them, without a comma");
+        }
+        if fields::valid_rate(item).is_some() {
+            return Err("rate= is among the channels: it follows them, without a comma");
         }
         Ok(pattern)
     });

@@ -69,6 +69,7 @@ impl KeysWatch {
             candidate: None,
             stamp: None,
         };
+        watch.publish_rules();
         Ok((watch, list.warnings(file)))
     }
 
@@ -80,10 +81,18 @@ impl KeysWatch {
         let check = move |asked| {
             if let Some(rules) = self.check(asked) {
                 inbox.send(Input::SetRules(rules));
+                self.publish_rules();
             }
             Self::INTERVAL
         };
         periodic::start("keys", Self::INTERVAL, check).map(Some)
+    }
+
+    /// Tells the control socket which text is in use.
+    fn publish_rules(&self) {
+        let digest = digest(self.handled.as_deref().unwrap_or_default());
+        let mut usage = lock(&self.counters.0);
+        (usage.applied, usage.digest) = (self.rules.clone(), digest);
     }
 
     /// Looks at the file. Returns its rules if they are new.
@@ -140,6 +149,12 @@ impl KeysWatch {
         tracing::info!("keys reloaded: {}", changes(&before, &after));
         Some(self.rules.clone())
     }
+}
+
+/// Identifies the decoded text of a key file.
+pub(crate) fn digest(text: &[u8]) -> String {
+    let hash = ring::digest::digest(&ring::digest::SHA256, text);
+    data_encoding::HEXLOWER.encode(hash.as_ref())
 }
 
 type ByWho<'a> = BTreeMap<&'a Name, Vec<&'a Rule>>;

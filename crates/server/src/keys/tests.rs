@@ -117,7 +117,7 @@ fn mistakes_name_the_line_and_the_remedy() {
         ("guest SECRET read garden 2027-02-29", "not in the calendar"),
         (
             "guest SECRET read garden 2027-01-31 18:00",
-            "only from= and name= may follow the date",
+            "only from=, rate= and name= may follow the date",
         ),
         (
             "guest SECRET read garden name=Bob 2027-1-31",
@@ -230,7 +230,7 @@ fn warnings() {
         ("K read a name=\"Bob\" phone", "include a note"),
         ("K read a name=Bob\u{a0}Miller", "an unusual space"),
         ("K read a name=Bob // phone", "include a note"),
-        ("K read a name=Bob rate=10/m", "include a note"),
+        ("K read a name=Bob room=10", "include a note"),
         (
             "K read a name=Bob\nb K read a name=B%E2%80%8Bob",
             "name in line 1",

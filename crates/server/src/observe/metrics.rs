@@ -53,6 +53,8 @@ pub(crate) struct NodeCounters {
     pub(crate) stats: Stats,
     /// Close frames by cause.
     pub(crate) closes: BTreeMap<Closing, u64>,
+    /// Close frames because of a kick or a block, for which `Closing` has no variant.
+    pub(crate) blocked: u64,
     /// `None` if the server has no peers; the log line then omits links.
     pub(crate) place: Option<TreePosition>,
 }

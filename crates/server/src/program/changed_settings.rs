@@ -1,5 +1,6 @@
 //! Warns after a reload if the settings differ from those that the server uses.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use mles_sansio::Key;
@@ -10,15 +11,20 @@ use crate::program::startup::Loader;
 
 /// Starts a thread that compares the result of `load` with `loaded` whenever it is triggered.
 pub(super) fn watch(loaded: &Settings, load: Loader) -> Result<Trigger, String> {
-    let started = with_keys(loaded.clone());
+    STARTED.get_or_init(|| with_keys(loaded.clone()));
     periodic::start("settings", Duration::MAX, move |_| {
-        warn_of_changes(&started, load);
+        if let Some(change) = describe(load) {
+            tracing::warn!("{change}");
+        }
         Duration::MAX
     })
 }
 
 /// Settings with the keys of clients and peers, or the mistake in them.
 type Snapshot = Result<(Settings, [Option<Key>; 2]), String>;
+
+/// The snapshot at the start.
+static STARTED: OnceLock<Snapshot> = OnceLock::new();
 
 fn snapshot(load: Loader) -> Snapshot {
     let settings = load().map_err(|exit| {
@@ -39,20 +45,18 @@ fn with_keys(settings: Settings) -> Snapshot {
     Ok((settings, keys))
 }
 
-/// Warns if the settings have changed since the start.
-fn warn_of_changes(started: &Snapshot, load: Loader) {
-    match (started, snapshot(load)) {
-        (_, now) if now == *started => {}
+/// Says what to do if the settings have changed since the start.
+pub(crate) fn describe(load: Loader) -> Option<String> {
+    const CHANGED: &str = "settings or keys have changed";
+    let started = STARTED.get()?;
+    Some(match (started, snapshot(load)) {
+        (_, now) if now == *started => return None,
         (Ok((before, _)), Ok((now, _))) if before.archive.summary() != now.archive.summary() => {
             let kept = before.archive.summary();
-            tracing::warn!(
-                "settings or keys have changed: restart to use them; until then, the archive keeps {}",
-                kept.as_deref().unwrap_or("nothing")
-            );
+            let kept = kept.as_deref().unwrap_or("nothing");
+            format!("{CHANGED}: run mles restart to use them; until then, the archive keeps {kept}")
         }
-        (_, Ok(_)) => tracing::warn!("settings or keys have changed: restart to use them"),
-        (_, Err(mistake)) => {
-            tracing::warn!("settings or keys have changed, and a restart would fail: {mistake}");
-        }
-    }
+        (_, Ok(_)) => format!("{CHANGED}: run mles restart to use them"),
+        (_, Err(mistake)) => format!("{CHANGED}, and a restart would fail: {mistake}"),
+    })
 }

@@ -11,6 +11,8 @@ use mles_connection::accept::Listener;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
 use crate::config::{Config, Listen, Obstacle, PlainAddress};
+use crate::program::handover::{self, Place};
+use crate::program::restart_check;
 
 /// Bound sockets.
 #[derive(Debug, Default)]
@@ -29,21 +31,42 @@ pub struct Bound {
 ///
 /// One line that says what to do.
 pub fn bind(plan: &Listen) -> Result<Bound, String> {
-    let (mut bound, mut failed) = sockets(plan);
+    let mut made = sockets(plan, inherit_or_bind);
     for _ in 0..3 {
-        if *plan == (Listen::Loopback { port: 0 }) && !failed.is_empty() {
+        if *plan == (Listen::Loopback { port: 0 }) && !made.failed.is_empty() {
             // The port that was free on 127.0.0.1 is taken on ::1.
-            (bound, failed) = sockets(plan);
+            made = sockets(plan, inherit_or_bind);
         }
     }
-    if let Some((address, error)) = failed.first() {
+    if let Some((address, error)) = made.failed.first() {
         return Err(advice(*address, error));
     }
-    for (listener, address) in bound.listeners.iter().zip(&bound.addresses) {
+    let bound = made.bound;
+    for ((listener, address), place) in bound
+        .listeners
+        .iter()
+        .zip(&bound.addresses)
+        .zip(made.places)
+    {
         let listening = SockRef::from(listener).listen(BACKLOG);
-        listening.map_err(|error| advice(*address, &error))?;
+        let kept = listening.and_then(|()| handover::keep(place, listener));
+        kept.map_err(|error| advice(*address, &error))?;
     }
     Ok(bound)
+}
+
+/// The socket that the previous program had for this place, or a new one.
+fn inherit_or_bind(address: SocketAddr, only_v6: bool) -> io::Result<Socket> {
+    if let Some(inherited) = handover::take(&Place::Tcp { address, only_v6 }) {
+        return Ok(inherited);
+    }
+    socket(address, only_v6).or_else(|error| {
+        // The port may have moved to another address.
+        match error.kind() == io::ErrorKind::AddrInUse && handover::close_port(address.port()) {
+            true => socket(address, only_v6),
+            false => Err(error),
+        }
+    })
 }
 
 /// Binds the address of another option.
@@ -71,19 +94,29 @@ pub fn bind_plain(places: &[PlainAddress]) -> Result<Vec<Listener>, String> {
             if let Some(what) = no_socket(path) {
                 return Err(format!("--listen-plain: {what}"));
             }
-            // Left by a server that was killed.
-            if UnixStream::connect(path)
-                .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
-            {
-                fs::remove_file(path).map_err(failed)?;
-            }
-            let listener = UnixListener::bind(path).map_err(failed)?;
-            // The proxy may run as another user. Who can reach the directory can connect.
-            fs::set_permissions(path, Permissions::from_mode(0o666)).map_err(failed)?;
+            let place = Place::Unix(path.display().to_string());
+            let listener = match handover::take(&place).filter(|_| path.exists()) {
+                Some(inherited) => inherited.into(),
+                None => bind_unix(path).map_err(failed)?,
+            };
+            handover::keep(place, &listener).map_err(failed)?;
             Ok(Listener::Unix(listener))
         }
     };
     places.iter().map(bind).collect()
+}
+
+fn bind_unix(path: &Path) -> io::Result<UnixListener> {
+    // Left by a server that was killed.
+    if UnixStream::connect(path)
+        .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+    {
+        fs::remove_file(path)?;
+    }
+    let listener = UnixListener::bind(path)?;
+    // The proxy may run as another user. Who can reach the directory can connect.
+    fs::set_permissions(path, Permissions::from_mode(0o666))?;
+    Ok(listener)
 }
 
 /// The error if something else than a socket has this path.
@@ -112,8 +145,15 @@ pub fn bind_metrics(address: SocketAddr) -> Result<TcpListener, String> {
 /// Finds addresses that cannot be bound. The sockets do not listen, so clients and other programs notice nothing.
 pub fn look(config: &Config) -> Vec<Obstacle> {
     let mut obstacles = Vec::new();
+    let inherited = restart_check::inherited_addresses();
     for (key, plan) in config.places() {
-        let failed = sockets(&plan).1.into_iter();
+        let failed = sockets(&plan, socket).failed.into_iter();
+        let failed = failed.filter(|(address, error)| {
+            let is_in_use = error.kind() == io::ErrorKind::AddrInUse;
+            let is_own =
+                |it: &SocketAddr| it == address || is_in_use && it.port() == address.port();
+            !inherited.iter().flatten().any(is_own)
+        });
         obstacles.extend(failed.map(|(address, error)| obstacle(key, address, &error)));
     }
     let plain = config.behind_proxy.plain.iter();
@@ -129,6 +169,10 @@ pub fn look(config: &Config) -> Vec<Obstacle> {
             ),
             expected: false,
         });
+    }
+    // At a restart, nothing will stop another program, or grant a privilege.
+    for obstacle in &mut obstacles {
+        obstacle.expected &= inherited.is_none();
     }
     obstacles
 }
@@ -155,7 +199,9 @@ fn socket_obstacle(place: &PlainAddress) -> Option<Obstacle> {
 }
 
 fn obstacle(key: &'static str, address: SocketAddr, error: &io::Error) -> Obstacle {
-    let normal = if error.kind() == io::ErrorKind::AddrInUse {
+    let normal = if restart_check::inherited_addresses().is_some() {
+        ""
+    } else if error.kind() == io::ErrorKind::AddrInUse {
         "is in use: expected if this server is running; otherwise stop the other program, or"
     } else if error.kind() == io::ErrorKind::PermissionDenied {
         "needs a privilege: expected if systemd gives it to the server (AmbientCapabilities=); otherwise"
@@ -177,16 +223,26 @@ fn obstacle(key: &'static str, address: SocketAddr, error: &io::Error) -> Obstac
     }
 }
 
-/// Binds these addresses, except those of IPv6 on a machine without it. Returns sockets that do not listen yet, and the
-/// addresses that failed.
-fn sockets(plan: &Listen) -> (Bound, Vec<(SocketAddr, io::Error)>) {
-    let (mut bound, mut failed) = (Bound::default(), Vec::new());
+/// Sockets that may not listen yet.
+#[derive(Default)]
+struct Made {
+    bound: Bound,
+    /// What was requested for each socket.
+    places: Vec<Place>,
+    failed: Vec<(SocketAddr, io::Error)>,
+}
+
+/// Opens a socket for each address, except those of IPv6 on a machine without it.
+fn sockets(plan: &Listen, open: fn(SocketAddr, bool) -> io::Result<Socket>) -> Made {
+    let mut made = Made::default();
+    let bound = &mut made.bound;
     for mut address in plan.addresses() {
         if let (Listen::Loopback { .. }, Some(first)) = (plan, bound.addresses.first()) {
             address.set_port(first.port());
         }
-        let mut made = socket(address, plan.only_v6(address));
-        if address.is_ipv6() && made.as_ref().is_err_and(is_unsupported_family) {
+        let mut only_v6 = plan.only_v6(address);
+        let mut opened = open(address, only_v6);
+        if address.is_ipv6() && opened.as_ref().is_err_and(is_unsupported_family) {
             match plan {
                 Listen::Loopback { .. } => {
                     let line = "no IPv6 on this machine: listening on 127.0.0.1 only";
@@ -196,25 +252,26 @@ fn sockets(plan: &Listen) -> (Bound, Vec<(SocketAddr, io::Error)>) {
                 Listen::Everywhere { port } => {
                     let line = "no IPv6 on this machine: listening on IPv4 only";
                     bound.log_lines.push(line.to_owned());
-                    address = (Ipv4Addr::UNSPECIFIED, *port).into();
-                    made = socket(address, false);
+                    (address, only_v6) = ((Ipv4Addr::UNSPECIFIED, *port).into(), false);
+                    opened = open(address, only_v6);
                 }
                 Listen::Addresses(_) => {}
             }
         }
-        match made {
-            Ok((address, socket)) => {
-                bound.addresses.push(address);
+        match opened.and_then(|socket| Ok((socket.local_addr()?.as_socket(), socket))) {
+            Ok((own, socket)) => {
+                bound.addresses.push(own.unwrap_or(address));
                 bound.listeners.push(socket.into());
+                made.places.push(Place::Tcp { address, only_v6 });
             }
-            Err(error) => failed.push((address, error)),
+            Err(error) => made.failed.push((address, error)),
         }
     }
-    (bound, failed)
+    made
 }
 
-/// A bound socket, and its address with the port that it got.
-fn socket(address: SocketAddr, only_v6: bool) -> io::Result<(SocketAddr, Socket)> {
+/// A bound socket.
+fn socket(address: SocketAddr, only_v6: bool) -> io::Result<Socket> {
     let domain = Domain::for_address(address);
     let socket = Socket::new(domain, Type::STREAM, Some(Protocol::TCP))?;
     if address.is_ipv6() {
@@ -223,8 +280,7 @@ fn socket(address: SocketAddr, only_v6: bool) -> io::Result<(SocketAddr, Socket)
     // A restart does not wait for connections of the previous process.
     socket.set_reuse_address(true)?;
     socket.bind(&address.into())?;
-    let own = socket.local_addr()?.as_socket();
-    Ok((own.unwrap_or(address), socket))
+    Ok(socket)
 }
 
 fn is_unsupported_family(error: &io::Error) -> bool {
@@ -248,7 +304,7 @@ pub fn advice(address: SocketAddr, error: &io::Error) -> String {
 }
 
 /// Connections that the kernel queues.
-const BACKLOG: i32 = 1024;
+const BACKLOG: i32 = 4096;
 
 #[cfg(test)]
 mod tests {

@@ -15,14 +15,19 @@ pub(crate) fn stopping() {
 
 /// Reports a reload while `read` runs: with `Type=notify-reload`, `systemctl reload` waits for it.
 pub(crate) fn reloading<T>(read: impl FnOnce() -> T) -> T {
+    begin_reload();
+    let result = read();
+    notify(&[NotifyState::Ready]);
+    result
+}
+
+/// The server is not ready until it says so again.
+pub(crate) fn begin_reload() {
     // systemd 253 and later use the time to identify the reload.
     // `monotonic_usec_now` of the library overflows on 32-bit machines.
     let now = clock_gettime(ClockId::Monotonic);
     let micros = i128::from(now.tv_sec) * 1_000_000 + i128::from(now.tv_nsec) / 1000;
     notify(&[NotifyState::Reloading, NotifyState::MonotonicUsec(micros)]);
-    let result = read();
-    notify(&[NotifyState::Ready]);
-    result
 }
 
 fn notify(state: &[NotifyState<'_>]) {

@@ -49,9 +49,11 @@ impl Services {
         if let Some((loaded, load)) = startup::LOADED.get() {
             reloads.push(changed_settings::watch(loaded, *load)?);
         }
-        if let Some(keys) = keys {
-            reloads.extend(keys.start(inbox.clone())?);
-        }
+        let keys = keys
+            .map(|it| it.start(inbox.clone()))
+            .transpose()?
+            .flatten();
+        reloads.extend(keys.clone());
         if let Some(listener) = self.metrics {
             let serving = scrape::serve(&self.meter, listener);
             serving.map_err(|error| format!("metrics: {error}"))?;
@@ -60,7 +62,11 @@ impl Services {
             tracing::info!("{}", self.meter.snapshot().line());
             STATS_INTERVAL
         })?;
-        Ok(Watchers { reloads, metrics })
+        Ok(Watchers {
+            reloads,
+            keys,
+            metrics,
+        })
     }
 }
 
@@ -80,6 +86,7 @@ fn watch_certificates(mut certificates: Certificates) -> Result<Trigger, String>
 #[derive(Clone, Debug)]
 pub(crate) struct Watchers {
     reloads: Vec<Trigger>,
+    keys: Option<Trigger>,
     metrics: Trigger,
 }
 
@@ -88,6 +95,12 @@ impl Watchers {
     pub(crate) fn reload(&self) {
         for trigger in &self.reloads {
             let _ = trigger.send(()); // The thread may have ended.
+        }
+    }
+
+    pub(crate) fn reload_keys(&self) {
+        if let Some(trigger) = &self.keys {
+            let _ = trigger.send(());
         }
     }
 

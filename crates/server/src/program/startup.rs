@@ -25,8 +25,7 @@ use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
 use crate::program::banner::{self, Banner};
 use crate::program::listen::{self, Bound};
-use crate::program::logging;
-use crate::program::service_manager;
+use crate::program::{handover, logging, restart_check, service_manager};
 use crate::tls::reload::{self, Certificates, LogLine};
 use crate::tls::self_signed::{data_directory, host_name};
 
@@ -68,9 +67,13 @@ fn run_with_loader(
         Ok(None) => {}
         Err(exit_now) => return quit(&exit_now),
     }
+    handover::receive();
     let settings = match load() {
         Ok(settings) => settings,
-        Err(exit_now) => return quit(&exit_now),
+        Err(exit_now) => {
+            handover::report_failure(&exit_now.stderr);
+            return quit(&restart_check::answer(exit_now));
+        }
     };
     // A process runs one server.
     let _ = LOADED.set((settings.clone(), load));
@@ -79,9 +82,10 @@ fn run_with_loader(
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
     let ended = logging.and_then(|()| server(settings));
     logging::flush();
-    match ended {
+    match ended.and_then(|()| handover::execute_if_planned()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(line) => {
+            handover::report_failure(&line);
             let _ = writeln!(io::stderr(), "error: {line}");
             ExitCode::FAILURE
         }
@@ -280,8 +284,12 @@ pub fn announce_ready(announcement: &str) -> Result<(), String> {
     let mut stdout = io::stdout().lock();
     let written = stdout.write_all(announcement.as_bytes());
     let written = written.and_then(|()| stdout.flush());
-    written.map_err(|error| format!("cannot write to stdout: {error}"))?;
+    // The reader of the first banner may have gone long before a restart.
+    if let Some(error) = written.err().filter(|_| !handover::is_successor()) {
+        return Err(format!("cannot write to stdout: {error}"));
+    }
     service_manager::ready(announcement.lines().last().unwrap_or_default());
+    handover::report_success();
     Ok(())
 }
 
@@ -294,16 +302,20 @@ pub fn begin_shutdown(admission: &Admission, meter: &Meter) {
 
 /// The same without telling the service manager, which would end the whole process.
 pub(crate) fn stop_admission(admission: &Admission, meter: &Meter) {
+    let verb = match admission.is_draining() && handover::is_planned() {
+        true => "restarting",
+        false => "stopping",
+    };
     admission.stopping.store(true, Ordering::Relaxed);
     refusals::log_remaining();
     let sessions = admission.sessions();
     let plural = if sessions == 1 { "" } else { "s" };
     match (sessions, meter.links()) {
-        (0, _) => tracing::info!("stopping"),
-        (_, 0) => tracing::info!("stopping: closing {sessions} session{plural}"),
+        (0, _) => tracing::info!("{verb}"),
+        (_, 0) => tracing::info!("{verb}: closing {sessions} session{plural}"),
         (_, links) => {
             tracing::info!(
-                "stopping: closing {sessions} session{plural}, {links} of them with peers"
+                "{verb}: closing {sessions} session{plural}, {links} of them with peers"
             );
         }
     }
@@ -372,7 +384,8 @@ pub fn exit_now(asked: bool) -> ! {
     std::process::exit(0)
 }
 
-/// For sending queued data and the close frames. The whole shutdown takes less than 5 s.
+/// For the close frames, the files and the last notifications. The whole shutdown takes less than 5 s, unless
+/// `--stop-timeout` is longer.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(4500);
 
 #[cfg(test)]

@@ -79,6 +79,7 @@ impl Server {
                 Message::Input(_)
                 | Message::ListHistory
                 | Message::History(_)
+                | Message::Control(_)
                 | Message::Barrier(_) => _ = to_history.send(message),
             }
             send(Input::Event(Event::Timeout));
@@ -194,6 +195,6 @@ impl NodeHost<'_> {
 fn as_command(instruction: impl Into<Instruction>) -> Option<Command> {
     match instruction.into() {
         Instruction::Command(command) => Some(command),
-        Instruction::Pause(_) | Instruction::Unpause(_) | _ => None,
+        Instruction::Pause(_) | Instruction::Unpause(_) | Instruction::Pace(..) | _ => None,
     }
 }

@@ -4,14 +4,17 @@
 //! messages then becomes a session, and its thread ends.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, SystemTime};
 
 use crate::accept::Arrival;
 use crate::config::Config;
+use crate::control::HttpSenders;
 use crate::history::shared::History;
 use crate::inbox::{Inbox, Message};
 use mles_common::client::link::Link;
+use mles_common::io::network::ipv6_bits;
 use mles_connection::admission::{Accepted, refusals};
 use mles_connection::connections::Opened;
 use mles_connection::http::{Head, Refusal};
@@ -23,7 +26,7 @@ use mles_connection::transport::Tls;
 use mles_sansio::access::{Denial, Rights};
 use mles_sansio::header::{compose_watcher, with_members};
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{Frame, Kind, Role};
+use mles_sansio::{Frame, Kind, Role, Source};
 
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
@@ -71,6 +74,8 @@ pub(crate) struct Channels {
     pub(crate) released_host: Option<Box<dyn Host>>,
     /// `None` with the interface of version 0.1, which has no pages and no deletion.
     pub(crate) history: Option<History>,
+    /// For `mles who`.
+    pub(crate) senders: Arc<HttpSenders>,
     pages: page::Budget,
     uploads: Uploads,
     /// In bytes.
@@ -90,6 +95,7 @@ impl Channels {
             inbox,
             released_host: None,
             history: None,
+            senders: Arc::default(),
             pages: page::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
@@ -153,15 +159,21 @@ impl Channels {
             return Ok(Reply::Response(response));
         }
         let target = Target::parse(path)?;
+        let source = Source(ipv6_bits(request.client));
+        let caller = |channel| {
+            let mut caller = target::caller(head, channel)?;
+            caller.source = source;
+            Ok::<_, Response>(caller)
+        };
         if let Some(id) = target.id {
-            let caller = target::caller(head, target.channel)?;
+            let caller = caller(target.channel)?;
             return self
                 .single_message(request, caller, id)
                 .map(Reply::Response);
         }
         match (head.method(), target.is_messages) {
             ("POST" | "PUT", false) => {
-                let caller = target::caller(head, target.channel)?;
+                let caller = caller(target.channel)?;
                 self.publish(request, caller, accepted).map(Reply::Response)
             }
             ("GET" | "HEAD", false) if target::tries_to_publish(head) => {
@@ -169,7 +181,7 @@ impl Channels {
             }
             ("GET" | "HEAD", false) => Ok(Reply::Response(to_chat(&target.channel, path))),
             ("GET" | "HEAD", true) => {
-                let caller = target::caller(head, target.channel)?;
+                let caller = caller(target.channel)?;
                 match query::PageQuery::parse(head)? {
                     Some(query) => self.page(request, caller, &query).map(Reply::Response),
                     None => self.read(request, caller, accepted),
@@ -216,7 +228,9 @@ impl Channels {
         self.uploads.check_length(frame.payload.len() as u64)?;
         // A text may have grown in its conversion to UTF-8.
         uploads::count(&reservation, frame.payload.len(), &self.inbox);
-        let (published, commit) = self.ask(client, |reply| Call::Publish(caller, frame, reply))?;
+        let call = |reply| Call::Publish(caller.clone(), frame, reply);
+        let (published, commit) = self.ask(client, call)?;
+        self.senders.count(caller, &published.sender, length);
         // Q3.5
         let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
         let is_stored = published.is_kept && commit.is_none_or(is_written);
@@ -309,7 +323,22 @@ fn rejected(client: IpAddr, rejection: &Rejection) -> Response {
         refusal.who.as_deref(),
         false,
     ); // Q2.4
-    denied(refusal.denial)
+    match refusal.retry_after {
+        Some(wait) => too_many_requests(refusal.denial, wait),
+        None => denied(refusal.denial),
+    }
+}
+
+/// A8.4, A9.2
+fn too_many_requests(denial: Denial, wait: Duration) -> Response {
+    let seconds = wait.as_micros().div_ceil(1_000_000).max(1);
+    let cause = match denial == Denial::Blocked {
+        true => "The operator has blocked this client",
+        false => "The message was not accepted, because this client has reached its send rate",
+    };
+    Response::text(429, &format!("{cause}: try again in {seconds} s."))
+        .with("Retry-After", seconds.to_string())
+        .with("Access-Control-Expose-Headers", "Retry-After")
 }
 
 /// The JSON object that confirms a message (Q3.5).
@@ -367,6 +396,8 @@ fn denied(denial: Denial) -> Response {
         | Denial::ReadOnly
         | Denial::WriteOnly
         | Denial::Withdrawn
+        | Denial::Blocked
+        | Denial::RateExceeded
         | _ => {
             let (first, rest) = denial.reason().split_at(1);
             return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));

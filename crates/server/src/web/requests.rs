@@ -197,7 +197,8 @@ impl Service<'_> {
         };
         self.admission.answered(response.status);
         let is_complete = body.finish();
-        let is_stopping = self.admission.availability() == Availability::ShuttingDown;
+        let is_stopping = self.admission.availability() == Availability::ShuttingDown
+            || self.admission.is_draining();
         let keep = is_complete && !is_last && !is_stopping && head.keeps_alive();
         (self.report)(Activity::sending(&response.body));
         let keep = write(&mut response, head, keep, input.inner)?;

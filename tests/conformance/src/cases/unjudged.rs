@@ -2,6 +2,11 @@
 
 const PUSH: &str = "notifications show only at a push service that the server knows and trusts, which the tester is not";
 
+const RATES: &str =
+    "the tester cannot give a server a send rate, and a server without one conforms";
+
+const BLOCKS: &str = "only a server's operator can block a client";
+
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -28,6 +33,16 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "A7.1",
         "how a client shows a reason to its user is each client's own affair",
     ),
+    ("A8.1", RATES),
+    ("A8.2", RATES),
+    ("A8.3", RATES),
+    ("A8.4", RATES),
+    (
+        "A8.5",
+        "how long a client waits before it closes is not bounded, so no wait shows a violation",
+    ),
+    ("A9.1", BLOCKS),
+    ("A9.2", BLOCKS),
     (
         "D4.2",
         "a client prints only payloads for the tester, so the sender and the time of a message do not show",

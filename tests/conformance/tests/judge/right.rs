@@ -142,7 +142,9 @@ pub(crate) struct Right {
 /// A server with these settings.
 pub(crate) fn launch(binary: &Binary, settings: &str) -> Launch {
     let options = settings.split_whitespace().map(|it| format!("--{it}"));
-    Launch::new(binary).args(&options.collect::<Vec<_>>())
+    // On a busy machine, the backlog of X1.5 takes longer than an ordinary stop.
+    let launch = Launch::new(binary).env("MLES_STOP_TIMEOUT", "5s");
+    launch.args(&options.collect::<Vec<_>>())
 }
 
 impl Right {

@@ -98,6 +98,6 @@ fn denial(denial: Denial) -> Result<&'static str> {
         Denial::ReadOnly => "read_only",
         Denial::WriteOnly => "write_only",
         Denial::Withdrawn => "revoked",
-        other => return Err(unsupported(&other)),
+        other @ (Denial::Blocked | Denial::RateExceeded | _) => return Err(unsupported(&other)),
     })
 }

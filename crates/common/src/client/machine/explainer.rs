@@ -18,6 +18,8 @@ pub(super) struct Explainer {
     failure: String,
     /// Consecutive connections that the server closed without a code and without a message.
     mute: u32,
+    /// Whether the last close frame said that the operator has blocked the client (A9.2).
+    is_blocked: bool,
     /// How and when the last connection ended.
     pub(super) last_closed: Option<(Goodbye, Instant)>,
 }
@@ -28,6 +30,7 @@ impl Explainer {
             hints: TrustHints::LIBRARY,
             failure: String::new(),
             mute: 0,
+            is_blocked: false,
             last_closed: None,
         }
     }
@@ -56,6 +59,7 @@ impl Explainer {
             let shown = reason.chars().filter(|c| !is_blank(*c) || *c == ' ');
             self.failure = shown.collect();
         }
+        self.is_blocked = code == 4004 && reason == Denial::Blocked.reason();
     }
 
     /// The event for the user, with an explanation if the client waits or has ended.
@@ -68,6 +72,9 @@ impl Explainer {
                     None => std::mem::take(&mut self.failure),
                     Some(Goodbye::Lost) => "the connection is lost".to_owned(),
                     Some(Goodbye::Close(1012)) => RESTARTS.to_owned(),
+                    Some(Goodbye::Close(4004)) if self.is_blocked => {
+                        "the operator has blocked this client for a while (4004)".to_owned()
+                    }
                     Some(Goodbye::Close(4008)) => "messages were read too slowly".to_owned(),
                     // Reported only if the client omits such messages; otherwise it ends.
                     Some(Goodbye::Close(1009)) => {

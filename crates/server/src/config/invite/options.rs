@@ -12,8 +12,7 @@ use crate::config::arguments;
 /// The link opens the chat page, and also works with mles talk, pub and sub. To show a QR code for
 /// a phone, run: mles invite guest --channel garden | qrencode -t ansiutf8
 ///
-/// To revoke a key, delete its line from the key file. The server applies new and revoked keys
-/// without a restart.
+/// To revoke a key, run mles revoke WHO. The server applies new and revoked keys without a restart.
 #[derive(Parser)]
 #[command(name = "mles invite", verbatim_doc_comment)]
 pub(super) struct Invite {
@@ -42,6 +41,11 @@ pub(super) struct Invite {
     /// or a time such as 2026-12-26T18:00:00Z.
     #[arg(long, value_name = "now|DATE|TIME", verbatim_doc_comment)]
     pub(super) from: Option<String>,
+
+    /// Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server's
+    /// default rate does not apply to the key.
+    #[arg(long, value_name = "RATE", verbatim_doc_comment)]
+    pub(super) rate: Option<String>,
 
     /// Allow the key to delete the messages of others.
     #[arg(long)]

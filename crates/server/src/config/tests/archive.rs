@@ -48,7 +48,9 @@ fn options_variables_and_the_file_agree() {
     assert_eq!(read_settings("", &variables).unwrap(), settings);
     let text =
         "keep = ['*=365d', 'cam.*=7d', 'book%20club=latest']\nkeep-bytes = '20GiB'\ncontrol = '/c'";
-    assert_eq!(read_file(text).unwrap(), settings);
+    let mut from_file = read_file(text).unwrap();
+    assert!(from_file.file.take().is_some());
+    assert_eq!(from_file, settings);
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn brief_help() {
     }
     let places = [
         "Usage: mles [OPTIONS]",
-        "<talk|pub|sub|invite|secret|history|erase>",
+        "mles COMMAND",
         "  talk  ",
         "  pub  ",
         "  sub  ",
@@ -92,6 +92,9 @@ fn brief_help() {
         places.iter().all(Option::is_some) && places.is_sorted(),
         "{places:?}\n{brief}"
     );
+    for name in command().get_subcommands().map(|it| it.get_name()) {
+        assert!(brief.contains(&format!(" {name}")), "{name}: {brief}");
+    }
     assert!(
         !brief.contains("--limit") && !brief.contains("--cors"),
         "{brief}"

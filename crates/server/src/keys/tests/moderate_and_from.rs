@@ -91,7 +91,10 @@ fn errors_name_the_line_and_the_remedy() {
         ("SECRET read+ x", "the third column"),
         ("SECRET read+list x", "the third column"),
         ("- read+moderate x", "can't have moderate"),
-        ("SECRET read x rate=10/m", "does not support rate="),
+        ("SECRET read x rate=10", "a rate must have a form"),
+        ("SECRET read x rate=1/m rate=2/m", "rate= is given twice"),
+        ("SECRET read x,rate=1/m", "rate= is among the channels"),
+        ("SECRET read x name=Bob rate=10", "the name contains rate="),
         ("SECRET read x from=now", "from= must be a date"),
         ("SECRET read x from= 2027-01-31", "from= must be a date"),
         ("SECRET read x from=2027-02-30", "from= must be a date"),
@@ -220,4 +223,23 @@ fn a_misplaced_from_causes_a_warning() {
             "{line}: {found:?}"
         );
     }
+}
+
+/// A8.1
+#[test]
+fn a_rate_may_stand_before_or_after_the_name_and_belongs_to_the_key() {
+    let written = "bob            k1  read+write  club  2027-01-31  rate=10/m  name=Bob B";
+    for line in [
+        written,
+        "bob k1 read+write club name=Bob B RATE=10/min 2027-01-31",
+    ] {
+        assert_eq!(Line::parse(line).unwrap().unwrap().to_string(), written);
+    }
+    let parse = |text: &str| KeyList::parse(text.as_bytes(), None).map(drop);
+    assert_eq!(
+        parse("a k1 write x rate=1/m\na k1 write y\nb - write z rate=2/m"),
+        Ok(())
+    );
+    let errors = parse("a k1 write x rate=1/m\na k1 write y rate=2/m").unwrap_err();
+    assert!(errors[0].starts_with("line 2: the key has another rate in line 1"));
 }

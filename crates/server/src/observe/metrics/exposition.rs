@@ -63,6 +63,7 @@ impl Snapshot {
             let count = self.node.closes.get(&why).copied().unwrap_or_default();
             text.sample(format_args!("{{code=\"{}\",cause=\"{}\"}}", why.code(), cause(why)), count);
         }
+        text.sample(format_args!("{{code=\"4004\",cause=\"blocked\"}}"), self.node.blocked);
 
         if let Some(push) = &self.push {
             text.single("mles_push_subscriptions", "Devices that get notifications, counted once per channel.", push.subscriptions.load(Relaxed));

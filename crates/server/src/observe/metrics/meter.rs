@@ -9,7 +9,7 @@ use mles_sansio::{Closing, Name, Node};
 
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
 use crate::config::Config;
-use crate::keys::{KeyCounters, WatchedKeys};
+use crate::keys::{KeyCounters, Usage, WatchedKeys};
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -69,6 +69,22 @@ impl Meter {
         }
     }
 
+    /// `None` without a key file.
+    pub(crate) fn key_usage(&self) -> Option<Usage> {
+        self.keys.as_deref().map(KeyCounters::usage)
+    }
+
+    /// See [`CertificateResolver::expiries`].
+    pub(crate) fn certificate_expiries(
+        &self,
+        now: SystemTime,
+    ) -> Vec<(String, SystemTime, Option<String>)> {
+        self.certificates
+            .iter()
+            .flat_map(|it| it.expiries(now))
+            .collect()
+    }
+
     /// Adds the metrics of push. Only the first call counts.
     pub fn set_push(&self, counters: Arc<PushCounters>) {
         self.push.get_or_init(|| counters);
@@ -86,6 +102,11 @@ impl Meter {
     /// Counts a session that the node closes.
     pub fn count_close(&self, why: Closing) {
         *lock(&self.node).closes.entry(why).or_default() += 1;
+    }
+
+    /// Counts a connection that the node closes because the operator has kicked the client.
+    pub(crate) fn count_blocked(&self) {
+        lock(&self.node).blocked += 1;
     }
 
     /// The state of the file with the history, for the thread that writes it.
@@ -111,7 +132,7 @@ impl Meter {
             limits: self.admission.limits,
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
-            keys: self.keys.as_deref().map(KeyCounters::usage),
+            keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,
             uptime: self.admission.uptime(),

@@ -106,6 +106,7 @@ fn snapshot() -> Snapshot {
                 (Closing::Violation(Violation::AuthMismatch), 18),
             ]
             .into(),
+            blocked: 52,
             place: None,
         },
         counters,
@@ -195,6 +196,7 @@ fn a_text_keeps_the_formats_rules_and_has_every_number() {
         ("mles_message_bytes_total", 12.0),
         ("mles_lagged_sessions_total", 13.0),
         ("mles_closes_total{code=\"1000\",cause=\"client\"}", 17.0),
+        ("mles_closes_total{code=\"4004\",cause=\"blocked\"}", 52.0),
         (
             "mles_closes_total{code=\"4001\",cause=\"auth_mismatch\"}",
             18.0,
@@ -252,7 +254,7 @@ fn a_text_keeps_the_formats_rules_and_has_every_number() {
     assert_eq!(samples.get(&version), Some(&1.0));
     // Each cause has its own label.
     let closes = samples.keys().filter(|it| it.starts_with("mles_closes_"));
-    assert_eq!(closes.count(), Violation::ALL.len() + 3);
+    assert_eq!(closes.count(), Violation::ALL.len() + 4);
     assert!(text.len() < 16 * 1024, "{} bytes", text.len());
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use mles_common::io::thread::lock;
 use rustls::client::verify_server_name;
@@ -54,6 +54,16 @@ impl CertificateResolver {
             }
         }
         ends
+    }
+
+    /// The first host name of each certificate, its end, and a warning if that is near or over.
+    pub(crate) fn expiries(&self, now: SystemTime) -> Vec<(String, SystemTime, Option<String>)> {
+        let all = self.all();
+        let expiries = all.iter().map(|it| {
+            let name = it.host_names.first().cloned().unwrap_or_default();
+            (name, it.ends(), crate::tls::reload::ending(it, now))
+        });
+        expiries.collect()
     }
 
     /// Whether a certificate is valid for this host name or address, also by a wildcard.

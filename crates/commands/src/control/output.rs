@@ -1,0 +1,141 @@
+//! Prints tables, JSON lines and figures for the control commands.
+
+use std::fmt::Write as _;
+use std::io::{self, BufWriter, Write};
+use std::process::ExitCode;
+
+use mles_server::control::ClientFilter;
+use serde::Serialize;
+
+use crate::after_write;
+use crate::channel_names::{is_visible, spell};
+use crate::show::one_line;
+
+/// The characters of a name in a table.
+pub(super) const NAME_WIDTH: usize = 32;
+
+/// Prints the result of a change. The exit code reports the change, whether or not anybody reads stdout.
+pub(super) fn report(is_json: bool, object: &impl Serialize, text: &str) {
+    let line = if is_json {
+        json(object)
+    } else {
+        one_line(text)
+    };
+    let _ = writeln!(io::stdout(), "{line}");
+}
+
+/// Prints lines that are already escaped.
+pub(super) fn print(lines: impl IntoIterator<Item = String>) -> Result<ExitCode, String> {
+    let mut stdout = BufWriter::new(io::stdout().lock());
+    let written = lines
+        .into_iter()
+        .try_for_each(|it| writeln!(stdout, "{it}"));
+    let failed = after_write(written.and_then(|()| stdout.flush())).break_value();
+    failed.unwrap_or(Ok(ExitCode::SUCCESS))
+}
+
+/// One line of JSON, with escapes for control characters and invisible characters.
+pub(super) fn json(value: &impl Serialize) -> String {
+    let mut line = String::new();
+    for c in serde_json::to_string(value).unwrap_or_default().chars() {
+        if c.is_ascii() && !c.is_control() || !c.is_ascii() && is_visible(c) {
+            line.push(c);
+            continue;
+        }
+        for unit in c.encode_utf16(&mut [0; 2]) {
+            let _ = write!(line, "\\u{unit:04x}");
+        }
+    }
+    line
+}
+
+/// Text from the server for a table: escaped, and cut off after `width` characters.
+pub(super) fn cell(text: &str, width: usize) -> String {
+    let mut spelled = spell(text);
+    if spelled.chars().count() > width {
+        spelled = spelled.chars().take(width - 1).chain(['…']).collect();
+    }
+    spelled
+}
+
+/// The lines of a table. A heading that begins with `>` aligns its column on the right.
+pub(super) fn table<const N: usize>(headings: [&str; N], rows: Vec<[String; N]>) -> Vec<String> {
+    let first = headings.map(|it| it.trim_start_matches('>').to_owned());
+    let rows = Vec::from_iter([first].into_iter().chain(rows));
+    let widths: [usize; N] = std::array::from_fn(|column| {
+        let widths = rows.iter().map(|row| row[column].chars().count());
+        widths.max().unwrap_or(0)
+    });
+    let line = |row: &[String; N]| {
+        let mut line = String::new();
+        for ((text, width), heading) in row.iter().zip(widths).zip(headings) {
+            let _ = match heading.starts_with('>') {
+                true => write!(line, "{text:>width$}  "),
+                false => write!(line, "{text:width$}  "),
+            };
+        }
+        line.trim_end().to_owned()
+    };
+    rows.iter().map(line).collect()
+}
+
+/// Such as `1 session` or `2 sessions`.
+pub(super) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// A size in the largest unit in which it is at least 10.
+pub(super) fn size(bytes: u64) -> String {
+    let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
+    let unit = units.into_iter().find(|(unit, _)| bytes >= 10 * unit);
+    let (unit, name) = unit.unwrap_or((1, "B"));
+    format!("{} {name}", bytes / unit)
+}
+
+/// A time in the largest unit in which it is at least 2: the number, and the unit's name.
+pub(super) fn in_units(seconds: u64) -> (u64, &'static str) {
+    let units = [(86_400, "day"), (3600, "hour"), (60, "minute")];
+    let unit = units.into_iter().find(|(unit, _)| seconds >= 2 * unit);
+    let (unit, name) = unit.unwrap_or((1, "second"));
+    (seconds / unit, name)
+}
+
+/// Such as `14 minutes`.
+pub(super) fn duration(seconds: u64) -> String {
+    let (count, unit) = in_units(seconds);
+    counted(count, unit)
+}
+
+/// A filter as it is written on the command line.
+pub(super) fn describe(filter: &ClientFilter) -> String {
+    let options = [
+        ("", &filter.who),
+        ("--name ", &filter.name),
+        ("--address ", &filter.address),
+        ("--channel ", &filter.channel),
+    ];
+    let given = options.into_iter();
+    let given = given.filter_map(|(option, it)| Some(format!("{option}{}", spell(it.as_ref()?))));
+    Vec::from_iter(given).join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn json_hides_nothing_and_keeps_its_meaning() {
+        let name = "Zoë\u{200b}\u{7f}\u{9b}\u{202e}\u{e0100}👍\n";
+        let line = json(&name);
+        assert_eq!(line, r#""Zoë\u200b\u007f\u009b\u202e\udb40\udd00👍\n""#);
+        assert_eq!(serde_json::from_str::<String>(&line).unwrap(), name);
+    }
+
+    #[test]
+    fn a_table_aligns_and_truncates() {
+        let rows = [("a\x1bb", 7), ("abcdefghijk", 1800)];
+        let rows = rows.map(|(name, count)| [cell(name, 8), count.to_string()]);
+        let lines = ["NAME         N", r"a\u{1b}b     7", "abcdefg…  1800"];
+        assert_eq!(table(["NAME", ">N"], rows.into()), lines);
+    }
+}

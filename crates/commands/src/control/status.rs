@@ -1,0 +1,147 @@
+//! `mles status`
+
+use std::process::ExitCode;
+
+use jiff::Timestamp;
+use mles_server::control::{CertificateStatus, Client, HistoryStatus, Location, Status};
+use serde_json::json;
+
+use super::output::{counted, describe, duration, json, print, size};
+use crate::say;
+use crate::show::one_line;
+
+pub(super) fn run(location: &Location, is_json: bool) -> Result<ExitCode, String> {
+    let status = match Client::find(location).and_then(|server| server.status()) {
+        Ok(status) => status,
+        Err(why) if is_json => {
+            let problem = json!({"code": "no_server", "severity": "error", "text": why});
+            print([json(&json!({"state": "error", "problems": [problem]}))])?;
+            return Ok(ExitCode::from(2));
+        }
+        Err(why) => {
+            say(&format!("error: {why}"));
+            return Ok(ExitCode::from(2));
+        }
+    };
+    match is_json {
+        true => print([json(&status)])?,
+        false => print(lines(&status).iter().map(|line| one_line(line)))?,
+    };
+    Ok(ExitCode::from(match &*status.state {
+        "ok" => 0,
+        "warning" => 1,
+        _ => 2,
+    }))
+}
+
+fn lines(status: &Status) -> Vec<String> {
+    let Status { version, pid, .. } = status;
+    let (uptime, addresses) = (duration(status.uptime_seconds), status.listen.join(" and "));
+    let file = status
+        .config
+        .as_ref()
+        .map(|it| format!(", settings in {it}"));
+    let file = file.unwrap_or_default();
+    let mut lines = vec![format!(
+        "mles {version}, process {pid}, up {uptime}, listening on {addresses}{file}"
+    )];
+    let mut add = |label: &str, text: String| lines.push(format!("{label:12} {text}"));
+    add("Sessions", sessions(status));
+    add("History", history(&status.history));
+    let keys = match &status.keys {
+        Some(keys) => format!("{} valid, {} expired", keys.valid, keys.expired),
+        None => "no key file".to_owned(),
+    };
+    add(
+        "Keys",
+        format!("{keys}; default send rate {}", status.send_rate),
+    );
+    for it in &status.certificates {
+        add("Certificate", certificate(it));
+    }
+    if let Some(peers) = &status.peers {
+        let upstream = if peers.has_upstream { "one" } else { "none" };
+        add(
+            "Peers",
+            format!(
+                "{}, {upstream} of them upstream",
+                counted(peers.links, "link")
+            ),
+        );
+    }
+    if let Some(push) = &status.push {
+        let failures = match push.failures {
+            0 => "no failures".to_owned(),
+            count => counted(count, "failure"),
+        };
+        add(
+            "Push",
+            format!(
+                "{}, {failures}",
+                counted(push.subscriptions, "subscription")
+            ),
+        );
+    }
+    for it in &status.blocks {
+        add(
+            "Blocked",
+            format!(
+                "{}, for {}",
+                describe(&it.filter),
+                duration(it.remaining_seconds)
+            ),
+        );
+    }
+    lines.extend(
+        status
+            .problems
+            .iter()
+            .map(|it| format!("{}: {}", it.severity, it.text)),
+    );
+    lines
+}
+
+fn sessions(status: &Status) -> String {
+    let channels = counted(status.channels, "channel");
+    let mut text = format!(
+        "{} of {}, on {channels}",
+        status.sessions, status.max_sessions
+    );
+    text.extend(
+        status
+            .memory_bytes
+            .map(|it| format!("; memory {}", size(it))),
+    );
+    text.extend(
+        status
+            .memory_limit_bytes
+            .map(|it| format!(" of {}", size(it))),
+    );
+    text
+}
+
+fn history(history: &HistoryStatus) -> String {
+    let mut text = format!(
+        "{} of {} in memory",
+        size(history.bytes),
+        size(history.limit_bytes)
+    );
+    text += &match &history.file {
+        Some(file) => format!(", {} in {file}", size(history.file_bytes.unwrap_or(0))),
+        None => ", no history file".to_owned(),
+    };
+    text.extend(
+        history
+            .disk_free_bytes
+            .map(|it| format!(", {} free", size(it))),
+    );
+    text
+}
+
+fn certificate(CertificateStatus { name, expires, .. }: &CertificateStatus) -> String {
+    let end = expires.parse::<Timestamp>().unwrap_or_default();
+    match u64::try_from(end.as_second() - Timestamp::now().as_second()) {
+        Ok(seconds) => format!("{name}, expires in {}", duration(seconds)),
+        Err(_) => format!("{name}, has expired"),
+    }
+}

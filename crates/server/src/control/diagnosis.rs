@@ -1,0 +1,299 @@
+//! Collects the figures of `mles status`, and finds the server's problems.
+
+use std::collections::HashMap;
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use mles_common::io::clock::Clock;
+use mles_connection::json::time;
+use mles_sansio::Source;
+use mles_sansio::control::{Filter, SlowedSender};
+
+use super::lists::address;
+use super::node::NodeHandle;
+use super::operator::Operator;
+use super::protocol::ClientFilter;
+use super::status::{
+    BlockStatus, CertificateStatus, KeyStatus, PeerStatus, Problem, PushStatus, Status,
+};
+use crate::keys::{Usage, rate};
+use crate::observe::metrics::Snapshot;
+use crate::program::{changed_settings, startup};
+
+const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A sender that is slowed for longer causes a warning.
+const SLOWED_LONG: Duration = Duration::from_secs(60);
+
+/// A refusal causes a warning for this long.
+const RECENT: Duration = Duration::from_secs(600);
+
+const BLOCKS_SHOWN: usize = 100;
+const SENDERS_SHOWN: usize = 10;
+
+impl Status {
+    fn warn(&mut self, code: &str, text: impl Into<String>) {
+        self.add("warning", code, text.into());
+    }
+
+    fn fail(&mut self, code: &str, text: impl Into<String>) {
+        self.add("error", code, text.into());
+    }
+
+    fn add(&mut self, severity: &str, code: &str, text: String) {
+        if self.state != "error" {
+            severity.clone_into(&mut self.state);
+        }
+        self.problems.push(Problem {
+            code: code.to_owned(),
+            severity: severity.to_owned(),
+            text,
+        });
+    }
+}
+
+impl Operator {
+    pub(super) fn status(&self) -> Status {
+        let metrics = self.meter.snapshot();
+        let mut status = Status {
+            state: "ok".to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            pid: std::process::id(),
+            uptime_seconds: metrics.uptime.as_secs(),
+            listen: self.addresses.iter().map(ToString::to_string).collect(),
+            config: self.settings.file.as_deref().map(shown),
+            channels: metrics.node.stats.channels,
+            send_rate: rate::write(&self.settings.send_rate),
+            ..Status::default()
+        };
+        self.check_node(&mut status);
+        self.check_limits(&mut status, &metrics);
+        self.check_history(&mut status, &metrics);
+        self.check_certificates(&mut status);
+        self.check_peers(&mut status, &metrics);
+        check_push(&mut status, &metrics);
+        if let Some(keys) = &metrics.keys {
+            check_keys(&mut status, keys);
+        }
+        self.check_changes(&mut status);
+        status
+    }
+
+    fn check_node(&self, status: &mut Status) {
+        let node = NodeHandle {
+            patience: NODE_TIMEOUT,
+            ..self.node.clone()
+        };
+        let found = node.inspect(|node, now| {
+            let blocks = node.blocks(now).take(BLOCKS_SHOWN);
+            let slowed = node.slowed_senders(now);
+            let slowed = slowed.filter(|it| it.duration > SLOWED_LONG);
+            (
+                Vec::from_iter(blocks.map(block_status)),
+                Vec::from_iter(slowed.take(SENDERS_SHOWN)),
+            )
+        });
+        match found {
+            Err(why) => status.fail(
+                "not_responding",
+                format!("No messages are delivered: {why}."),
+            ),
+            Ok((blocks, slowed)) => {
+                status.blocks = blocks;
+                for sender in &slowed {
+                    status.warn("sender_slowed", describe_slowed(sender));
+                }
+            }
+        }
+    }
+
+    fn check_limits(&self, status: &mut Status, metrics: &Snapshot) {
+        status.sessions = metrics.node.stats.sessions;
+        status.max_sessions = metrics.limits.max_sessions.into();
+        status.memory_bytes = metrics.process.map(|it| it.resident);
+        status.memory_limit_bytes = memory_limit();
+        if is_nearly_full(status.sessions, status.max_sessions) {
+            let text = "More than 90 % of the sessions are in use. Raise --max-sessions, or the limit on open files.";
+            status.warn("sessions_high", text);
+        }
+        let memory = status.memory_bytes.zip(status.memory_limit_bytes);
+        if memory.is_some_and(|(used, limit)| is_nearly_full(used, limit)) {
+            let text = "The server uses more than 90 % of its memory limit. Raise the limit, or lower --history-bytes.";
+            status.warn("memory_high", text);
+        }
+        let refusal = self.admission.last_refusal();
+        if let Some((at, why)) = refusal.filter(|(at, _)| at.elapsed() < RECENT) {
+            let seconds = at.elapsed().as_secs();
+            let text = format!("A limit refused a connection {seconds} s ago: {why}.");
+            status.warn("connections_refused", text);
+        }
+    }
+
+    fn check_history(&self, status: &mut Status, metrics: &Snapshot) {
+        status.history.bytes = metrics.node.stats.history_bytes;
+        status.history.limit_bytes = metrics.history_limit;
+        let Some(path) = &self.settings.config.history_file else {
+            return;
+        };
+        status.history.file = Some(shown(path));
+        status.history.file_bytes = metrics.history_file.map(|it| it.bytes);
+        let queue = self.history.file.as_ref().map(|(queue, _)| queue);
+        if queue.is_none_or(|queue| queue.has_failed()) {
+            let text = "The server can't write to the history file, so a stop would lose messages. Its log says why.";
+            status.fail("history_file_failed", text);
+        } else if queue.and_then(|it| it.paused_for()) > Some(SLOWED_LONG) {
+            let text = "The disk has slowed senders for over a minute. Run 'mles who' to find the busiest.";
+            status.warn("disk_slow", text);
+        }
+        let directory = std::path::absolute(path).ok();
+        let directory = directory.as_deref().and_then(Path::parent);
+        if let Some(disk) = directory.and_then(|it| rustix::fs::statvfs(it).ok()) {
+            status.history.disk_free_bytes = Some(disk.f_bavail.saturating_mul(disk.f_frsize));
+            // As in df, blocks that are reserved for root count neither way.
+            let used = disk.f_blocks.saturating_sub(disk.f_bfree);
+            if is_nearly_full(used, used.saturating_add(disk.f_bavail)) {
+                let text = "The disk of the history file is more than 90 % full. Free some space, or lower --keep-bytes.";
+                status.warn("disk_high", text);
+            }
+        }
+    }
+
+    fn check_certificates(&self, status: &mut Status) {
+        let now = SystemTime::now();
+        for (name, end, warning) in self.meter.certificate_expiries(now) {
+            let text = warning.map(|it| format!("The certificate for {name} {it}."));
+            match text {
+                Some(text) if end < now => status.fail("certificate_expired", text),
+                Some(text) => status.warn("certificate_expiring", text),
+                None => {}
+            }
+            let end = end.duration_since(UNIX_EPOCH).unwrap_or_default();
+            let expires = time(end.as_micros() as u64);
+            status
+                .certificates
+                .push(CertificateStatus { name, expires });
+        }
+    }
+
+    fn check_peers(&self, status: &mut Status, metrics: &Snapshot) {
+        let (peering, stats) = (&self.settings.config.peering, &metrics.node.stats);
+        status.peers = peering.is_on().then_some(PeerStatus {
+            links: stats.links,
+            has_upstream: stats.upstreams > 0,
+        });
+        // The root of servers that list each other has links, but no upstream.
+        let needs_upstream = peering.backbone.is_some() && peering.peers.is_empty();
+        let links = if needs_upstream {
+            stats.upstreams
+        } else {
+            stats.links
+        };
+        if peering.dials() && links == 0 {
+            let text = "No peer or shared database is connected. The server's log says why.";
+            status.warn("peer_unreachable", text);
+        }
+    }
+
+    fn check_changes(&self, status: &mut Status) {
+        let Some(restarter) = &self.restarter else {
+            return;
+        };
+        if restarter.has_program_changed() {
+            let text = "The program has changed since the start. Run 'mles restart' to use it.";
+            status.warn("program_changed", text);
+        }
+        let loaded = startup::LOADED.get();
+        let change = loaded.and_then(|(_, load)| changed_settings::describe(*load));
+        if let Some(change) = change {
+            status.warn("settings_changed", format!("The {change}."));
+        }
+    }
+}
+
+fn check_push(status: &mut Status, metrics: &Snapshot) {
+    let Some(push) = &metrics.push else {
+        return;
+    };
+    status.push = Some(PushStatus {
+        subscriptions: push.subscriptions.load(Relaxed),
+        failures: push.failed.load(Relaxed),
+    });
+    if push.is_file_outdated.load(Relaxed) {
+        let text = "The server can't write its push subscriptions, so a stop would lose new ones. Its log says why.";
+        status.fail("push_file_failed", text);
+    }
+}
+
+fn check_keys(status: &mut Status, keys: &Usage) {
+    let (unix, mut is_valid) = (Clock::new().now().unix, HashMap::new());
+    for rule in keys.applied.iter().filter(|rule| rule.key.is_some()) {
+        *is_valid.entry(&rule.key).or_insert(false) |= !rule.is_expired(unix);
+    }
+    let valid = is_valid.values().filter(|it| **it).count() as u64;
+    let expired = is_valid.len() as u64 - valid;
+    status.keys = Some(KeyStatus { valid, expired });
+    if keys.is_outdated {
+        let text = "The key file has an error, so the previous keys are still in use. Run 'mles --check-config' with \
+                    the server's settings to find it.";
+        status.fail("key_file_invalid", text);
+    }
+}
+
+fn describe_slowed(sender: &SlowedSender) -> String {
+    let (name, filter) = match &sender.who {
+        Some(who) => (format!("The key '{who}'"), who.to_string()),
+        None => {
+            let address = address(sender.source);
+            (
+                format!("The address {address}"),
+                format!("--address {address}"),
+            )
+        }
+    };
+    let time = match sender.duration.as_secs() / 60 {
+        ..2 => "over a minute".to_owned(),
+        minutes => format!("{minutes} minutes"),
+    };
+    format!(
+        "{name} has been at its send rate for {time}. Run 'mles who {filter}' or 'mles kick {filter}'."
+    )
+}
+
+fn block_status((filter, remaining): (&Filter, Duration)) -> BlockStatus {
+    let network = |(first, last): (Source, Source)| {
+        let (free, first) = ((last.0 - first.0).count_ones(), address(first));
+        match (free, first.is_ipv4()) {
+            (0, _) => first.to_string(),
+            (_, true) => format!("{first}/{}", 32 - free),
+            (_, false) => format!("{first}/{}", 128 - free),
+        }
+    };
+    BlockStatus {
+        filter: ClientFilter {
+            who: filter.who.as_deref().map(str::to_owned),
+            name: filter.uid.as_deref().map(str::to_owned),
+            address: filter.sources.map(network),
+            channel: filter.channel.as_deref().map(str::to_owned),
+        },
+        remaining_seconds: remaining.as_secs(),
+    }
+}
+
+fn is_nearly_full(used: u64, limit: u64) -> bool {
+    u128::from(used) * 10 > u128::from(limit) * 9
+}
+
+/// The limit of this process's control group, with cgroups v2.
+fn memory_limit() -> Option<u64> {
+    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
+    let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
+    let limit = fs::read_to_string(format!("/sys/fs/cgroup{group}/memory.max")).ok()?;
+    limit.trim().parse().ok()
+}
+
+fn shown(path: &Path) -> String {
+    let absolute = std::path::absolute(path);
+    absolute.as_deref().unwrap_or(path).display().to_string()
+}

@@ -1,0 +1,176 @@
+//! Answers the operator's requests, on the thread of their connection.
+
+use std::io::{BufWriter, Write};
+use std::net::SocketAddr;
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mles_common::io::network::Network;
+use mles_connection::admission::Admission;
+use mles_sansio::control::{self, BLOCKS_MAX, Filter};
+use mles_sansio::{HEADER_MAX, Name, Source};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::http_senders::HttpSenders;
+use super::lists::Emit;
+use super::node::NodeHandle;
+use super::protocol::{BLOCK_MAX, ClientFilter, Reply, Request};
+use super::requests::{self, Backend};
+use crate::config::Settings;
+use crate::history::erase::{self, Count, Erased, Eraser};
+use crate::history::shared::History;
+use crate::observe::metrics::Meter;
+use crate::program::restart::Restarter;
+use crate::program::services::Watchers;
+
+/// How long `mles revoke` waits for the thread that reads the key file.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The parts of the server that the requests need.
+#[derive(Debug)]
+pub(crate) struct Operator {
+    pub(crate) node: NodeHandle,
+    pub(crate) history: History,
+    pub(crate) http_senders: Arc<HttpSenders>,
+    pub(crate) meter: Arc<Meter>,
+    pub(crate) admission: Arc<Admission>,
+    pub(crate) watchers: Watchers,
+    /// The settings in use.
+    pub(crate) settings: Settings,
+    pub(crate) addresses: Vec<SocketAddr>,
+    /// `None` if the server is a part of another program.
+    pub(crate) restarter: Option<Arc<Restarter>>,
+}
+
+impl Backend for Arc<Operator> {
+    fn count(&self, filter: &erase::Filter) -> Result<Count, String> {
+        Eraser(self.history.clone()).count(filter)
+    }
+
+    fn erase(&self, filter: &erase::Filter) -> Result<Erased, String> {
+        Eraser(self.history.clone()).erase(filter)
+    }
+
+    fn operate(&self, request: Request, stream: &UnixStream) -> Result<Value, String> {
+        match request {
+            Request::Status => Ok(json!(self.status())),
+            Request::Who { filter } => {
+                let filter = checked(&filter)?;
+                send_rows(stream, |emit| self.list_clients(&filter, emit))
+            }
+            Request::Channels => send_rows(stream, |emit| self.list_channels(emit)),
+            Request::Messages { filter, last } => {
+                let filter = requests::checked(filter, None)?;
+                send_rows(stream, |emit| {
+                    self.list_messages(&filter, last.into(), emit)
+                })
+            }
+            Request::Kick { filter, millis } => self.kick(&filter, Duration::from_millis(millis)),
+            Request::Lift { filter } => self.lift(&filter),
+            Request::ReloadKeys { digest } => self.reload_keys(&digest).map(|()| Value::Null),
+            Request::Restart { check } => {
+                let embedded = "this server is a part of another program: restart that program";
+                let restarter = self.restarter.as_ref().ok_or(embedded)?;
+                match check {
+                    true => restarter.check().map(|it| json!(it)),
+                    // Unless it fails, the new program replies.
+                    false => Err(restarter.restart_and_wait(stream)),
+                }
+            }
+            Request::Count { .. } | Request::Erase { .. } | Request::Unknown => {
+                Err(requests::unsupported())
+            }
+        }
+    }
+}
+
+impl Operator {
+    fn kick(&self, given: &ClientFilter, duration: Duration) -> Result<Value, String> {
+        let filter = checked(given)?;
+        if filter == Filter::default() || duration > BLOCK_MAX {
+            return Err("a block needs a filter, and lasts at most 366 days".to_owned());
+        }
+        let answer = self.node.step(control::Input::Kick(filter, duration))?;
+        let control::Output::Kicked(count) = answer else {
+            return Err(format!(
+                "the server already has {BLOCKS_MAX} blocks: end some with mles kick --lift"
+            ));
+        };
+        let (filter, seconds) = (describe(given), duration.as_secs());
+        tracing::info!("kick{filter}: closed sessions: {count}; blocked for {seconds} s");
+        Ok(count.into())
+    }
+
+    fn lift(&self, given: &ClientFilter) -> Result<Value, String> {
+        let answer = self.node.step(control::Input::Lift(checked(given)?))?;
+        let control::Output::Lifted(count) = answer else {
+            return Err("the node has given an unexpected answer".to_owned());
+        };
+        tracing::info!("kick --lift{}: ended blocks: {count}", describe(given));
+        Ok(count.into())
+    }
+
+    /// Returns when the node uses the key file with this digest.
+    fn reload_keys(&self, digest: &str) -> Result<(), String> {
+        let keys = || self.meter.key_usage().ok_or("the server uses no key file");
+        self.watchers.reload_keys();
+        let deadline = Instant::now() + RELOAD_TIMEOUT;
+        while keys()?.digest != digest {
+            if Instant::now() > deadline {
+                return Err(match keys()?.is_outdated {
+                    true => "the server can't read its key file, or has found an error in it; see its log",
+                    false => "the server uses another key file",
+                }
+                .to_owned());
+            }
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        // The rules are ahead of this question in the inbox.
+        self.node.inspect(|_, _| ())
+    }
+}
+
+/// The command checks the same, but any program can use the socket.
+fn checked(filter: &ClientFilter) -> Result<Filter, String> {
+    let name = |name: &Option<String>| match name.as_deref() {
+        Some(name) if name.len() > HEADER_MAX => Err("a name in the filter is too long"),
+        name => Ok(name.map(Name::from)),
+    };
+    let network = filter.address.as_deref().map(str::parse::<Network>);
+    let bounds = network.transpose()?.map(|it| it.bounds());
+    let mut checked = Filter::default();
+    checked.who = name(&filter.who)?;
+    checked.uid = name(&filter.name)?;
+    checked.channel = name(&filter.channel)?;
+    checked.sources = bounds.map(|(first, last)| (Source(first), Source(last)));
+    Ok(checked)
+}
+
+/// For the log. Quoting escapes line feeds and invisible characters.
+fn describe(filter: &ClientFilter) -> String {
+    let fields = [
+        ("who", &filter.who),
+        ("name", &filter.name),
+        ("address", &filter.address),
+        ("channel", &filter.channel),
+    ];
+    let fields = fields.into_iter();
+    let given = fields.filter_map(|(field, value)| Some(format!(" {field}={:?}", value.as_ref()?)));
+    given.collect()
+}
+
+fn send_rows<T: Serialize>(
+    stream: &UnixStream,
+    list: impl FnOnce(Emit<'_, T>) -> Result<(), String>,
+) -> Result<Value, String> {
+    const UNREAD: &str = "the command does not read the list";
+    let mut writer = BufWriter::with_capacity(64 << 10, stream);
+    list(&mut |row| {
+        serde_json::to_writer(&mut writer, &Reply::Row(row)).map_err(|_| UNREAD)?;
+        Ok(writer.write_all(b"\n").map_err(|_| UNREAD)?)
+    })?;
+    writer.flush().map_err(|_| UNREAD)?;
+    Ok(Value::Null)
+}

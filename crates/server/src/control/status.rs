@@ -1,0 +1,133 @@
+//! The reply to `status`. Its fields are stable, and a command must work if an older server omits some of them.
+
+use serde::{Deserialize, Serialize};
+
+/// The state of a server.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Status {
+    /// `ok`, `warning` or `error`.
+    pub state: String,
+    /// The version of the running program.
+    pub version: String,
+    /// The process ID.
+    pub pid: u32,
+    /// The time since the last start or restart.
+    pub uptime_seconds: u64,
+    /// The addresses for TLS connections.
+    pub listen: Vec<String>,
+    /// The configuration file.
+    pub config: Option<String>,
+    /// The number of sessions.
+    pub sessions: u64,
+    /// The limit on sessions.
+    pub max_sessions: u64,
+    /// The number of channels in memory.
+    pub channels: u64,
+    /// The resident memory of the process.
+    pub memory_bytes: Option<u64>,
+    /// The memory limit of the process's control group.
+    pub memory_limit_bytes: Option<u64>,
+    /// The history and its file.
+    pub history: HistoryStatus,
+    /// Present if the server has a key file.
+    pub keys: Option<KeyStatus>,
+    /// The default send rate.
+    pub send_rate: String,
+    /// The certificates in use.
+    pub certificates: Vec<CertificateStatus>,
+    /// Present if the server has peers or a shared database.
+    pub peers: Option<PeerStatus>,
+    /// Present if the server sends notifications.
+    pub push: Option<PushStatus>,
+    /// The first 100 blocks of `mles kick`.
+    pub blocks: Vec<BlockStatus>,
+    /// What the operator should look at.
+    pub problems: Vec<Problem>,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct HistoryStatus {
+    /// The size of the history in memory.
+    pub bytes: u64,
+    /// The limit on that size.
+    pub limit_bytes: u64,
+    /// The history file.
+    pub file: Option<String>,
+    /// The size of that file.
+    pub file_bytes: Option<u64>,
+    /// The free space on the file's disk.
+    pub disk_free_bytes: Option<u64>,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct KeyStatus {
+    /// The number of keys that work.
+    pub valid: u64,
+    /// The number of keys that have expired or are revoked.
+    pub expired: u64,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct CertificateStatus {
+    /// The certificate's first host name.
+    pub name: String,
+    /// When the certificate expires.
+    pub expires: String,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PeerStatus {
+    /// The number of links to other servers.
+    pub links: u64,
+    /// Whether one of the links leads upstream.
+    pub has_upstream: bool,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PushStatus {
+    /// The number of subscriptions.
+    pub subscriptions: u64,
+    /// The number of notifications that could not be delivered.
+    pub failures: u64,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct BlockStatus {
+    /// The blocked clients.
+    pub filter: super::ClientFilter,
+    /// The time until the block ends.
+    pub remaining_seconds: u64,
+}
+
+/// A warning or an error.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Problem {
+    /// Identifies the kind of problem.
+    pub code: String,
+    /// `warning` or `error`.
+    pub severity: String,
+    /// What is wrong, and what to do.
+    pub text: String,
+}

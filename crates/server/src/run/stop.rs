@@ -1,0 +1,105 @@
+//! Begins the shutdown of a server, for a stop or for a restart.
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use mles_common::io::thread::lock;
+use mles_connection::admission::{Acceptor, Admission};
+use mles_connection::incoming::IncomingBudget;
+use mles_sansio::Event;
+
+use crate::control::Control;
+use crate::inbox::Inbox;
+use crate::observe::metrics::Meter;
+use crate::program::startup;
+
+/// Begins the shutdown of a server.
+pub struct Stop {
+    /// Locked while the shutdown is announced.
+    state: Mutex<State>,
+    is_embedded: bool,
+    admission: Arc<Admission>,
+    meter: Arc<Meter>,
+    incoming: IncomingBudget,
+    pub(super) inbox: Inbox,
+}
+
+struct State {
+    /// Each closes a listening socket.
+    closers: Vec<Box<dyn Fn() + Send>>,
+    control: Option<Control>,
+    began: Option<Instant>,
+}
+
+impl fmt::Debug for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Stop").finish_non_exhaustive()
+    }
+}
+
+impl Stop {
+    pub(super) fn new(
+        acceptors: &[Acceptor],
+        is_embedded: bool,
+        (admission, meter): (&Arc<Admission>, &Arc<Meter>),
+        incoming: IncomingBudget,
+        inbox: &Inbox,
+    ) -> Self {
+        let closers = acceptors.iter().map(|it| Box::new(it.closer()) as _);
+        Self {
+            state: Mutex::new(State {
+                closers: closers.collect(),
+                control: None,
+                began: None,
+            }),
+            is_embedded,
+            admission: admission.clone(),
+            meter: meter.clone(),
+            incoming,
+            inbox: inbox.clone(),
+        }
+    }
+
+    pub(super) fn set_control(&self, control: Option<Control>) {
+        lock(&self.state).control = control;
+    }
+
+    /// Stops accepting connections, and makes the node close all sessions. Only the first call counts.
+    pub fn begin(&self) {
+        self.announce(false);
+    }
+
+    /// The same, but the listening sockets stay open for the next program.
+    pub(crate) fn begin_restart(&self) {
+        self.announce(true);
+    }
+
+    fn announce(&self, is_restart: bool) {
+        let mut state = lock(&self.state);
+        if state.began.is_some() {
+            return;
+        }
+        state.began = Some(Instant::now());
+        // The control socket closes first, so that a successor that gets the port also gets the socket.
+        state.control = None;
+        if !is_restart {
+            // No socket is listening when the shutdown is logged.
+            state.closers.iter().for_each(|close| close());
+        }
+        match self.is_embedded || is_restart {
+            true => startup::stop_admission(&self.admission, &self.meter),
+            false => startup::begin_shutdown(&self.admission, &self.meter),
+        }
+        self.incoming.refuse_uploads();
+        drop(state); // Sending can block in a program that uses `released`.
+        self.inbox.send(Event::Shutdown);
+    }
+
+    /// Returns when the shutdown began. Closes the control socket if the main loop has ended for another reason.
+    pub(super) fn wait_until_announced(&self) -> Instant {
+        let mut state = lock(&self.state);
+        state.control = None;
+        state.began.unwrap_or_else(Instant::now)
+    }
+}

@@ -1,0 +1,90 @@
+//! Lists sessions for the operator, and closes those that the operator kicks (spec: A9).
+
+use alloc::vec::Vec;
+use core::ops::Bound;
+
+use super::{Conn, Effect, Joiner, Sessions};
+use crate::access::Denial;
+use crate::api::{ConnId, Instant, Name, Source};
+use crate::context::Context;
+use crate::control::{Filter, SessionInfo};
+
+/// What the operator can learn about a session.
+#[derive(Clone, Debug)]
+pub(super) struct Usage {
+    pub(super) source: Source,
+    pub(super) joined: Instant,
+    pub(super) messages: u64,
+    pub(super) bytes: u64,
+}
+
+impl Joiner {
+    #[inline]
+    pub(super) fn is_blocked(&self, cx: &Context) -> bool {
+        let who = self.permit.as_ref().map(|it| &**it.who());
+        let names = (&*self.uid, &*self.channel);
+        let remaining = cx.blocks.remaining(cx.now.mono, who, names, self.source);
+        remaining.is_some()
+    }
+}
+
+impl Sessions {
+    pub(crate) fn list<'a>(
+        &'a self,
+        cx: &'a Context,
+        now: Instant,
+        after: Option<ConnId>,
+    ) -> impl Iterator<Item = SessionInfo> {
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let conns = self.conns.range((start, Bound::Unbounded));
+        conns.filter_map(move |(&conn, state)| {
+            let Conn::Joined(session) = state else {
+                return None;
+            };
+            Some(SessionInfo {
+                conn,
+                who: session.permit.as_ref().map(|it| it.who().clone()),
+                uid: session.name(),
+                channel: cx.channels.get(session.group)?.name.clone(),
+                source: session.usage.source,
+                age: now.since(session.usage.joined),
+                messages: session.usage.messages,
+                bytes: session.usage.bytes,
+                is_watcher: session.is_watcher,
+                is_slowed: session.is_held() || self.slowdown.is_paused(conn),
+                is_lagging: session.is_lagging(),
+            })
+        })
+    }
+
+    /// Closes the matching sessions. Returns their number, and the effects for the caller to apply.
+    pub(crate) fn kick(&mut self, cx: &mut Context, filter: &Filter) -> (u64, Vec<Effect>) {
+        // Newcomers come first: they would join when their incumbents are closed.
+        let mut kicked: Vec<_> = self.matching_newcomers(cx, filter).collect();
+        let newcomers = kicked.len();
+        let sessions = self.list(cx, cx.now.mono, None);
+        let matching = sessions
+            .filter(|it| filter.matches(it.who.as_deref(), &it.uid, &it.channel, it.source));
+        kicked.extend(matching.map(|it| (it.conn, it.who)));
+        let count = (kicked.len() - newcomers) as u64;
+        let close = |(conn, who)| self.deny(cx, conn, Denial::Blocked, who); // A9.2
+        (count, kicked.into_iter().filter_map(close).collect())
+    }
+
+    fn matching_newcomers(
+        &self,
+        cx: &Context,
+        filter: &Filter,
+    ) -> impl Iterator<Item = (ConnId, Option<Name>)> {
+        self.conns.iter().filter_map(move |(&conn, state)| {
+            let Conn::AwaitIncumbent(waiting) = state else {
+                return None;
+            };
+            let incumbent = self.session(waiting.incumbent)?;
+            let channel = &cx.channels.get(incumbent.group)?.name;
+            let who = waiting.permit.as_ref().map(|it| it.who().clone());
+            let matches = filter.matches(who.as_deref(), &incumbent.uid, channel, waiting.source);
+            matches.then_some((conn, who))
+        })
+    }
+}

@@ -25,8 +25,10 @@ use crate::control::SendRate;
 use crate::control::buckets::Terms;
 
 mod names;
+mod reserved;
 mod rules;
 
+pub use reserved::ReservedName;
 pub use rules::Rules;
 
 /// What a key allows.
@@ -205,6 +207,8 @@ pub enum Denial {
     Blocked,
     /// A client without a session is above its send rate (A8.4).
     RateExceeded,
+    /// The key may create no further private channel (Y3.3).
+    TooManyChannels,
 }
 
 impl Denial {
@@ -223,6 +227,7 @@ impl Denial {
             Self::Withdrawn => "this key was withdrawn: ask for a new invitation",
             Self::Blocked => "the operator has blocked this client: try again later",
             Self::RateExceeded => "this client has reached its send rate: try again later",
+            Self::TooManyChannels => "this key has too many private channels: use an existing one",
         }
     }
 
@@ -239,6 +244,7 @@ impl Denial {
             WriteOnly,
             Withdrawn,
             Self::Blocked,
+            Self::TooManyChannels,
         ];
         all.iter().any(|denial| denial.reason() == reason)
     }

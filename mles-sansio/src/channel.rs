@@ -1,11 +1,16 @@
 //! Channels: members, history and version vector (spec: J1, M3, L1, L3).
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 use crate::Arc;
+use crate::access::ReservedName;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Config, ConnId, Entry, EntryId, Frame, Instant, Name, NodeId, Now, Record};
+use crate::api::{
+    Config, ConnId, Entry, EntryId, Frame, Instant, Name, NodeId, Now, Record, micros,
+};
 use crate::history::IdRange;
 use crate::wire::header;
 
@@ -35,7 +40,9 @@ const LINK_COST: u64 = 512;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
-    /// The sessions on the channel, by uid.
+    /// Whether it has the limits of a personal channel (Y3.4).
+    is_personal: bool,
+    /// The sessions on the channel, by uid. The keys of devices and watchers have a suffix.
     pub(crate) members: BTreeMap<Name, ConnId>,
     /// How many of them get envelopes (E1.1).
     pub(crate) members_with_token: usize,
@@ -97,15 +104,20 @@ impl Config {
     /// is a copy of the history must skip the entries for which this returns false.
     #[must_use]
     pub fn history_admits(&self, channel: &str, entry: &Entry) -> bool {
-        self.bounds(CHANNEL_COST + channel.len() as u64)
+        let is_personal = ReservedName::of(channel) == Some(ReservedName::Personal);
+        self.bounds(CHANNEL_COST + channel.len() as u64, is_personal)
             .admits(entry)
     }
 
     /// The limits on the history of a channel that costs `fixed_cost` bytes without its entries.
-    fn bounds(&self, fixed_cost: u64) -> Bounds {
-        let bytes = self.history_channel_bytes;
+    fn bounds(&self, fixed_cost: u64, is_personal: bool) -> Bounds {
+        let (mut limit, mut bytes) = (self.history_limit, self.history_channel_bytes);
+        if is_personal {
+            limit = limit.min(ReservedName::PERSONAL_MESSAGES); // Y3.4
+            bytes = bytes.min(ReservedName::PERSONAL_BYTES);
+        }
         Bounds {
-            limit: self.history_limit,
+            limit,
             bytes,
             largest: bytes.min(self.history_bytes.saturating_sub(fixed_cost)),
         }
@@ -113,6 +125,32 @@ impl Config {
 }
 
 impl Channel {
+    /// The key of a device in `members`. It sorts directly after the uid, and before the keys of
+    /// watchers, which have one NUL. No uid contains a NUL (H1.9).
+    pub(crate) fn device_key(uid: &str, conn: ConnId) -> Name {
+        format!("{uid}\0\0{}", conn.0).into()
+    }
+
+    /// The members with this uid, without watchers.
+    pub(crate) fn sessions_of<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = ConnId> + 'a {
+        let from_uid = (Bound::Included(uid), Bound::Unbounded);
+        let members = self.members.range::<str, _>(from_uid);
+        members.map_while(move |(key, conn)| {
+            let suffix = key.strip_prefix(uid)?;
+            (suffix.is_empty() || suffix.starts_with("\0\0")).then_some(*conn)
+        })
+    }
+
+    /// The time from which the expiry of an unused channel is counted (L1.3, Y3.4).
+    fn expires_from(&self) -> u64 {
+        match self.is_personal {
+            true => self
+                .last_ts
+                .saturating_add(micros(ReservedName::PERSONAL_EXTRA_TIME)),
+            false => self.last_ts,
+        }
+    }
+
     fn weight(&self) -> Weight {
         let (cost, bulk) = (self.cost(), self.history.bulk());
         Weight { cost, bulk }
@@ -168,7 +206,7 @@ impl Channel {
         arrival: Arrival<'_>,
         config: &Config,
     ) -> Dropped {
-        let bounds = config.bounds(self.fixed_cost());
+        let bounds = config.bounds(self.fixed_cost(), self.is_personal);
         let announces = header::announces(&entry.frame, &entry.uid, &self.name);
         let dropped = self.history.insert(entry, arrival, announces, bounds);
         self.handle_dropped(dropped.iter());
@@ -236,7 +274,7 @@ impl Channel {
         let evicted = self.evicted_meanwhile.values();
         let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
         let awaited = awaited.filter_map(|(_, entry)| entry.as_ref());
-        let may_be_member = |uid: &Name| self.bridges > 0 || self.members.contains_key(uid);
+        let may_be_member = |uid: &Name| self.bridges > 0 || self.sessions_of(uid).next().is_some();
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
         for entry in awaited.clone() {
             obsolete.remove(&entry.uid);

@@ -56,6 +56,7 @@
 //! | detect dead connections | [`ClientOptions::keep_alive`] | [`ClientOutput::Ping`] |
 //! | skip oversized messages | [`ClientOptions::skip_too_big`] | [`ClientOutput::Skipped`] |
 //! | choose a free name | [`ClientOptions::rename_if_taken`] | |
+//! | share the name with the user's other devices | [`ClientInput::SetDevice`] | |
 //! | survive a server crash | [`ClientOptions::resend_after_crash`] | |
 //! | choose the first message, catch up from an archive | [`ClientInput::SetHistory`] | |
 //! | resume after a restart, learn of deletions | the same | [`ClientOutput::Advanced`], [`ClientOutput::Deleted`] |
@@ -146,6 +147,7 @@ use crate::wire::header;
 
 mod api;
 mod close_codes;
+mod device;
 mod entries;
 mod history;
 mod input;
@@ -163,6 +165,7 @@ mod sending;
 mod session;
 
 pub use api::{Age, ClientConfig, ClientEvent, ClientNotice, Delivery, End, Goodbye, Refusal};
+pub use device::Device;
 pub use history::HistoryOptions;
 pub use input::{ClientInput, ClientOptions, ServerFeatures};
 pub use output::{ClientOutput, ClientOutputs};
@@ -184,6 +187,7 @@ pub struct Client {
     seed: Seed,
     digest_key: [u8; 16],
     header: Frame,
+    device: Option<Device>,
     /// The text that marks the end of a replay, if the server supports that (J2.7).
     end_mark: String,
     /// Whether the server marks the end of a replay; `None` if the runtime did not report it.
@@ -267,6 +271,7 @@ impl Client {
             seed: *seed,
             digest_key: seed.bytes("client digest", 0),
             header,
+            device: None,
             end_mark: mark,
             server_marks_replay_end: None,
             server_has_entries: false,
@@ -317,6 +322,7 @@ impl Client {
             ClientInput::Event(event) => self.handle_event(now, event),
             ClientInput::SetOptions(options) => self.options = options,
             ClientInput::SetHistory(options) => self.set_history(options),
+            ClientInput::SetDevice(device) => self.set_device(device),
             ClientInput::Opened { conn, features } => {
                 if self.state.is_dialing(conn) {
                     self.server_marks_replay_end = Some(features.marks_live);

@@ -78,6 +78,13 @@ pub enum Rejection {
     ShuttingDown,
 }
 
+impl Identity {
+    /// Its key, and what the rules say about its limits.
+    pub(crate) fn terms(&self) -> (Option<&Key>, &Terms) {
+        (self.key.as_ref(), &self.terms)
+    }
+}
+
 impl Caller {
     /// Without a key and a name.
     #[must_use]
@@ -131,7 +138,8 @@ impl Caller {
             Err(refusal) => Err(refusal),
         };
         let own = key.into_iter().flat_map(|key| rules.of_key(key));
-        let mut own = own.filter(|rule| rule.covers(&self.channel) && !rule.is_expired(unix));
+        let mut own =
+            own.filter(|rule| rules.covers(rule, &self.channel) && !rule.is_expired(unix));
         let bound = own.clone().find_map(|rule| rule.name.as_ref());
         // Q2.3
         let (uid, grant) = match self.name.as_ref().or(bound).or(self.user.as_ref()) {

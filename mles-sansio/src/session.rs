@@ -17,6 +17,7 @@ use crate::wire::header::Extensions;
 
 mod access;
 mod catch_up;
+mod device;
 mod duplicate;
 mod invariants;
 mod join;
@@ -26,6 +27,7 @@ mod moderation;
 mod notices;
 mod pacing;
 mod plan;
+mod private_channels;
 mod receipts;
 mod replay;
 mod slowdown;
@@ -33,8 +35,10 @@ mod watch;
 
 use access::{Access, AwaitCheck, Permit};
 use catch_up::{CatchUp, CatchUps};
+use device::Device;
 use moderation::Usage;
 use pacing::{Held, Pacing};
+use private_channels::PrivateChannels;
 use receipts::{EndedSenders, Numbering};
 use slowdown::Slowdown;
 
@@ -54,6 +58,7 @@ pub(crate) struct Sessions {
     catch_ups: CatchUps,
     slowdown: Slowdown,
     held: Held,
+    pub(crate) private_channels: PrivateChannels,
 }
 
 /// What a session asks of the node.
@@ -150,8 +155,11 @@ impl Sessions {
                 if session.pacing.is_some() {
                     session.charge(cx, conn, &mut self.held, frame.payload.len());
                 }
-                if let Some(newcomer) = session.newcomer {
-                    self.incumbent_heard(cx, newcomer, false);
+                if session.device.is_some() {
+                    session.note_message(cx.channels.get(group));
+                }
+                if session.newcomer.is_some() {
+                    self.incumbent_heard(cx, conn, false);
                 }
                 let cost = (frame.payload.len() + uid.len()) as u64 + ENTRY_COST;
                 self.slowdown.count(cx, conn, group, cost);
@@ -169,8 +177,8 @@ impl Sessions {
             }
             (sign @ (ConnEvent::Heard | ConnEvent::Pong), Conn::Joined(session)) => {
                 session.record_activity(cx.now.mono); // K1.3
-                if let Some(newcomer) = session.newcomer {
-                    self.incumbent_heard(cx, newcomer, matches!(sign, ConnEvent::Pong)); // J1.3
+                if session.newcomer.is_some() {
+                    self.incumbent_heard(cx, conn, matches!(sign, ConnEvent::Pong)); // J1.3
                 }
             }
             (ConnEvent::Replayed, Conn::Joined(session)) if session.catch_up().is_some() => {
@@ -240,7 +248,9 @@ impl Sessions {
             Conn::AwaitCheck(_) => {}
             Conn::AwaitIncumbent(waiting) => {
                 cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
-                self.session_mut(waiting.incumbent)?.newcomer = None;
+                for incumbent in waiting.incumbents {
+                    self.session_mut(incumbent)?.newcomer = None;
+                }
             }
             Conn::Joined(session) => return self.leave(cx, conn, session),
         }
@@ -272,30 +282,33 @@ enum Conn {
     },
     /// The header waits for its turn to be checked against the rules (A4.5).
     AwaitCheck(Box<AwaitCheck>),
-    /// The header is valid. The newcomer waits until the incumbent of its uid answers or ends
-    /// (J1.2).
-    AwaitIncumbent(AwaitIncumbent),
+    /// The header is valid. The newcomer waits until an incumbent of its uid answers, or all of
+    /// them have ended (J1.2).
+    AwaitIncumbent(Box<AwaitIncumbent>),
     /// A member of a channel.
     Joined(Session),
 }
 
 #[derive(Clone, Debug)]
 struct AwaitIncumbent {
-    incumbent: ConnId,
-    source: Source,
-    extensions: Box<Extensions>,
-    permit: Option<Box<Permit>>,
+    joiner: Joiner,
+    /// Never empty.
+    incumbents: Vec<ConnId>,
     deadline: Instant,
-    /// Whether anything arrived from the incumbent since it was pinged.
-    incumbent_alive: bool,
+    /// The incumbents from which anything arrived since they were pinged.
+    heard: BTreeSet<ConnId>,
 }
 
 #[derive(Clone, Debug)]
 struct Session {
     group: GroupId,
-    /// Its key among the members of the channel. See [`Session::name`].
+    /// That of a watcher has a suffix. See [`Session::name`].
     uid: Name,
     is_watcher: bool,
+    /// Whether it is a watcher that gets no messages (Y2.1).
+    is_report: bool,
+    /// If it may share its uid (Y1.2).
+    device: Option<Box<Device>>,
     /// When anything last arrived (K1.1).
     last_heard: Instant,
     /// Keep-alive pings sent since then.
@@ -341,6 +354,7 @@ impl Session {
     fn delivery_group(&self) -> GroupId {
         match self.numbering {
             _ if !self.rights().may_read() => self.group.without_read(), // A5.2
+            _ if self.is_report => self.group.without_read(),            // Y2.1
             Some(_) => self.group.with_envelopes(),
             None => self.group,
         }

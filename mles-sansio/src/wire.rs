@@ -1,6 +1,7 @@
 //! Syntax of client headers, of envelopes, and of frames between nodes.
 
 pub mod auth;
+pub(crate) mod device;
 pub mod envelope;
 pub mod header;
 pub mod history_frame;

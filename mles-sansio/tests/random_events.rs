@@ -22,6 +22,13 @@ mod control;
 
 use archive::Archive;
 
+const DEVICE_FIELDS: [&str; 4] = [
+    r#","device":"a","person":"0123456789abcdef""#,
+    r#","device":"b","person":"0123456789abcdef""#,
+    r#","device":"c""#,
+    r#","seen":"","owners":["a"],"person":"0123456789abcdef""#,
+];
+
 const NAMES: [&str; 4] = ["a", "b", "ü", "\"\\\u{1}"];
 
 /// An arbitrary sequence of inputs within the contract: any order, late and early timeouts, clocks
@@ -159,6 +166,7 @@ impl<'a> Life<'a> {
             fields += &inputs::push_field(self.pick(&ENDPOINTS), key, kind < 7);
         }
         fields += self.rarely(&archive::FIELDS).unwrap_or_default();
+        fields += self.rarely(&DEVICE_FIELDS).unwrap_or_default();
         inputs::header(uid, channel, key, &fields)
     }
 

@@ -50,6 +50,7 @@ impl Handle {
         let sealer = Sealer::new(&link, &mut options)?;
         let private = sealer.as_ref().map(|it| Arc::clone(&it.shared));
         let (history, reports_deletions) = (options.history()?, options.deletions);
+        let device = options.device_fields()?;
         let options = options.check()?;
         let inbox = Inbox::new(options.config.channel.clone(), history.position.clone());
         let target = Target {
@@ -61,6 +62,9 @@ impl Handle {
         let mut machine = Machine::new(options.config, options.receive).map_err(Error::Invalid)?;
         machine.set_hints(hints);
         machine.set_history(history);
+        if let Some(device) = device {
+            machine.set_device(device);
+        }
         if rename {
             machine.rename_if_taken();
         }

@@ -8,7 +8,7 @@ use mles_common::client::link::Link;
 use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::Key;
-use mles_sansio::client::{HistoryOptions, Position};
+use mles_sansio::client::{Device, HistoryOptions, Position};
 
 use crate::Error;
 
@@ -36,6 +36,9 @@ pub struct Options {
     pub(crate) is_bound: bool,
     history: HistoryOptions,
     pub(crate) deletions: bool,
+    device: Option<String>,
+    /// A key, because that type keeps its value out of logs.
+    person: Option<Key>,
 }
 
 impl Options {
@@ -114,6 +117,25 @@ impl Options {
     #[must_use]
     pub fn rename_if_taken(mut self, rename: bool) -> Self {
         self.rename = rename;
+        self
+    }
+
+    /// Lets the client share its name with up to eight other devices of the same user. Their messages arrive like those
+    /// of other members. `id` has 1 to 64 bytes, and must differ on each device. Default: a name can be on a channel only
+    /// once.
+    ///
+    /// The name must be bound to the key, or all devices need the same [`person`](Self::person).
+    #[must_use]
+    pub fn device(mut self, id: &str) -> Self {
+        self.device = Some(id.to_owned());
+        self
+    }
+
+    /// A secret of 16 to 64 bytes, which proves that [devices](Self::device) with a free name belong to one user. On a
+    /// private channel, the default is derived from the channel's secret.
+    #[must_use]
+    pub fn person(mut self, secret: &str) -> Self {
+        self.person = Key::new(secret.as_bytes());
         self
     }
 
@@ -236,6 +258,17 @@ impl Options {
         }
     }
 
+    /// The header fields for several devices, if the client uses them.
+    pub(crate) fn device_fields(&self) -> Result<Option<Device>, Error> {
+        let given = self.person.as_ref().map(Key::as_bytes);
+        let given = given.map(|it| String::from_utf8_lossy(it).into_owned());
+        let person = given.or_else(|| self.secret.as_ref().map(Secret::person)); // Y1.8
+        let invalid =
+            || Error::Invalid("a device needs 1 to 64 bytes, and a person 16 to 64".to_owned());
+        let device = |id: &String| Device::new(id, person.as_deref()).ok_or_else(invalid);
+        self.device.as_ref().map(device).transpose()
+    }
+
     pub(crate) fn check(self) -> Result<Inner, Error> {
         let empty = "the key is empty: give the server's key, or none";
         let empty = self.empty_key.then(|| empty.to_owned());
@@ -261,6 +294,8 @@ impl From<Inner> for Options {
             is_bound: false,
             history: HistoryOptions::default(),
             deletions: false,
+            device: None,
+            person: None,
         }
     }
 }

@@ -14,6 +14,7 @@ use mles_sansio::{Frame, Kind, Name};
 use mles_server::config::CommandConfig;
 
 use crate::held::HeldHistory;
+use crate::missing_secret::MissingSecret;
 use crate::program::{Program, ProgramEvent};
 use crate::{Step, show};
 
@@ -32,6 +33,7 @@ pub(crate) fn run(
     let (keyboard, mut screen) = terminal::open()?;
     let mut keyboard = Some(keyboard);
     let channel = options.config.channel.clone();
+    let mut missing_secret = MissingSecret::new(config, &options);
     let program = Program::start(config, options)?;
     let client = &program.client;
     let mut chat = Chat::new(&channel, named, terminal::has_colours());
@@ -45,7 +47,8 @@ pub(crate) fn run(
         let mut step = Continue(());
         match program_event {
             Some(ProgramEvent::Client(event, envelope, _)) => {
-                step = chat.event(event, envelope, &name)
+                missing_secret.check(&event)?;
+                step = chat.event(event, envelope, &name);
             }
             Some(ProgramEvent::Typed(line)) => match chat.typed(&line, &name) {
                 TypedCommand::Send(frame) => {
@@ -134,6 +137,8 @@ impl Chat {
 
     fn handle(&mut self, event: Event, envelope: Option<&Envelope>, name: &Name) -> Step {
         match event {
+            // Another device of the user has joined.
+            Event::Received(it) if it.age == Age::Live && it.joined.as_ref() == Some(name) => {}
             Event::Received(delivery) => self.print(&delivery, envelope),
             Event::Connected => {
                 if self.down.take().is_some() {

@@ -5,11 +5,12 @@ use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, chown};
 use std::path::Path;
 use std::process::ExitCode;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
+use mles_common::client::secret::could_be_private;
 use mles_common::io::{random, text};
 use mles_sansio::Key;
-use mles_sansio::access::Rights;
+use mles_sansio::access::{Channels, Rights, Rule};
 use mles_server::config::{Invitation, InviteCommand};
 use mles_server::keys::{self, KeyList, KeysWatch};
 
@@ -18,6 +19,9 @@ use crate::say;
 /// Only the link goes to stdout.
 pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let mut invitation = command.invitation;
+    if command.show {
+        return show(&invitation);
+    }
     let key = new_key()?;
     (invitation.line.0.key, invitation.link.key) = (key.clone(), key);
     let Invitation {
@@ -62,6 +66,42 @@ pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Prints the link of each valid line of WHO.
+fn show(invitation: &Invitation) -> Result<ExitCode, String> {
+    let (file, who) = (&invitation.file, &invitation.line.0.who);
+    let content = file.read(2 * keys::BYTES_MAX)?;
+    let list = KeyList::parse(&text::decode(&content), invitation.shared_key.as_ref());
+    let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
+    let rules = list.lines.iter().map(|(_, line)| line);
+    let valid: Vec<_> = rules
+        .filter(|it| it.0.who == *who && !it.0.is_expired(now))
+        .collect();
+    if valid.is_empty() {
+        let path = file.path.display();
+        return Err(format!(
+            "'{path}' has no valid key of {who}: to add one, give --channel in place of --show"
+        ));
+    }
+    for line in valid {
+        let printed = writeln!(io::stdout(), "{}", invitation.link_for(&line.0).reveal());
+        printed.map_err(|error| format!("can't write to stdout: {error}"))?;
+        say(&line.explain(now));
+        private_note(&line.0).inspect(|note| say(note));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Explains why a link lacks a channel, if it does.
+fn private_note(rule: &Rule) -> Option<String> {
+    let is_private = |it: &Channels| matches!(it, Channels::One(name) if could_be_private(name));
+    rule.channels.iter().any(is_private).then(|| {
+        "The link omits each channel whose name looks like that of a private channel, because it would open \
+         that channel without encryption. Also send the link that contains the channel's secret."
+            .to_owned()
+    })
+}
+
 /// What the host has to know. `list` includes the new line.
 fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
     let rule = &invitation.line.0;
@@ -82,6 +122,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
             ),
         }),
         (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
+        private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
         (rule.may_moderate || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
         (keys > 1).then(|| format!("{} has {keys} lines now; the earlier keys stay valid.", rule.who)),

@@ -32,6 +32,7 @@ mod history;
 mod input;
 mod invite;
 mod messages;
+mod missing_secret;
 mod program;
 mod publish;
 mod secret;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use mles_client::blocking::Client;
 use mles_client::{Envelope, Irregularities, Position};
 use mles_common::client::{Event, Options};
+use mles_common::io::random;
 use mles_common::io::thread;
 use mles_common::tls::client_trust::TrustHints;
 use mles_sansio::access::Denial;
@@ -69,6 +70,11 @@ impl Program {
             .key_is_bound(config.uid.is_some() && config.uid.as_deref() == config.link.bound_name())
             .leave_out_too_big(!is_single)
             .resume(position);
+        // A script that uses `pub` or `sub` may rely on 4002 to run only once.
+        if matches!(config.task, Task::Talk { .. }) {
+            let id = random::nonce().map_err(|error| error.to_string())?;
+            options = options.device(&format!("{:x}", id >> 64));
+        }
         let has_state_file = config.state_file.is_some();
         // A position inside a skipped history would make the next run print the rest of it.
         let skips_history = has_state_file && matches!(config.task, Task::Sub(it) if it.live);

@@ -15,6 +15,7 @@ use mles_sansio::client::{Age, Delivery};
 use mles_server::config::CommandConfig;
 
 use crate::input::{LONGEST, read_lines};
+use crate::missing_secret::MissingSecret;
 use crate::program::{Program, ProgramEvent};
 use crate::{ConnectionStatus, Step, after_write, code, say, show};
 
@@ -22,16 +23,20 @@ use crate::{ConnectionStatus, Step, after_write, code, say, show};
 pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, String> {
     let terminal = io::stdout().is_terminal();
     let mut talk = Talk::new(&config.url, &options, io::stdout(), terminal);
+    let mut missing_secret = MissingSecret::new(config, &options);
     let program = Program::start(config, options)?;
     let given = Arc::new(AtomicU64::new(0));
-    let counter = Arc::clone(&given);
-    program.spawn(move |client, events| {
-        let _ = events.send(ProgramEvent::InputEnded(send(client, &counter)));
-        client.finish();
-    })?;
+    let mut unstarted = Some(Arc::clone(&given));
     loop {
+        if let Some(counter) = unstarted.take_if(|_| !missing_secret.is_possible) {
+            program.spawn(move |client, events| {
+                let _ = events.send(ProgramEvent::InputEnded(send(client, &counter)));
+                client.finish();
+            })?;
+        }
         match program.next(None) {
             Some(ProgramEvent::Client(event, ..)) => {
+                missing_secret.check(&event)?;
                 program.say_notes();
                 if matches!(event, Event::CaughtUp { .. }) && !program.client.rights().may_read() {
                     say(&format!("mles: {}", Denial::WriteOnly.reason()));

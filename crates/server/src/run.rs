@@ -150,7 +150,7 @@ impl Server {
             signals,
             mut ready,
             is_released,
-            keys,
+            mut keys,
             settings,
             reload,
             incoming,
@@ -159,7 +159,7 @@ impl Server {
         let AcceptContext { admission, web, .. } = context;
         let closing = CloseOnDrop(inbox.clone());
         if !is_released {
-            enable_features(&mut ready.node, &settings);
+            enable_features(&mut ready.node, &settings, keys.as_mut());
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
         let http_senders = Arc::<HttpSenders>::default();
@@ -260,7 +260,7 @@ impl Server {
 }
 
 /// The runtime's clock starts later. Without sessions, these steps have no outputs.
-fn enable_features(node: &mut Node, settings: &Settings) {
+fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysWatch>) {
     let now = Now {
         unix: Clock::new().now().unix,
         ..Now::default()
@@ -269,7 +269,9 @@ fn enable_features(node: &mut Node, settings: &Settings) {
         history::Input::Enable(settings.archive.retentions.clone()).into(),
         control::Input::SetDefaultRate(settings.send_rate).into(),
     ];
-    for input in inputs {
+    let keys = keys.filter(|_| settings.private_channels > 0);
+    let rules = keys.map(|it| it.allow_private_channels(settings.private_channels));
+    for input in inputs.into_iter().chain(rules.map(Input::SetRules)) {
         node.step(now, input).for_each(drop);
     }
 }

@@ -70,6 +70,7 @@ pub(crate) struct Proof {
     pub(crate) uid: String,
     pub(crate) channel: String,
     pub(crate) hash: u64,
+    pub(crate) cid: u32,
     is_address: bool,
 }
 
@@ -133,6 +134,7 @@ impl Opening {
                         uid: triplet.uid.clone(),
                         channel: triplet.channel.clone(),
                         hash,
+                        cid: header.cid,
                         is_address,
                     })
                 })

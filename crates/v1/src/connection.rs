@@ -45,7 +45,9 @@ impl Connection {
         opening: Opening,
         proof: Proof,
     ) -> Option<Arc<Self>> {
-        let claim = gateway.names.claim(&proof.uid, &proof.channel);
+        let claim = gateway
+            .names
+            .claim(&proof.uid, &proof.channel, Some(proof.cid));
         let connection = Arc::new(Self {
             gateway,
             socket,

@@ -52,7 +52,8 @@ fn run(settings: Settings) -> Result<(), String> {
         )),
         Ok(()) => {}
     }
-    let names = Names::new(settings.max_names);
+    let person = mles_common::io::random::nonce().map_err(|error| error.to_string())?;
+    let names = Names::new(settings.max_names, format!("{person:032x}"));
     // It lives as long as the process.
     let gateway = Box::leak(Box::new(Gateway { settings, names }));
     Listener::bind(gateway)?.run()

@@ -1,7 +1,7 @@
 //! The names that have a session on the server, or wait for one.
 //!
 //! A device that connects for each message comes back before its last session has ended. It waits here for its turn,
-//! because the server would refuse it.
+//! which keeps its messages in order. A connection with another CID joins beside the first one after that wait.
 
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
@@ -13,14 +13,16 @@ const QUEUE_MAX: usize = 16;
 
 pub(crate) struct Names {
     limit: usize,
+    /// The header field `person` of all sessions, which lets connections share a name (Y1.2).
+    person: String,
     table: Mutex<Table>,
     released: Condvar,
 }
 
 #[derive(Default)]
 struct Table {
-    /// Number, uid and channel of each claim, oldest first.
-    claims: Vec<(u64, (String, String))>,
+    /// Number, uid and channel, and CID of each claim, oldest first.
+    claims: Vec<(u64, (String, String), Option<u32>)>,
     last_number: u64,
 }
 
@@ -29,20 +31,28 @@ pub(crate) struct Claim {
     names: &'static Names,
     number: u64,
     pair: (String, String),
+    /// `None` for a name that a connection only forwards.
+    cid: Option<u32>,
 }
 
 pub(crate) const IN_USE: &str = "another connection has this name on this channel";
 
 impl Names {
-    pub(crate) fn new(limit: usize) -> Self {
+    pub(crate) fn new(limit: usize, person: String) -> Self {
         Self {
             limit,
+            person,
             table: Mutex::default(),
             released: Condvar::new(),
         }
     }
 
-    pub(crate) fn claim(&'static self, uid: &str, channel: &str) -> Result<Claim, &'static str> {
+    pub(crate) fn claim(
+        &'static self,
+        uid: &str,
+        channel: &str,
+        cid: Option<u32>,
+    ) -> Result<Claim, &'static str> {
         let pair = (uid.to_owned(), channel.to_owned());
         let mut table = lock(&self.table);
         if table.claims.len() >= self.limit {
@@ -53,11 +63,12 @@ impl Names {
         }
         table.last_number += 1;
         let (names, number) = (self, table.last_number);
-        table.claims.push((number, pair.clone()));
+        table.claims.push((number, pair.clone(), cid));
         Ok(Claim {
             names,
             number,
             pair,
+            cid,
         })
     }
 
@@ -84,12 +95,26 @@ impl Claim {
         &self.pair.1
     }
 
-    /// Returns whether the older claims to the name were dropped in time.
+    /// The header fields `device` and `person`, if the session may share its name.
+    pub(crate) fn device(&self) -> Option<(String, &str)> {
+        Some((format!("{:08x}", self.cid?), &self.names.person))
+    }
+
+    /// Waits until the older claims to the name are dropped. Returns whether none is left, or only those of other devices.
     pub(crate) fn wait_for_turn(&self, timeout: Duration) -> bool {
-        self.names.wait_until(timeout, |table| {
-            let first = table.claims.iter().find(|it| it.1 == self.pair);
-            first.is_some_and(|it| it.0 == self.number)
-        })
+        let older_cids = |table: &Table| {
+            let older = table
+                .claims
+                .iter()
+                .filter(|it| it.1 == self.pair && it.0 < self.number);
+            older.map(|it| it.2).collect::<Vec<_>>()
+        };
+        self.names
+            .wait_until(timeout, |table| older_cids(table).is_empty());
+        let is_other_device = |cid: &Option<u32>| cid.zip(self.cid).is_some_and(|(a, b)| a != b);
+        older_cids(&lock(&self.names.table))
+            .iter()
+            .all(is_other_device)
     }
 }
 

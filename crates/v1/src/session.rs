@@ -39,6 +39,9 @@ impl Session {
         if let Some(key) = &settings.server_key {
             options = options.key(key.as_bytes());
         }
+        if let Some((device, person)) = claim.device() {
+            options = options.device(&device).person(person);
+        }
         let client = Client::start(&settings.url, options).map_err(|error| error.to_string())?;
         let deadline = Instant::now() + settings.timeout;
         let mut failure = SILENT.to_owned();

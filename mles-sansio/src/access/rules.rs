@@ -7,7 +7,7 @@ use core::ops::Range;
 use core::time::Duration;
 
 use super::names::BoundNames;
-use super::{Denial, Grant, Refusal, Rule};
+use super::{Channels, Denial, Grant, Refusal, ReservedName, Rights, Rule};
 use crate::api::{Key, Name, Violation};
 use crate::control::buckets::Terms;
 use crate::wire::auth::{self, Auth};
@@ -23,6 +23,10 @@ pub struct Rules {
     digests: BTreeMap<[u8; 32], usize>,
     names: BoundNames,
     check_time: Duration,
+    /// How many private channels each key may create (Y3.2).
+    private_channels: u32,
+    /// The channels with a reserved name that a rule lists by that name.
+    listed: BTreeSet<Name>,
 }
 
 impl Rules {
@@ -50,7 +54,37 @@ impl Rules {
             keys,
             names: BoundNames::new(names),
             check_time: Duration::from_nanos(steps * STEP_NANOS),
+            private_channels: 0,
+            listed: BTreeSet::new(),
         }
+    }
+
+    /// Lets each key that may read and write join the channels with a [`ReservedName`], and create
+    /// `limit` of them. A channel that a rule lists by its name stays restricted (Y3.2, Y3.3).
+    #[must_use]
+    pub fn with_private_channels(mut self, limit: u32) -> Self {
+        let patterns = self.rules.iter().flat_map(|rule| &rule.channels);
+        let listed = patterns.filter_map(|pattern| match pattern {
+            Channels::One(name) => ReservedName::of(name).map(|_| name.clone()),
+            Channels::Prefix(_) => None,
+        });
+        (self.private_channels, self.listed) = (limit, listed.collect());
+        self
+    }
+
+    /// Whether a rule is for a channel, by its own list or because the channel is private.
+    pub(crate) fn covers(&self, rule: &Rule, channel: &str) -> bool {
+        rule.covers(channel)
+            || self.private_channels > 0 // Y3.2
+                && rule.key.is_some()
+                && rule.rights == Rights::ReadWrite
+                && ReservedName::of(channel).is_some()
+                && !self.listed.contains(channel)
+    }
+
+    /// The bound name that a uid belongs to (A4.3).
+    pub(crate) fn owner(&self, uid: &str) -> Option<&Name> {
+        self.names.owner(uid)
     }
 
     /// Also refuses a uid that only resembles the bound name of another key (A4.3).
@@ -109,7 +143,7 @@ impl Rules {
             Some(name) => Some(name) == owner, // A4.3
             None => is_free,                   // A4.3
         };
-        let is_current = |rule: &Rule| rule.covers(channel) && !rule.is_expired(unix);
+        let is_current = |rule: &Rule| self.covers(rule, channel) && !rule.is_expired(unix);
         let mut current = own.iter().chain(open).filter(|rule| is_current(rule));
 
         let mut applying = current.clone().filter(|rule| allows_uid(rule));
@@ -122,13 +156,28 @@ impl Rules {
                 Some(_) => own.iter().find_map(|rule| rule.rate),
                 None => all().find_map(|rule| rule.rate),
             };
+            // Y3.2, Y3.3: the extra permission is limited, and does not include moderation.
+            let lists_it = |rule: &Rule| self.private_channels == 0 || rule.covers(channel);
+            let may_write_anyway = all().any(|rule| rule.rights.may_write() && lists_it(rule));
+            let is_extra = !may_write_anyway && !all().all(lists_it);
+            let moderates = |rule: &Rule| rule.may_moderate && rule.key.is_some() && lists_it(rule);
+            let from = match ReservedName::of(channel) {
+                Some(ReservedName::Personal) => None, // Y3.4
+                Some(ReservedName::Shared) | None => {
+                    reading().map(|rule| rule.from).min().flatten()
+                }
+            };
             let grant = Grant {
-                terms: Terms { rate, is_personal },
+                terms: Terms {
+                    rate,
+                    is_personal,
+                    private_channels: is_extra.then_some(self.private_channels),
+                },
                 who: first.who.clone(),
                 rights: first.rights,
                 end: first.end,
-                may_moderate: reading().any(|rule| rule.may_moderate && rule.key.is_some()),
-                from: reading().map(|rule| rule.from).min().flatten().unwrap_or(0),
+                may_moderate: reading().any(moderates),
+                from: from.unwrap_or(0),
             };
             let add = |grant: Grant, rule: &Rule| Grant {
                 rights: grant.rights.plus(rule.rights), // A4.2
@@ -146,7 +195,7 @@ impl Rules {
             (Denial::NoKey, None)
         } else if own.is_empty() {
             (Denial::UnknownKey, None)
-        } else if let Some(rule) = find(&|rule| rule.covers(channel) && allows_uid(rule)) {
+        } else if let Some(rule) = find(&|rule| self.covers(rule, channel) && allows_uid(rule)) {
             (Denial::Expired, Some(rule))
         } else if own.iter().all(|rule| rule.is_expired(unix)) {
             (Denial::Expired, None)

@@ -5,6 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
+use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
 use crate::channel::{Channel, DateCorrection, Noticed, Refill};
@@ -22,7 +23,7 @@ pub(crate) struct Channels {
     next_id: u64,
     /// Channels in `pinned` are not candidates in this index.
     evictable: EvictionIndex,
-    /// Channels without members, links and bridges, by last activity.
+    /// Channels without members, links and bridges, by [`Channel::expires_from`].
     idle: BTreeSet<(u64, GroupId)>,
     /// Channels with replays that pin evicted entries, by the deadline of the first such replay.
     pinned: BTreeSet<(Instant, GroupId)>,
@@ -66,6 +67,7 @@ impl Channels {
         self.next_id += 1;
         let channel = Channel {
             name: name.clone(),
+            is_personal: ReservedName::of(name) == Some(ReservedName::Personal),
             seq: self.seq_floor,
             own_ts: self.ts_floor,
             seq_at_creation: self.seq_floor,
@@ -76,7 +78,7 @@ impl Channels {
         self.cost += channel.cost();
         let weights = [Weight::default(), channel.weight()];
         self.evictable.reweigh(id, channel.name_group, weights);
-        self.idle.insert((0, id));
+        self.idle.insert((channel.expires_from(), id));
         self.by_name.insert(name.clone(), id);
         self.by_id.insert(id, Box::new(channel));
         id
@@ -104,7 +106,7 @@ impl Channels {
         let channel = self.by_id.get_mut(&id)?;
         let (weight, idle) = (channel.weight(), channel.is_idle());
         let versions_cost = channel.versions.cost();
-        let (last_ts, pinned_until) = (channel.last_ts, channel.history.pinned_until());
+        let (expires_from, pinned_until) = (channel.expires_from(), channel.history.pinned_until());
         let waited = !channel.awaiting_history.is_empty();
         let result = change(channel);
         match (waited, !channel.awaiting_history.is_empty()) {
@@ -119,7 +121,7 @@ impl Channels {
         }
         self.versions_cost = self.versions_cost - versions_cost + channel.versions.cost();
         if idle {
-            self.idle.remove(&(last_ts, id));
+            self.idle.remove(&(expires_from, id));
         }
         let (idle, empty) = (channel.is_idle(), channel.history.is_empty());
         if idle && empty {
@@ -127,7 +129,7 @@ impl Channels {
             return Some(result);
         }
         if idle {
-            self.idle.insert((channel.last_ts, id));
+            self.idle.insert((channel.expires_from(), id));
         }
         let pinned_until_now = channel.history.pinned_until();
         if pinned_until_now != pinned_until {
@@ -253,7 +255,7 @@ impl Channels {
         self.update(id, |channel| channel.correct_dates(now))
     }
 
-    /// The unused channel that was idle longest, with its last activity.
+    /// The unused channel that expires first, with the time from which its expiry is counted.
     pub(crate) fn oldest_idle(&self) -> Option<(u64, GroupId)> {
         self.idle.first().copied()
     }
@@ -296,7 +298,7 @@ impl Channels {
     pub(crate) fn forget(&mut self, id: GroupId) -> Option<Name> {
         let mut channel = self.by_id.remove(&id)?;
         self.by_name.remove(&channel.name);
-        self.idle.remove(&(channel.last_ts, id));
+        self.idle.remove(&(channel.expires_from(), id));
         self.evictable.remove(id, &mut channel);
         let weights = [channel.weight(), Weight::default()];
         self.evictable.reweigh(id, channel.name_group, weights);

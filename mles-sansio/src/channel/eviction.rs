@@ -6,6 +6,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Channel;
+use crate::access::ReservedName;
 use crate::api::GroupId;
 use crate::wire::envelope;
 
@@ -15,6 +16,9 @@ pub(super) struct NameGroup(u64);
 
 impl NameGroup {
     pub(super) fn of(channel: &str) -> Option<Self> {
+        if ReservedName::of(channel).is_some() {
+            return Some(Self(0)); // Y3.5
+        }
         let (prefix, _) = channel.split_once('.')?;
         Some(Self(envelope::sender(prefix)))
     }

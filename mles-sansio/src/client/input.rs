@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use super::{ClientEvent, HistoryOptions};
+use super::{ClientEvent, Device, HistoryOptions};
 use crate::api::ConnId;
 
 /// One thing that the client has to know. A runtime without optional features needs only
@@ -19,6 +19,9 @@ pub enum ClientInput {
     /// opened. It enables [`Deleted`](super::ClientOutput::Deleted) and
     /// [`Advanced`](super::ClientOutput::Advanced).
     SetHistory(HistoryOptions),
+    /// Share the uid with the user's other devices, from the next connection on
+    /// (`spec/devices.md`). Their messages arrive like those of any other member.
+    SetDevice(Device),
     /// The dialed WebSocket is open. Pass this instead of [`ClientEvent::Opened`] if you can read
     /// the response to the upgrade.
     Opened {

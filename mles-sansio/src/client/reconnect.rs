@@ -147,7 +147,7 @@ impl Client {
         *count += 1;
         let number = *count;
         let uid: Name = alloc::format!("{stem}-{number}").into();
-        let header = header::compose(&uid, &self.config.channel, self.config.key.as_ref());
+        let header = self.header_for(&uid);
         if number > RENAMES_MAX || header::parse(&header).is_err() {
             return None;
         }

@@ -40,13 +40,15 @@ enum Owner {
     OtherAddresses,
 }
 
-/// What the rules say about the rate of a client.
+/// What the rules say about the limits of a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Terms {
     /// `None` selects the default rate.
     pub(crate) rate: Option<SendRate>,
     /// Whether the rate applies to the client's key, and not to its address.
     pub(crate) is_personal: bool,
+    /// The limit on the channels that its key creates, if this channel counts (Y3.3).
+    pub(crate) private_channels: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default)]

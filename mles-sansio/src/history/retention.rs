@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
 
-use crate::access::Channels;
+use crate::access::{Channels, ReservedName};
 use crate::api::micros;
 
 /// How long the archive keeps the messages of a channel.
@@ -105,6 +105,9 @@ impl Retentions {
     /// The retention of the rule that matches a channel, which may be [`Retention::Off`].
     #[must_use]
     pub fn of(&self, channel: &str) -> Option<Retention> {
+        if ReservedName::of(channel) == Some(ReservedName::Personal) {
+            return None; // Y3.4
+        }
         let matching = self.0.iter().filter_map(|(pattern, retention)| {
             let length = match pattern {
                 Channels::One(name) => (**name == *channel).then_some(usize::MAX),

@@ -31,7 +31,7 @@ impl Node {
         self.cx.out.emit(Output::Control(answer));
     }
 
-    /// Refuses a caller that is blocked, or that wants to send above its rate.
+    /// Refuses a caller that is blocked, or that wants to send above one of its limits.
     pub(super) fn check_limits(
         &self,
         now: Now,
@@ -40,6 +40,10 @@ impl Node {
         needs: Rights,
     ) -> Result<(), Refusal> {
         let (now, who) = (now.mono, identity.who.as_deref());
+        let (client, private) = (identity.terms(), &self.sessions.private_channels);
+        if needs == Rights::Write && private.refuses(&self.cx, client, &caller.channel) {
+            return Err(Refusal::new(Denial::TooManyChannels, identity.who.clone())); // Y3.3
+        }
         let names = (&*identity.uid, &*caller.channel);
         let blocked = self.cx.blocks.remaining(now, who, names, caller.source);
         let limited = || {

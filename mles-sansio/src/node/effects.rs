@@ -107,7 +107,13 @@ impl Node {
     /// repeated or reordered between history and live messages (J2.3).
     fn join(&mut self, mut joiner: Joiner) {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
-        let group = self.cx.channels.get_or_create(&channel);
+        let private = &mut self.sessions.private_channels;
+        let group = private.get_or_create(&mut self.cx, joiner.terms(), &channel);
+        let person = joiner.person();
+        if let Some(seen) = joiner.seen() {
+            let reader = (&*uid, person);
+            self.subscribers.seen(self.cx.now.mono, group, reader, seen); // Y2.2
+        }
         let is_refilling = joiner.wants_history() && self.needs_refill(group); // V4.4
         let waits = is_refilling || !self.peering.links.is_synced(group); // W1.1
         let (is_watcher, who) = (joiner.is_watcher(), joiner.who());
@@ -118,7 +124,8 @@ impl Node {
         }
         let tag = push.and_then(|(request, key)| {
             let member = (conn, &uid, group);
-            self.subscribers.join(&mut self.cx, member, request, key)
+            self.subscribers
+                .join(&mut self.cx, member, request, (key, person))
         });
         self.peering.links.join_upstream(&mut self.cx, group); // C1.1
         // Q4.1

@@ -91,7 +91,8 @@ impl Node {
     /// Returns the position of the entry. The channel may exist only for this moment.
     fn accept_published(&mut self, name: &Name, sender: &Identity, frame: Frame) -> Position {
         let cx = &mut self.cx;
-        let group = cx.channels.get_or_create(name);
+        let private = &mut self.sessions.private_channels;
+        let group = private.get_or_create(cx, Some(sender.terms()), name);
         self.peering.links.join_upstream(cx, group); // Q3.4
         self.bridges.want_once(group); // Q3.4
         let (uid, sent, who) = (sender.uid.clone(), None, sender.who.clone());

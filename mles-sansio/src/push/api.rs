@@ -21,6 +21,8 @@ pub struct Stored {
     pub warned: Option<u64>,
     /// Since when the subscription is dormant (N3.2).
     pub dormant: Option<u64>,
+    /// The SHA-256 of the header field `person` (Y2.2).
+    pub person: Option<[u8; 32]>,
 }
 
 impl From<Arc<Subscription>> for Stored {
@@ -31,6 +33,7 @@ impl From<Arc<Subscription>> for Stored {
             delivered: None,
             warned: None,
             dormant: None,
+            person: None,
         }
     }
 }

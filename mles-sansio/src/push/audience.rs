@@ -63,9 +63,18 @@ impl Audience {
 
     /// The latest message that this uid's person did not write, unless it is older than `from`.
     pub(super) fn latest_for(&self, uid: &str, from: u64) -> Option<&Arc<Preview>> {
-        let mut latest = self.latest.iter().flatten();
-        let latest = latest.find(|it| person(&it.preview.uid) != person(uid))?;
+        let latest = self.latest_of_others(uid)?;
         (latest.ts >= from).then_some(&latest.preview) // V4.5
+    }
+
+    /// The id of the latest message that could notify this uid's person.
+    pub(super) fn latest_id_for(&self, uid: &str) -> Option<EntryId> {
+        Some(self.latest_of_others(uid)?.id)
+    }
+
+    fn latest_of_others(&self, uid: &str) -> Option<&Latest> {
+        let mut latest = self.latest.iter().flatten();
+        latest.find(|it| person(&it.preview.uid) != person(uid))
     }
 
     /// Whether a notification could show a message of this range.

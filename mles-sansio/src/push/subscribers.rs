@@ -25,6 +25,7 @@ use crate::wire::push::{Request, SERVER_ID_MAX, Tag, device_hash};
 
 mod deletion;
 mod lifetime;
+mod seen;
 
 /// The endpoint and the channel.
 type DeviceId = (Name, GroupId);
@@ -109,7 +110,7 @@ impl Subscribers {
         cx: &mut Context,
         (conn, uid, group): (ConnId, &Name, GroupId),
         request: Request,
-        key: Option<Key>,
+        (key, person): (Option<Key>, Option<[u8; 32]>),
     ) -> Option<Tag> {
         let (services, channel) = (self.services.as_ref()?, cx.channels.get(group)?);
         let id = (request.endpoint.clone(), group);
@@ -142,6 +143,7 @@ impl Subscribers {
         let stored = Stored {
             // The time stamp that the announcement will get (M3.1).
             joined: cx.now.unix.max(channel.last_timestamp(cx.now) + 1),
+            person,
             ..Arc::new(subscription).into()
         };
         self.dormant.remove(&tag.device);

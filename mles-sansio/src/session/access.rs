@@ -45,6 +45,7 @@ pub(super) struct AwaitCheck {
 
 impl Sessions {
     pub(crate) fn set_rules(&mut self, cx: &mut Context, rules: Arc<Rules>) -> Vec<Effect> {
+        self.private_channels.forget_other_keys(&rules);
         self.access.rules = Some(rules);
         self.check_all(cx)
     }
@@ -106,6 +107,13 @@ impl Sessions {
             Ok(grant) if joiner.is_watcher() && !grant.rights.may_read() => {
                 self.deny(cx, conn, Denial::WriteOnly, Some(grant.who)) // Q4.1
             }
+            Ok(grant)
+                if self
+                    .private_channels
+                    .refuses(cx, (key, &grant.terms), channel) =>
+            {
+                self.deny(cx, conn, Denial::TooManyChannels, Some(grant.who)) // Y3.3
+            }
             Ok(grant) => {
                 joiner.permit = Some(self.access.permit(key.cloned(), grant));
                 self.claim_uid(cx, joiner)
@@ -125,7 +133,7 @@ impl Sessions {
         let (mut conns, mut members) = (Vec::new(), Vec::new());
         for (&conn, state) in &self.conns {
             match state {
-                Conn::AwaitIncumbent(waiting) => conns.push((conn, waiting.incumbent)),
+                Conn::AwaitIncumbent(waiting) => conns.push((conn, waiting.incumbents[0])),
                 Conn::Joined(_) => members.push((conn, conn)),
                 Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => {}
             }
@@ -148,7 +156,7 @@ impl Sessions {
         let (uid, channel) = (session.name(), &cx.channels.get(session.group)?.name);
         let permit = match self.conns.get_mut(&conn)? {
             Conn::Joined(session) => &mut session.permit,
-            Conn::AwaitIncumbent(waiting) => &mut waiting.permit,
+            Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,
             Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => return None,
         };
         let is_member = conn == member;
@@ -263,6 +271,12 @@ impl Joiner {
 
     pub(crate) fn who(&self) -> Option<Name> {
         Some(self.permit.as_ref()?.grant.who.clone())
+    }
+
+    /// Its key, and what the rules say about its limits.
+    pub(crate) fn terms(&self) -> Option<(Option<&Key>, &Terms)> {
+        let permit = self.permit.as_ref()?;
+        Some((permit.key.as_ref(), permit.terms()))
     }
 
     pub(super) fn hidden_before(&self) -> u64 {

@@ -18,7 +18,7 @@ impl Sessions {
         let access = &self.access;
         let busy = access.busy_until.micros_since(now);
         (&access.rules, &access.queue, busy).hash(state);
-        (&self.catch_ups, &self.slowdown).hash(state);
+        (&self.catch_ups, &self.slowdown, &self.private_channels).hash(state);
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
@@ -29,8 +29,8 @@ impl Sessions {
                 }
                 Conn::AwaitIncumbent(waiting) => {
                     let left = waiting.deadline.micros_since(now);
-                    (1, waiting.incumbent, left, waiting.incumbent_alive).hash(state);
-                    (&waiting.extensions, &waiting.permit).hash(state);
+                    (1, &waiting.incumbents, left, &waiting.heard).hash(state);
+                    (&waiting.joiner.extensions, &waiting.joiner.permit).hash(state);
                 }
                 Conn::AwaitCheck(waiting) => {
                     let auth = waiting.auth.as_ref().map(|auth| auth.reveal());
@@ -41,7 +41,7 @@ impl Sessions {
                     let wake = session.keep_alive_at.micros_since(now);
                     (2, session.group, &session.uid, session.newcomer).hash(state);
                     (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
-                    session.permit.hash(state);
+                    (&session.permit, &session.device, session.is_report).hash(state);
                     if let Some(pacing) = &session.pacing {
                         let wait = pacing.held_until.map(|until| until.micros_since(now));
                         (&pacing.account, wait).hash(state);
@@ -77,9 +77,13 @@ impl Sessions {
                 }
                 Conn::AwaitIncumbent(waiting) => {
                     timers += 1;
-                    let incumbent = self.session(waiting.incumbent);
-                    let knows = incumbent.is_some_and(|it| it.newcomer == Some(conn));
-                    assert!(knows, "invariant 2: {conn:?} waits for nobody");
+                    let knows = |it: &_| {
+                        self.session(*it)
+                            .is_some_and(|it| it.newcomer == Some(conn))
+                    };
+                    let waits =
+                        !waiting.incumbents.is_empty() && waiting.incumbents.iter().all(knows);
+                    assert!(waits, "invariant 2: {conn:?} waits for nobody");
                 }
                 Conn::Joined(session) => {
                     sessions += 1;
@@ -94,7 +98,7 @@ impl Sessions {
                     let stage = session.catch_up().map(|it| &it.stage);
                     timers += usize::from(!matches!(stage, None | Some(Stage::Queued)));
                     let channel = cx.channels.get(session.group);
-                    let member = channel.and_then(|c| c.members.get(&session.uid));
+                    let member = channel.and_then(|c| c.members.get(&session.member_key(conn)));
                     let own = member == Some(&conn);
                     assert!(own, "invariant 1: {conn:?} is not a member");
                 }

@@ -5,7 +5,8 @@ use alloc::boxed::Box;
 use super::{
     Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Session, Sessions, Usage,
 };
-use crate::api::{Closing, ConnId, Frame, GroupId, Key, Nonces, Notice, Output, Source, Timer};
+use crate::api::{ConnId, Frame, GroupId, Key, Nonces, Notice, Output, Source, Timer};
+use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::{auth, header, push};
 
@@ -59,12 +60,20 @@ impl Sessions {
 
     /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream or the archive.
     pub(crate) fn join(&mut self, cx: &mut Context, group: GroupId, joiner: Joiner, waits: bool) {
-        let (uid, is_watcher) = (joiner.member_key(), joiner.is_watcher());
+        let (uid, is_watcher) = (joiner.session_uid(), joiner.is_watcher());
+        let (device, is_report) = (joiner.device(), joiner.is_report());
+        let key = match &device {
+            Some(device) => {
+                self.refuse_rivals(cx, (group, &uid), device);
+                Channel::device_key(&uid, joiner.conn)
+            }
+            None => uid.clone(),
+        };
         let hidden_before = joiner.hidden_before();
         let (conn, extensions) = (joiner.conn, joiner.extensions);
         let numbering = extensions.entries.as_ref().map(Numbering::new);
         let seq_at_join = cx.channels.update(group, |channel| {
-            channel.members.insert(uid.clone(), conn);
+            channel.members.insert(key, conn);
             channel.members_with_token += usize::from(numbering.is_some());
             channel.hidden_before = channel.hidden_before.max(hidden_before);
             if waits {
@@ -79,6 +88,8 @@ impl Sessions {
             group,
             uid,
             is_watcher,
+            is_report,
+            device,
             last_heard: cx.now.mono,
             unanswered_pings: 0,
             keep_alive_at,
@@ -95,7 +106,8 @@ impl Sessions {
             },
         };
         session.update_rate(cx, conn, &mut self.held);
-        if let Some(permit) = &session.permit {
+        // A page reports every 20 s, which would fill the log.
+        if let Some(permit) = session.permit.as_ref().filter(|_| !is_report) {
             cx.out.emit(Output::Decision(permit.admission(conn)));
         }
         if waits {
@@ -139,7 +151,7 @@ impl Sessions {
         cx.out.stats.sessions -= 1;
         cx.out.stats.lagging -= u64::from(session.is_lagging());
         let left = cx.channels.update(session.group, |channel| {
-            channel.members.remove(&session.uid);
+            channel.members.remove(&session.member_key(conn));
             channel.members_with_token -= usize::from(session.numbering.is_some());
             if channel.members.is_empty() {
                 channel.hidden_before = 0;
@@ -155,26 +167,11 @@ impl Sessions {
         cx.out.notice(Notice::Left {
             conn,
             uid: session.name(),
-            channel: channel.clone(),
-        });
-        let Some(conn) = session.newcomer else {
-            return Some(Effect::Left(session.group));
-        };
-        let Some(Conn::AwaitIncumbent(waiting)) = self.conns.remove(&conn) else {
-            return None;
-        };
-        cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
-        if cx.shutting_down {
-            cx.out.close(conn, Closing::Restarting);
-            return None;
-        }
-        Some(Effect::Join(Joiner {
-            conn,
-            uid: session.uid,
             channel,
-            source: waiting.source,
-            extensions: *waiting.extensions,
-            permit: waiting.permit,
-        }))
+        });
+        match session.newcomer {
+            Some(newcomer) => self.incumbent_left(cx, conn, newcomer),
+            None => Some(Effect::Left(session.group)),
+        }
     }
 }

@@ -60,7 +60,7 @@ impl Sessions {
     /// Closes the matching sessions. Returns their number, and the effects for the caller to apply.
     pub(crate) fn kick(&mut self, cx: &mut Context, filter: &Filter) -> (u64, Vec<Effect>) {
         // Newcomers come first: they would join when their incumbents are closed.
-        let mut kicked: Vec<_> = self.matching_newcomers(cx, filter).collect();
+        let mut kicked: Vec<_> = self.matching_newcomers(filter).collect();
         let newcomers = kicked.len();
         let sessions = self.list(cx, cx.now.mono, None);
         let matching = sessions
@@ -71,19 +71,13 @@ impl Sessions {
         (count, kicked.into_iter().filter_map(close).collect())
     }
 
-    fn matching_newcomers(
-        &self,
-        cx: &Context,
-        filter: &Filter,
-    ) -> impl Iterator<Item = (ConnId, Option<Name>)> {
+    fn matching_newcomers(&self, filter: &Filter) -> impl Iterator<Item = (ConnId, Option<Name>)> {
         self.conns.iter().filter_map(move |(&conn, state)| {
             let Conn::AwaitIncumbent(waiting) = state else {
                 return None;
             };
-            let incumbent = self.session(waiting.incumbent)?;
-            let channel = &cx.channels.get(incumbent.group)?.name;
-            let who = waiting.permit.as_ref().map(|it| it.who().clone());
-            let matches = filter.matches(who.as_deref(), &incumbent.uid, channel, waiting.source);
+            let (it, who) = (&waiting.joiner, waiting.joiner.who());
+            let matches = filter.matches(who.as_deref(), &it.uid, &it.channel, it.source);
             matches.then_some((conn, who))
         })
     }

@@ -43,7 +43,8 @@ impl Sessions {
         let enveloped = envelope::entry(record);
         self.send_to_members(cx, group, |conn, session| {
             let may_read = session.rights().may_read() && session.hidden_before() <= record.ts; // V4.5
-            let receives = may_read && session.is_live() && Some(conn) != except;
+            let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
+            let receives = may_read && is_recipient;
             receives.then(|| match session.numbering {
                 Some(_) => enveloped.clone().into(),
                 None => bare.clone(),

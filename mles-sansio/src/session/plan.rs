@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Session;
+use super::device::Device;
 use super::receipts::EndedSenders;
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
@@ -34,6 +35,8 @@ pub(super) struct Plan {
     pub(super) expired_before: u64,
     /// The channel's retention, if it is kept.
     keep: Option<Retention>,
+    /// The field `owners` of the answer, or nothing (Y2.3).
+    pub(super) owners: String,
 }
 
 /// What the window says about a [`Plan`].
@@ -87,6 +90,7 @@ impl Plan {
             floor: session.hidden_before().max(start.unwrap_or(0)), // V1.2, V4.5
             expired_before: keep.map_or(0, |keep| keep.expired_before(cx.now.unix)),
             keep,
+            owners: String::new(),
         };
         (plan, token)
     }
@@ -114,7 +118,14 @@ impl Plan {
 
     /// Whether an entry is the announcement of this very join, or a message sent since (W1.4).
     pub(super) fn is_own(&self, record: &Record, session: &Session, node: NodeId) -> bool {
-        record.origin == node && record.seq > self.seq_at_join && record.uid == session.uid
+        let is_of_this_device = |device: &Device| {
+            device.sent_early.binary_search(&record.seq).is_ok() // Y1.6
+                || announces(&record.frame, &record.uid, &self.channel)
+        };
+        record.origin == node
+            && record.seq > self.seq_at_join
+            && record.uid == session.uid
+            && session.device.as_deref().is_none_or(is_of_this_device)
     }
 
     /// Whether the replay is the window as it is, without the joiner's own entries.
@@ -251,6 +262,7 @@ impl Plan {
             let accepted = numbering.base(&cx.seed, channel, ended);
             let fields = |_| replay::answer_fields(outlook.start, self.keep, may_moderate);
             let more = self.request.as_ref().map(fields).unwrap_or_default(); // V1.4
+            let more = more + &self.owners;
             let frames = envelope::answer(accepted, outlook.has_gap, rights, &more).into();
             cx.out.emit(Output::Send { conn, frames }); // E3.2
         }

@@ -84,12 +84,13 @@ impl Sessions {
         from: Option<ConnId>,
         record: &Record,
     ) -> Option<ConnId> {
-        let conn = from.or_else(|| cx.channels.get(group)?.members.get(&record.uid).copied())?;
-        let numbering = self.session(conn)?.numbering.as_ref()?;
-        let has_its_sender = record
-            .sent
-            .is_some_and(|sent| Some(sent.sender) == numbering.sender);
-        (from.is_some() || has_its_sender).then_some(conn) // E3.4
+        let numbering = |conn| self.session(conn)?.numbering.as_ref();
+        if let Some(conn) = from {
+            return numbering(conn).map(|_| conn);
+        }
+        let sender = Some(record.sent?.sender);
+        let mut sessions = cx.channels.get(group)?.sessions_of(&record.uid);
+        sessions.find(|conn| numbering(*conn).is_some_and(|it| it.sender == sender)) // E3.4
     }
 
     /// Tells its author that a message was accepted, now or in the replay (E3.1).

@@ -9,6 +9,7 @@ use crate::api::limits::REPLAY_BATCH;
 use crate::api::{ConnId, Frame, GroupId, Output, Record, Timer};
 use crate::channel::Form;
 use crate::context::Context;
+use crate::wire::device;
 use crate::wire::header::Extensions;
 
 impl Sessions {
@@ -35,7 +36,11 @@ impl Sessions {
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
+        let asked = extensions.device.as_ref().and_then(|it| it.owners.as_ref());
+        let owner_of = |uid: &str| self.access.rules.as_ref()?.owner(uid);
+        let owners = asked.map(|uids| device::owners_field(uids, owner_of)); // Y2.3
         let (mut plan, token) = Plan::new(cx, session, seq_at_join, extensions);
+        plan.owners = owners.unwrap_or_default();
         if let Some(token) = token {
             let frames = Frame::text(token).into();
             cx.out.emit(Output::Send { conn, frames }); // E1.1
@@ -85,6 +90,9 @@ impl Sessions {
         });
         if let Some(numbering) = &mut session.numbering {
             numbering.during_wait = Vec::new();
+        }
+        if let Some(device) = &mut session.device {
+            device.sent_early = Vec::new();
         }
         session.delivery = match replay.flatten() {
             Some((id, frames)) => {

@@ -14,9 +14,8 @@ impl Joiner {
         self.extensions.watch.is_some()
     }
 
-    /// Its key among the members of the channel. That of a watcher is not a valid uid (H1.9), so nobody
-    /// can claim it.
-    pub(super) fn member_key(&self) -> Name {
+    /// The uid of its session. That of a watcher is not a valid uid (H1.9), so nobody can claim it.
+    pub(super) fn session_uid(&self) -> Name {
         match self.is_watcher() {
             true => format!("{}\0{}", self.uid, self.conn.0).into(), // Q4.1
             false => self.uid.clone(),

@@ -219,7 +219,7 @@ pub(crate) struct Since {
 }
 
 impl Since {
-    fn parse(text: &[u8]) -> Self {
+    pub(crate) fn parse(text: &[u8]) -> Self {
         let words = text.split(|byte| *byte == b' ');
         let mut since = Self::default();
         for id in words.filter_map(|word| EntryId::parse(core::str::from_utf8(word).ok()?)) {

@@ -8,7 +8,7 @@ use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
-use crate::wire::{auth, json, push, replay};
+use crate::wire::{auth, device, json, push, replay};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
 pub const HEADER_MAX: usize = 4096;
@@ -46,6 +46,7 @@ pub(crate) struct Extensions {
     pub(crate) watch: Option<u64>,
     pub(crate) push: Option<Box<push::Request>>,
     pub(crate) replay: Option<Box<replay::Request>>,
+    pub(crate) device: Option<Box<device::Request>>,
 }
 
 /// Also returns the optional members.
@@ -60,10 +61,19 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     // Unknown and reserved members are ignored (H1.6, H4.1).
     let names = [
         "uid", "channel", "auth", "peer", "live", "watch", "push", "entries", "since", "sent",
-        "last", "start", "stubs", "notices",
+        "last", "start", "stubs", "notices", "device", "person", "seen", "owners",
     ];
     let [uid, channel, auth, peer, live, watch, push, rest @ ..] = json::members(text, names)?;
-    let [token, since, sent, replay @ ..] = rest;
+    let [
+        token,
+        since,
+        sent,
+        replay @ ..,
+        device,
+        person,
+        seen,
+        owners,
+    ] = rest;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -87,6 +97,7 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
         entries,
         watch: watch.and_then(Value::into_number),
         push: push.and_then(push::Request::parse),
+        device: device::Request::parse([device, person, seen, owners]),
     };
     Ok((header, extensions))
 }

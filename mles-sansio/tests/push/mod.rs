@@ -3,6 +3,7 @@
 mod lifetime;
 mod limits;
 mod random_runs;
+mod seen;
 mod servers;
 
 use std::sync::Arc;

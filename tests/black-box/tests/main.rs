@@ -17,6 +17,7 @@ mod browser;
 mod certificate;
 mod client;
 mod configuration;
+mod devices;
 mod embedded;
 mod entries;
 mod erase;

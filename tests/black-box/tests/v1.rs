@@ -19,6 +19,7 @@ suite! {
     a_history_of_a_given_length,
     a_device_that_connects_for_each_message,
     a_name_is_there_once,
+    another_cid_is_another_device,
     keys_of_the_server,
     a_lost_connection_repeats_nothing,
     sigterm_delivers_the_last_messages,
@@ -105,6 +106,17 @@ fn a_name_is_there_once(binary: &Binary) {
     gateway.assert_refuses(&frame("alice", ""), "another connection has this name");
     bob.send("still here");
     alice.expect(&["bob:", "bob:still here"]);
+}
+
+fn another_cid_is_another_device(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let gateway = Gateway::start(&server, "");
+    let mut laptop = gateway.join("alice");
+    let mut other = frame("alice", "from the phone");
+    // Bytes 4 to 7 of the header are the CID.
+    other[7] ^= 1;
+    let _phone = gateway.open(&other);
+    laptop.expect(&["alice:", "alice:from the phone"]);
 }
 
 fn keys_of_the_server(binary: &Binary) {

@@ -6,7 +6,8 @@ mod auth;
 pub mod basics;
 mod clients;
 mod closing;
-pub mod files;
+pub mod devices;
+mod files;
 mod header;
 mod history;
 mod join;
@@ -50,6 +51,7 @@ pub fn all() -> Vec<Case> {
         plain_http::cases(),
         archive::cases(),
         push::cases(),
+        devices::cases(),
         original::cases(),
     ]
     .concat();

@@ -80,7 +80,7 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 8] = [
+const DOCUMENTS: [(&str, &str); 9] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
@@ -89,6 +89,7 @@ const DOCUMENTS: [(&str, &str); 8] = [
     ("history.md", include_str!("../../../spec/history.md")),
     ("push.md", include_str!("../../../spec/push.md")),
     ("private.md", include_str!("../../../spec/private.md")),
+    ("devices.md", include_str!("../../../spec/devices.md")),
 ];
 
 static CLAUSES: LazyLock<Vec<Clause>> =

@@ -17,6 +17,8 @@ pub struct Link {
     pub address: String,
     /// The channel to join.
     pub channel: Option<String>,
+    /// Further channels of an invitation, which the chat page also opens.
+    pub more: Vec<String>,
     /// The key of an invitation.
     pub key: Option<Key>,
     /// A suggestion. With a key, it is the name that the key is bound to.
@@ -37,15 +39,17 @@ impl Link {
     pub fn parse(link: &str) -> Self {
         let (address, fragment) =
             repair::split(link).unwrap_or_else(|| (link.to_owned(), String::new()));
-        let member = |name: &str| {
+        let encoded = |name: &str| {
             let mut members = fragment.split('&').filter_map(|it| it.split_once('='));
-            let (_, value) = members.find(|(found, _)| *found == name)?;
-            Some(percent_decode_str(value).collect::<Vec<u8>>())
+            members.find_map(|(found, value)| (found == name).then_some(value))
         };
-        let text = |name| {
-            let text = visible(&String::from_utf8_lossy(&member(name)?));
+        let member = |name| Some(percent_decode_str(encoded(name)?).collect::<Vec<u8>>());
+        let decode = |value| {
+            let text = visible(&percent_decode_str(value).decode_utf8_lossy());
             (!text.is_empty()).then_some(text)
         };
+        let text = |name| decode(encoded(name)?);
+        let more = encoded("more").unwrap_or_default().split(',');
         let has = |name| {
             fragment
                 .split('&')
@@ -55,6 +59,9 @@ impl Link {
         let secret = match secret {
             _ if has_exposed_secret(&address) => Some(Err(CHANGED)),
             _ if !has("secret") => None,
+            _ if has("person") => Some(Err(
+                "the link pairs a device with a person's other devices: open it in a browser",
+            )),
             _ if has("channel") => Some(Err(
                 "the link has both a secret and a channel: ask for the right one",
             )),
@@ -65,6 +72,7 @@ impl Link {
             title: text("title"),
             address,
             channel: text("channel"),
+            more: more.filter_map(decode).collect(),
             key: member("key").and_then(|key| Key::new(&key)),
             name: text("name"),
             is_read_only: fragment.split('&').any(|member| member == "read"),
@@ -108,16 +116,19 @@ impl Link {
     #[must_use]
     pub fn reveal(&self) -> String {
         let secret = self.secret.iter().flatten().next().map(Secret::reveal);
+        let encode = |value: &[u8]| percent_encode(value, ENCODED).to_string();
+        let text = |value: Option<&str>| value.map(|it| encode(it.as_bytes()));
+        let more = Vec::from_iter(self.more.iter().map(|it| encode(it.as_bytes())));
         let members = [
-            ("secret", secret.as_deref().map(str::as_bytes)),
-            ("title", self.title.as_deref().map(str::as_bytes)),
-            ("channel", self.channel.as_deref().map(str::as_bytes)),
-            ("key", self.key.as_ref().map(Key::as_bytes)),
-            ("name", self.name.as_deref().map(str::as_bytes)),
+            ("secret", text(secret.as_deref())),
+            ("title", text(self.title.as_deref())),
+            ("channel", text(self.channel.as_deref())),
+            ("more", (!more.is_empty()).then(|| more.join(","))),
+            ("key", self.key.as_ref().map(|it| encode(it.as_bytes()))),
+            ("name", text(self.name.as_deref())),
         ];
-        let members = members.into_iter().filter_map(|(name, value)| {
-            Some(format!("{name}={}", percent_encode(value?, ENCODED)))
-        });
+        let members = members.into_iter();
+        let members = members.filter_map(|(name, value)| Some(format!("{name}={}", value?)));
         let members = members.chain(self.is_read_only.then(|| "read".to_owned()));
         let mut fragment = members.collect::<Vec<_>>().join("&");
         // Programs that find links in a text would take it for punctuation.
@@ -268,6 +279,23 @@ mod tests {
         assert_eq!(Link::parse(&link.reveal()), link);
         assert!(!format!("{link:?}").contains("k+"));
         assert_eq!(Link::parse("h#name=z&key=").bound_name(), None);
+    }
+
+    /// Y4.1
+    #[test]
+    fn further_channels() {
+        let text = "https://h/#channel=a&more=b%2Cc,book%20club&key=k";
+        let link = Link::parse(text);
+        assert_eq!(link.more, ["b,c", "book club"]);
+        assert_eq!(link.reveal(), text);
+        assert_eq!(Link::parse("https://h/#channel=a&more=,").more, [""; 0]);
+    }
+
+    /// Y4.2
+    #[test]
+    fn a_pairing_link_is_no_channel() {
+        let link = Link::parse(&format!("https://h/#secret={}&person=1", "A".repeat(43)));
+        assert!(link.secret.unwrap().unwrap_err().contains("browser"));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use mles_sansio::client::{
     Advance, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions,
-    ClientOutput, HistoryOptions, Refusal, ServerFeatures,
+    ClientOutput, Device, HistoryOptions, Refusal, ServerFeatures,
 };
 use mles_sansio::envelope::Envelope;
 use mles_sansio::history::IdRange;
@@ -129,6 +129,11 @@ impl Machine {
     /// Chooses the messages of the past, and asks for notices. Call it before the first connection opens.
     pub fn set_history(&mut self, options: HistoryOptions) {
         self.step(options.into());
+    }
+
+    /// Shares the name with the user's other devices. Call it before the first connection opens.
+    pub fn set_device(&mut self, device: Device) {
+        self.step(ClientInput::SetDevice(device));
     }
 
     /// See [`Client::is_catching_up`].

@@ -15,14 +15,19 @@ use crate::io::random;
 pub struct Secret([u8; 32]);
 
 impl Secret {
-    /// That of a new channel.
+    /// That of a new channel. Its name begins with `_0`, so a server can recognise it as private (Y3.6).
     ///
     /// # Errors
     /// The system has no random numbers.
     pub fn generate() -> io::Result<Self> {
         let mut bytes = [0; 32];
-        random::fill(&mut bytes)?;
-        Ok(Self(bytes))
+        // This takes 4,096 attempts on average, and leaves 244 random bits.
+        loop {
+            random::fill(&mut bytes)?;
+            if Self(bytes).channel().starts_with("_0") {
+                return Ok(Self(bytes));
+            }
+        }
     }
 
     /// Parses the 43 characters of a link (D2.1).
@@ -44,9 +49,29 @@ impl Secret {
         BASE64URL_NOPAD.encode(&self.key("channel").0[..16]).into()
     }
 
+    /// The header field `person` of the channel's members (Y1.8).
+    #[must_use]
+    pub fn person(&self) -> String {
+        BASE64URL_NOPAD.encode(&self.key("person").0[..16])
+    }
+
     pub(super) fn key(&self, what: &str) -> SealKey {
         SealKey(derive(&self.0, &[], &[b"mles 1 ", what.as_bytes()]))
     }
+}
+
+/// Whether a channel's name could have been derived from a secret (D1.1, Y3.1). A few ordinary names have that form too.
+#[must_use]
+pub fn could_be_private(channel: &str) -> bool {
+    let encoded = channel.strip_prefix('~').unwrap_or(channel);
+    let decoded = BASE64URL_NOPAD.decode(encoded.as_bytes());
+    decoded.is_ok_and(|bytes| bytes.len() == 16)
+}
+
+/// Whether a binary message has the form of a sealed one (D1.2).
+#[must_use]
+pub fn looks_sealed(payload: &[u8]) -> bool {
+    payload.len() >= OVERHEAD && payload[..HEADER].ends_with(&AFTER_SALT)
 }
 
 impl fmt::Debug for Secret {
@@ -147,3 +172,24 @@ const HEADER: usize = 21;
 
 /// Header, delimiter and tag.
 const OVERHEAD: usize = 38;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Y1.8. The expected value comes from Python's `hmac`.
+    #[test]
+    fn the_person_is_derived_from_the_secret() {
+        let secret = Secret(std::array::from_fn(|index| index as u8));
+        assert_eq!(secret.person(), "eXpk4SRHMC3MpZezSP3R2A");
+    }
+
+    /// Y3.6
+    #[test]
+    fn a_new_channel_has_a_reserved_name() {
+        let channel = Secret::generate().unwrap().channel();
+        assert!(channel.starts_with("_0") && could_be_private(&channel));
+        assert!(could_be_private(&format!("~{channel}")));
+        assert!(!could_be_private("family-holiday-in-june"));
+    }
+}

@@ -150,6 +150,7 @@ pub fn log_denial(address: IpAddr, denial: Denial, who: Option<&str>, was_member
             Some(who) => format!("the operator has blocked this client (key {who})"),
             None => "the operator has blocked this client".to_owned(),
         },
+        Denial::TooManyChannels => format!("{key} has reached the limit of --private-channels"),
         Denial::RateExceeded => return, // See `log_slowed`.
         Denial::Withdrawn | Denial::UnknownKey | _ => format!("{key} was withdrawn"),
     };

@@ -12,6 +12,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use mles_backbone::history::{Action, Event};
 use mles_backbone::{Action as BasicAction, Event as BasicEvent, SentById, Snapshot};
+use mles_sansio::access::ReservedName;
 use mles_sansio::{Entry, Name, NodeId, Sent};
 
 use crate::backbone::entry;
@@ -56,6 +57,8 @@ pub(crate) type Limits = [u64; 4];
 pub(crate) struct Requests {
     pub(crate) greeting: Greeting,
     limits: [Vec<u8>; 4],
+    /// The same for personal channels (Y3.4).
+    personal_limits: [Vec<u8>; 4],
     topic_end: String,
     /// Entries that [`Requests::finish_batch`] will request to add.
     batch: Option<Batch>,
@@ -101,11 +104,23 @@ enum Awaited {
     Identity,
 }
 
+fn is_personal(channel: &str) -> bool {
+    ReservedName::of(channel) == Some(ReservedName::Personal)
+}
+
 impl Requests {
     /// For a connection to this database.
     pub(crate) fn new(greeting: Greeting, limits: Limits, database: u32) -> Self {
+        let [entries, bytes, origins, expiry] = limits;
+        let personal_limits = [
+            entries.min(ReservedName::PERSONAL_MESSAGES as u64),
+            bytes.min(ReservedName::PERSONAL_BYTES),
+            origins,
+            expiry.saturating_add(ReservedName::PERSONAL_EXTRA_TIME.as_secs()),
+        ];
         Self {
             greeting,
+            personal_limits: personal_limits.map(|limit| limit.to_string().into()),
             limits: limits.map(|limit| limit.to_string().into()),
             topic_end: format!("}}:{database}"),
             batch: None,
@@ -173,9 +188,12 @@ impl Requests {
                 self.ask(&command, Awaited::Snapshot(channel.clone()), out);
             }
             BasicAction::Check { channels } => {
-                for part in channels.chunks(CHECK_MAX) {
+                // A script renews the expiry of its channels, so they must have the same one.
+                let (personal, others): (Vec<_>, Vec<_>) =
+                    channels.iter().cloned().partition(|it| is_personal(it));
+                for part in others.chunks(CHECK_MAX).chain(personal.chunks(CHECK_MAX)) {
                     let mut command = self.script(CHECK, part);
-                    command.push(self.limits[3].clone());
+                    command.push(self.limits_of(&part[0])[3].clone());
                     command.push(self.key_names().len().to_string().into());
                     self.ask(&command, Awaited::Counts(part.to_vec()), out);
                 }
@@ -212,10 +230,17 @@ impl Requests {
         self.batch = Some(batch);
     }
 
+    fn limits_of(&self, channel: &str) -> &[Vec<u8>; 4] {
+        match is_personal(channel) {
+            true => &self.personal_limits,
+            false => &self.limits,
+        }
+    }
+
     fn new_batch(&self, channel: &Name) -> Batch {
         let mut command = self.script(ADD, slice::from_ref(channel));
         command.push(self.topic(channel).into());
-        command.extend_from_slice(&self.limits);
+        command.extend_from_slice(self.limits_of(channel));
         Batch {
             channel: channel.clone(),
             entries: 0,

@@ -7,6 +7,7 @@ use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 use mles_common::client::chat;
 use mles_common::client::link::{Link, visible};
+use mles_common::client::secret::could_be_private;
 use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text::unquoted;
@@ -49,6 +50,32 @@ pub struct InviteCommand {
     pub invitation: Invitation,
     /// Says how far back the key can read. `None` for a write-only key.
     pub reach: Option<String>,
+    /// Whether to print the links of the existing lines of WHO, and add nothing. The invitation's line is then empty.
+    pub show: bool,
+}
+
+impl Invitation {
+    /// The link for a line of the key file, with its key. A private channel is left out, because the link would open it
+    /// without its secret (Y4.1).
+    #[must_use]
+    pub fn link_for(&self, rule: &Rule) -> Link {
+        link_for(self.link.address.clone(), rule)
+    }
+}
+
+fn link_for(address: String, rule: &Rule) -> Link {
+    let mut names = rule.channels.iter().filter_map(|channels| match channels {
+        Channels::One(name) if !could_be_private(name) => Some(name.to_string()),
+        Channels::One(_) | Channels::Prefix(_) => None,
+    });
+    let mut link = Link::default();
+    link.address = address;
+    link.channel = names.next();
+    link.more = names.collect();
+    link.key.clone_from(&rule.key);
+    link.name = rule.name.as_deref().map(str::to_owned);
+    link.is_read_only = rule.rights == Rights::Read;
+    link
 }
 
 impl Invitation {
@@ -60,7 +87,12 @@ impl Invitation {
         args: impl Iterator<Item = OsString>,
         env: &dyn Fn(&str) -> Option<OsString>,
     ) -> Result<Option<Self>, Exit> {
-        Ok(InviteCommand::load(args, env)?.map(|command| command.invitation))
+        match InviteCommand::load(args, env)? {
+            Some(command) if command.show => Err(Exit::mistakes(&[
+                "this program does not support --show: run mles or mles-std".to_owned(),
+            ])),
+            command => Ok(command.map(|command| command.invitation)),
+        }
     }
 }
 
@@ -96,18 +128,11 @@ impl InviteCommand {
             ),
             None => "no key file is given: add --keys FILE with the server's key file, or --config FILE".to_owned(),
         }))?;
-        let mut link = Link::default();
-        link.address = match &given.url {
+        let address = match &given.url {
             Some(url) => page_at(url),
             None => page_of(&config),
-        }
-        .map_err(mistake)?;
-        link.channel = rule.channels.iter().find_map(|channels| match channels {
-            Channels::One(name) => Some(name.to_string()),
-            Channels::Prefix(_) => None,
-        });
-        link.name = rule.name.as_deref().map(str::to_owned);
-        link.is_read_only = rule.rights == Rights::Read;
+        };
+        let link = link_for(address.map_err(mistake)?, &rule);
         let invitation = Invitation {
             file,
             shared_key: config.key.read().unwrap_or_default(),
@@ -115,7 +140,12 @@ impl InviteCommand {
             link,
             is_default_address,
         };
-        Ok(Some(Self { invitation, reach }))
+        let show = given.show;
+        Ok(Some(Self {
+            invitation,
+            reach,
+            show,
+        }))
     }
 }
 

@@ -16,8 +16,14 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 5] =
-    ["keep", "keep-bytes", "control", "send-rate", "stop-timeout"];
+pub(super) const NOT_IN_CONFIG: [&str; 6] = [
+    "keep",
+    "keep-bytes",
+    "control",
+    "send-rate",
+    "stop-timeout",
+    "private-channels",
+];
 
 impl Config {
     /// The configuration of these arguments (the first is the program's name) and this environment, which is best
@@ -135,6 +141,7 @@ impl Settings {
             control: check.path("control"),
             send_rate: check.send_rate(),
             stop_timeout: check.duration("stop-timeout"),
+            private_channels: check.number("private-channels"),
             file: check.path("config"),
             config,
         };

@@ -35,6 +35,8 @@ pub struct Settings {
     pub send_rate: SendRate,
     /// Time for clients to read what is queued when the server stops (X1.5).
     pub stop_timeout: Duration,
+    /// How many private channels each personal key may create (Y3.2).
+    pub private_channels: u32,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
 }
@@ -49,6 +51,7 @@ impl From<Config> for Settings {
             control: None,
             send_rate: SendRate::default(),
             stop_timeout: Duration::from_millis(stop_timeout.unwrap_or_default()),
+            private_channels: 0,
             file: None,
         }
     }

@@ -100,6 +100,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// seconds, and closes the sessions that are no longer allowed. A shared key (`key-file`) remains valid in
         /// addition to the personal keys.
         "keys": File(1), example: &["keys"], summary: "Require a personal key from this key file";
+
+        /// Number of private channels that each personal key may create. With a value above 0, every key that may read
+        /// and write can also join private channels and pair devices, without an entry for those channels in the key
+        /// file. The server counts the channels that a key has created since the last start, and that still exist.
+        "private-channels": Number(Count("N"), 0..=10_000), default: "0", example: &["100"];
     }
     "Certificate authority" {
         /// Email address at which the certificate authority (CA) can contact you.

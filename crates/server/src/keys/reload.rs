@@ -23,6 +23,8 @@ pub struct KeysWatch {
     is_pipe: bool,
     shared: Option<Key>,
     peer_key: Option<Key>,
+    /// The value of `--private-channels`.
+    private_channels: u32,
     /// In use.
     pub(crate) rules: Arc<Rules>,
     pub(crate) counters: Arc<KeyCounters>,
@@ -42,6 +44,13 @@ type Stamp = (u64, u64, i64, i64);
 impl KeysWatch {
     /// Time between two checks.
     pub const INTERVAL: Duration = Duration::from_millis(500);
+
+    /// Lets each key create this many private channels, and returns the new rules for the node.
+    pub(crate) fn allow_private_channels(&mut self, limit: u32) -> Arc<Rules> {
+        self.private_channels = limit;
+        self.rules = Arc::new(Rules::clone(&self.rules).with_private_channels(limit));
+        self.rules.clone()
+    }
 
     /// Reads the file for the first time. Returns the warnings, too.
     ///
@@ -63,6 +72,7 @@ impl KeysWatch {
             is_pipe: !file.path.is_file(),
             shared,
             peer_key,
+            private_channels: 0,
             rules,
             counters,
             handled: Ok(text),
@@ -134,7 +144,8 @@ impl KeysWatch {
                 return None;
             }
         };
-        let former = std::mem::replace(&mut self.rules, Arc::new(list.rules()));
+        let rules = list.rules().with_private_channels(self.private_channels);
+        let former = std::mem::replace(&mut self.rules, Arc::new(rules));
         let (before, after) = (by_who(&former), by_who(&self.rules));
         let mut usage = lock(&self.counters.0);
         usage.rules = self.rules.iter().len();

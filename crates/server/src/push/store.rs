@@ -123,7 +123,7 @@ impl Store {
         renewed.renewed = new.subscription.renewed;
         renewed == *new.subscription
             && last_use(old).abs_diff(last_use(new)) < DAY_MICROS
-            && (old.warned, old.dormant) == (new.warned, new.dormant)
+            && (old.warned, old.dormant, old.person) == (new.warned, new.dormant, new.person)
             && (old.joined == new.joined || !self.has_peers)
     }
 

@@ -398,6 +398,7 @@ fn denied(denial: Denial) -> Response {
         | Denial::Withdrawn
         | Denial::Blocked
         | Denial::RateExceeded
+        | Denial::TooManyChannels
         | _ => {
             let (first, rest) = denial.reason().split_at(1);
             return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));

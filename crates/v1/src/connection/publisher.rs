@@ -100,7 +100,7 @@ impl<'a> Publisher<'a> {
         {
             self.connection.log("warning", loss);
         }
-        let claim = names.claim(uid, self.own.claim.channel())?;
+        let claim = names.claim(uid, self.own.claim.channel(), None)?;
         if !claim.wait_for_turn(Duration::from_secs(1)) {
             return Err(IN_USE.to_owned());
         }

@@ -269,6 +269,12 @@ pub const STEPS: &[Step] = &[
                 Q3.1/415-encoded Q3.1/largest Q3.6/above-1-mib Q3.10 Q4.1/1002-message Q4.1/other-type Q5.1/400-values \
                 Q5.3 Q5.4 V6.1/4-mib V6.1/50-by-default V6.1/404-unknown-id V6.4/404-unknown V6.5/404-unknown",
     },
+    Step {
+        name: "devices",
+        goal: Interoperable,
+        title: "Let one person use a name on several devices",
+        cases: "Y",
+    },
 ];
 
 /// Where a case stands: the number of its step, and of its name in there. None if the table has no place for it.

@@ -7,6 +7,11 @@ const RATES: &str =
 
 const BLOCKS: &str = "only a server's operator can block a client";
 
+const PRIVATE_KEYS: &str =
+    "the tester cannot enable private channels for personal keys on a server";
+
+const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no links and does not pair";
+
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -152,6 +157,31 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "L3.8",
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",
     ),
+    ("Y1.8", PAIRING),
+    ("Y2.2", PUSH),
+    (
+        "Y2.4",
+        "the tester cannot know where a client's user is looking",
+    ),
+    (
+        "Y3.1",
+        "reserved names show only through the other clauses of Y3",
+    ),
+    ("Y3.2", PRIVATE_KEYS),
+    ("Y3.3", PRIVATE_KEYS),
+    (
+        "Y3.5",
+        "a server may evict from any channel, so no choice shows a violation",
+    ),
+    ("Y3.6", PAIRING),
+    ("Y4.1", PAIRING),
+    ("Y4.2", PAIRING),
+    ("Y4.3", PAIRING),
+    ("Y5.1", PAIRING),
+    ("Y5.2", PAIRING),
+    ("Y5.3", PAIRING),
+    ("Y5.4", PAIRING),
+    ("Y5.5", PAIRING),
 ];
 
 /// The reason for the clauses about deletions and losses in a shared database.

@@ -4,7 +4,9 @@ use super::{Report, Status};
 use crate::Stop;
 
 /// The extensions, by the names of their pages in `spec/`.
-const EXTENSIONS: [&str; 6] = ["entries", "access", "http", "history", "push", "private"];
+const EXTENSIONS: [&str; 7] = [
+    "entries", "access", "http", "history", "push", "private", "devices",
+];
 
 /// How the reason begins if a case is skipped because the implementation lacks its extension.
 const LACKS: [&str; 3] = [

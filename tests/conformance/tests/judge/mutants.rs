@@ -8,6 +8,7 @@ mod bridges;
 mod channels;
 pub(crate) mod clients;
 mod closing;
+mod devices;
 pub(crate) mod dialers;
 mod entries;
 mod general;
@@ -125,6 +126,7 @@ pub(crate) fn servers() -> Vec<Mutant> {
         archive::mutants,
         original::mutants,
         push::mutants,
+        devices::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

@@ -69,7 +69,7 @@ impl Requests {
     ) {
         let mut command = self.script(REPORT, slice::from_ref(channel));
         command.push((self.topic(channel) + LOST_TOPIC).into());
-        command.extend_from_slice(&self.limits[2..]);
+        command.extend_from_slice(&self.limits_of(channel)[2..]);
         command.push(by.to_string().into());
         let position = |it: &Loss| entry::position(it.ts, it.origin, it.seq).into();
         command.extend(losses.iter().map(position));

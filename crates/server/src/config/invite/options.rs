@@ -21,13 +21,13 @@ pub(super) struct Invite {
     pub(super) who: String,
 
     /// Channel that the key gives access to. For several channels, repeat the option or use
-    /// commas. The link opens the first channel. 'house.*' matches every channel that starts with
+    /// commas. The link opens each named channel. 'house.*' matches every channel that starts with
     /// "house.", and '*' matches all channels. In a name, write a comma as %2C and % as %25.
     #[arg(
         short,
         long,
         value_name = "NAME",
-        required = true,
+        required_unless_present = "show",
         verbatim_doc_comment
     )]
     pub(super) channel: Vec<String>,
@@ -62,6 +62,10 @@ pub(super) struct Invite {
     /// Bind the key to this name, so that no other key can use the name.
     #[arg(short = 'u', long, value_name = "NAME")]
     pub(super) name: Option<String>,
+
+    /// Print the links of WHO's valid keys again, and change nothing.
+    #[arg(long, conflicts_with_all = ["channel", "until", "from", "rate", "moderate", "read", "write", "name"])]
+    pub(super) show: bool,
 
     /// The server's configuration file, which provides the key file and the address. You can also
     /// set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]

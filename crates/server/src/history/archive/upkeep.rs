@@ -4,6 +4,7 @@ use std::collections::{BinaryHeap, HashMap};
 use std::time::{Duration, Instant};
 
 use mles_sansio::Name;
+use mles_sansio::access::ReservedName;
 use mles_sansio::history::Retention;
 
 use super::guard::{Guard, Verdict, is_sudden};
@@ -283,7 +284,7 @@ fn free_some(
 /// The size and the id of each channel of a group, largest first.
 type Group = BinaryHeap<(i64, i64)>;
 
-/// Groups by their size. A channel without a dot in its name is a group of its own.
+/// Groups by their size. A channel without a dot in its name is a group of its own, unless the name is reserved.
 struct Groups {
     by_size: BinaryHeap<(i64, usize)>,
     groups: Vec<Group>,
@@ -292,7 +293,10 @@ struct Groups {
 fn groups_of(channels: &[&Kept]) -> Groups {
     let mut by_prefix: HashMap<&str, Group> = HashMap::new();
     for channel in channels.iter().filter(|it| it.bytes > 0) {
-        let prefix = channel.name.split_inclusive('.').next().unwrap_or_default();
+        let prefix = match ReservedName::of(&channel.name) {
+            Some(_) => "", // Y3.5
+            None => channel.name.split_inclusive('.').next().unwrap_or_default(),
+        };
         by_prefix
             .entry(prefix)
             .or_default()

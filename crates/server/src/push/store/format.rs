@@ -32,6 +32,9 @@ pub(super) fn compose(server_id: u64, subscriptions: &[Stored]) -> String {
             "renewed": it.renewed / MICROS,
             "joined_micros": stored.joined,
         });
+        if let Some(hash) = &stored.person {
+            object["person_hash"] = HEX.encode(hash).into();
+        }
         let dates = [stored.delivered, stored.warned, stored.dormant];
         for (name, date) in ["delivered", "warned", "dormant"].into_iter().zip(dates) {
             if let Some(date) = date {
@@ -125,6 +128,8 @@ fn subscription(it: &Value) -> Result<Stored, &'static str> {
     stored.delivered = number("delivered", MICROS)?;
     stored.warned = number("warned", MICROS)?;
     stored.dormant = number("dormant", MICROS)?;
+    let person = it["person_hash"].as_str();
+    stored.person = person.map(|it| hash(it).ok_or("person_hash")).transpose()?;
     Ok(stored)
 }
 

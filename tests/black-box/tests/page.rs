@@ -5,6 +5,8 @@ use std::io::Read;
 use black_box::wire::{TEXT, frame};
 use black_box::{Binary, Client, Server, header, session_request, suite, upgrade};
 
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
+
 suite! {
     health,
     every_file_of_the_page_arrives_unchanged,
@@ -41,14 +43,21 @@ fn every_file_of_the_page_arrives_unchanged(binary: &Binary) {
         browser.read_exact(&mut response.body).unwrap();
         response
     };
-    for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../page")).unwrap() {
+    let mut files: Vec<_> = std::fs::read_dir(PAGE).unwrap().collect();
+    while let Some(entry) = files.pop() {
         let file = entry.unwrap().path();
-        let name = file.file_name().unwrap().to_str().unwrap();
+        if file.is_dir() {
+            files.extend(std::fs::read_dir(file).unwrap());
+            continue;
+        }
+        let name = file.strip_prefix(PAGE).unwrap().to_str().unwrap();
         let is_served = match name.split_once('.') {
+            Some((stem, _)) if stem.ends_with("testing") || stem.contains("testing/") => false,
             Some((_, "js" | "css" | "html" | "svg" | "png")) => true,
             Some(_) | None => name == "manifest.json",
         };
         if !is_served {
+            assert_eq!(server.get(&format!("/{name}")).status, 404, "{name}");
             continue;
         }
         let source = std::fs::read(&file).unwrap();

@@ -14,55 +14,10 @@ const HEADERS: &str = "Cache-Control: no-cache\r\n\
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
     Cross-Origin-Opener-Policy: same-origin\r\n";
 
-/// Pairs each name with the content of that file in `page/`.
-macro_rules! files {
-    ($($name:literal,)+) => {
-        &[$(($name, include_bytes!(concat!("../../../../page/", $name))),)+]
-    };
-}
+static INDEX: &[u8] = include_bytes!("../../../../page/index.html");
 
-const INDEX: &[u8] = include_bytes!("../../../../page/index.html");
-
-/// `chat.js`, `mles.js` and `private.js` are links to the files of the JavaScript package.
-const FILES: &[(&str, &[u8])] = files![
-    "address.js",
-    "app.js",
-    "binary-message.js",
-    "channel.js",
-    "chat.js",
-    "composer.js",
-    "confirm.js",
-    "connection.js",
-    "deletion.js",
-    "dom.js",
-    "file-kind.js",
-    "files.js",
-    "form.js",
-    "header.js",
-    "icon-192.png",
-    "icon-512.png",
-    "icon.svg",
-    "list.js",
-    "log.js",
-    "manifest.json",
-    "message.js",
-    "mles.js",
-    "names.js",
-    "notifications.js",
-    "private-channel.js",
-    "private-page.js",
-    "private-strings.js",
-    "private.js",
-    "push.js",
-    "qr.js",
-    "server.js",
-    "storage.js",
-    "strings.js",
-    "style.css",
-    "text.js",
-    "video-location.js",
-    "worker.js",
-];
+/// The other files below `page/`, sorted by their paths. `build.rs` lists them.
+static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
 
 fn media_type(name: &str) -> &'static str {
     match name.rsplit('.').next() {

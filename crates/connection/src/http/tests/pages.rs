@@ -33,15 +33,31 @@ fn serves_the_page() {
     assert_eq!(text(full), whole);
 }
 
-/// Each file of the folder is served as it is, except tests and what is for developers.
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
+
+/// The paths of all files below a folder of the page, relative to the page.
+fn files_below(folder: &str) -> Vec<String> {
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(format!("{PAGE}/{folder}")).unwrap() {
+        let entry = entry.unwrap();
+        let name = format!("{folder}{}", entry.file_name().to_str().unwrap());
+        if entry.path().is_dir() {
+            names.extend(files_below(&format!("{name}/")));
+        } else {
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// Each file below the folder is served unchanged, except tests and files for developers.
 #[test]
 fn serves_the_files_of_the_page() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
-    for entry in std::fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        let name = path.file_name().unwrap().to_str().unwrap();
+    for name in files_below("") {
+        let path = format!("{PAGE}/{name}");
         let media_type = match name.split_once('.') {
             Some(("package", _)) => None,
+            Some((stem, _)) if stem.ends_with("testing") || stem.contains("testing/") => None,
             Some((_, "js")) => Some("text/javascript; charset=utf-8"),
             Some((_, "css")) => Some("text/css; charset=utf-8"),
             Some((_, "svg")) => Some("image/svg+xml; charset=utf-8"),

@@ -43,6 +43,8 @@ fn every_file_of_the_page_arrives_unchanged(binary: &Binary) {
         browser.read_exact(&mut response.body).unwrap();
         response
     };
+    let health = server.get("/healthz");
+    let version = health.field("Mles-Page").unwrap();
     let mut files: Vec<_> = std::fs::read_dir(PAGE).unwrap().collect();
     while let Some(entry) = files.pop() {
         let file = entry.unwrap().path();
@@ -64,6 +66,7 @@ fn every_file_of_the_page_arrives_unchanged(binary: &Binary) {
         for coding in ["br", "gzip", "identity"] {
             let response = get(&name.replace("index.html", ""), coding);
             assert_eq!(response.status, 200, "{name}");
+            assert_eq!(response.field("Mles-Page"), Some(version), "{name}");
             let (used, body) = (response.field("Content-Encoding"), &response.body[..]);
             let mut decoder: Box<dyn Read> = match used {
                 Some("br") => Box::new(brotli::Decompressor::new(body, 4096)),

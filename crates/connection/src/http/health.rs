@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_sansio::Stats;
 
-use super::Response;
+use super::{Response, page};
 
 /// The links to other servers, updated by the node's thread.
 #[derive(Debug, Default)]
@@ -100,6 +100,7 @@ impl Health {
                 .map(|number| number.load(Ordering::Relaxed));
             text += &format!("links={links} upstream={upstreams} hops={hops}\n");
         }
-        Response::uncached(200, &self.fields, "text/plain", text)
+        let fields = format!("Mles-Page: {}\r\n{}", *page::VERSION, self.fields);
+        Response::uncached(200, &fields, "text/plain", text)
     }
 }

@@ -1,5 +1,8 @@
 //! The page of channels.
 
+use std::hash::{DefaultHasher, Hasher};
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 
 use super::Response;
@@ -19,6 +22,30 @@ static INDEX: &[u8] = include_bytes!("../../../../page/index.html");
 /// The other files below `page/`, sorted by their paths. `build.rs` lists them.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
 
+/// The value of the header `Mles-Page`. An open page compares it to notice an upgrade of the server.
+pub(super) static VERSION: LazyLock<String> =
+    LazyLock::new(|| version_of([("", INDEX)].iter().chain(FILES)));
+
+/// `version.json` tells the page which files it has to store for use without a network.
+static FILE_LIST: LazyLock<String> = LazyLock::new(|| {
+    // `build.rs` accepts no name that JSON would have to escape.
+    let names: Vec<_> = FILES.iter().map(|it| format!("\"{}\"", it.0)).collect();
+    let (version, names) = (&*VERSION, names.join(","));
+    format!("{{\"version\":\"{version}\",\"files\":[{names}]}}\n")
+});
+
+/// A hash of the names and contents of files.
+pub(super) fn version_of<'f>(files: impl IntoIterator<Item = &'f (&'f str, &'f [u8])>) -> String {
+    let mut hasher = DefaultHasher::new();
+    for (name, content) in files {
+        for part in [name.as_bytes(), content] {
+            hasher.write(&(part.len() as u64).to_le_bytes());
+            hasher.write(part);
+        }
+    }
+    format!("{:016x}", hasher.finish())
+}
+
 fn media_type(name: &str) -> &'static str {
     match name.rsplit('.').next() {
         Some("css") => "text/css; charset=utf-8",
@@ -34,9 +61,16 @@ pub(super) fn file(path: &str) -> Option<Response> {
     let (media_type, body) = match path.strip_prefix('/')? {
         "" => ("text/html; charset=utf-8", INDEX),
         "favicon.ico" => return Some(Response::new(204).with("Cache-Control", "max-age=86400")),
+        "version.json" => ("application/json", FILE_LIST.as_bytes()),
         name => (media_type(name), FILES.iter().find(|it| it.0 == name)?.1),
     };
-    let lines = format!("{HEADERS}Content-Type: {media_type}\r\n");
+    // This worker lets the page at `/` open offline. Its script is below `/mles/`, where a website is unlikely to hide it.
+    let scope = match path {
+        "/offline-worker.js" => "Service-Worker-Allowed: ../\r\n",
+        _ => "",
+    };
+    let version = &*VERSION;
+    let lines = format!("{HEADERS}{scope}Mles-Page: {version}\r\nContent-Type: {media_type}\r\n");
     Some(Response {
         status: 200,
         lines: lines.into_bytes(),

@@ -15,9 +15,11 @@ fn serves_the_page() {
          img-src 'self' blob:; media-src blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
          Cross-Origin-Opener-Policy: same-origin\r\n\
+         Mles-Page: {}\r\n\
          Content-Type: text/html; charset=utf-8\r\n\
          Content-Length: {}\r\n\
          \r\n",
+        *page::VERSION,
         html.len()
     );
     let whole = format!("{expected}{html}");
@@ -78,6 +80,35 @@ fn serves_the_files_of_the_page() {
 }
 
 #[test]
+fn the_version_depends_on_every_name_and_byte() {
+    let pages: [&[(&str, &[u8])]; 5] = [
+        &[("a.js", b"one"), ("b.js", b"two")],
+        &[("a.js", b"one"), ("b.js", b"twO")],
+        &[("a.js", b"one"), ("c.js", b"two")],
+        &[("a.js", b"oneb"), (".js", b"two")],
+        &[("a.js", b"one")],
+    ];
+    let versions = std::collections::HashSet::from(pages.map(page::version_of));
+    assert_eq!(versions.len(), pages.len());
+}
+
+#[test]
+fn lists_the_files_with_their_version() {
+    let list = page::file("/version.json").unwrap().body;
+    let list: serde_json::Value = serde_json::from_slice(&list).unwrap();
+    let mut names = files_below("");
+    names.retain(|name| page::file(&format!("/{name}")).is_some());
+    names.sort_unstable();
+    assert_eq!(list["files"], serde_json::json!(names));
+    let bodies: Vec<_> = std::iter::once("")
+        .chain(names.iter().map(String::as_str))
+        .map(|name| (name, page::file(&format!("/{name}")).unwrap().body))
+        .collect();
+    let files: Vec<_> = bodies.iter().map(|it| (it.0, &it.1[..])).collect();
+    assert_eq!(list["version"], page::version_of(&files));
+}
+
+#[test]
 fn has_no_icon_of_the_old_kind_and_says_so() {
     let expected = "HTTP/1.1 204 No Content\r\n\
         Connection: close\r\n\
@@ -91,13 +122,17 @@ fn has_no_icon_of_the_old_kind_and_says_so() {
 
 #[test]
 fn health_text() {
-    let expected = "HTTP/1.1 200 OK\r\n\
-        Connection: close\r\n\
-        Cache-Control: no-store\r\n\
-        X-Content-Type-Options: nosniff\r\n\
-        Content-Type: text/plain; charset=utf-8\r\n\
-        Content-Length: 3\r\n\
-        \r\n";
+    let expected = format!(
+        "HTTP/1.1 200 OK\r\n\
+         Connection: close\r\n\
+         Mles-Page: {}\r\n\
+         Cache-Control: no-store\r\n\
+         X-Content-Type-Options: nosniff\r\n\
+         Content-Type: text/plain; charset=utf-8\r\n\
+         Content-Length: 3\r\n\
+         \r\n",
+        *page::VERSION
+    );
     let get = "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n";
     let head = get.replace("GET", "HEAD");
     for gate in [Availability::Open, Availability::Full] {

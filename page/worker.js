@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// The service worker: it shows what the server pushes, and opens the channel. It has no `fetch` handler, so it never serves an
-// old page. It is no module, because Firefox could not load that; its texts come in its address.
+// The service worker: it shows what the server pushes, and opens the channel. It is no module, because Firefox could not load
+// that; its texts come in its address.
+
+self.importScripts('offline-worker.js');
 
 const { scope } = self.registration;
 const texts = new URLSearchParams(self.location.search);
@@ -18,10 +20,16 @@ function read(data) {
 /** Without the characters that change the direction of the text around it. */
 const tame = (name) => String(name).replace(/[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
 
+/** The same sequences as in formatting.js, which a script cannot import. */
+const TERMINAL_CODE = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b\n]*(?:\x07|\x1b\\)|[()][0-~]|[78=>])/g;
+
+/** The end of a message that refers to another one (spec/chat.md). */
+const REFERENCE = /(?:^| )\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)$/;
+
 /** What the sender has written, without the name before it, a quotation, and the id that it refers to (spec/chat.md). */
 function wordsOf(uid, text) {
   const words = text.startsWith(`${uid}: `) ? text.slice(uid.length + 2) : text;
-  return words.replace(/^> .*\n/, '').replace(/ ?\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)$/, '');
+  return words.replace(/^> .*\n/, '').replace(REFERENCE, '').replace(TERMINAL_CODE, '');
 }
 
 /** Whether the page has joined a channel without a secret (push.js). Of any other push, the worker believes nothing (D4.6). */
@@ -32,7 +40,7 @@ async function replace(title, options) {
   try {
     for (const old of await self.registration.getNotifications({ tag: options.tag })) old.close();
   } catch { /* the new notification matters more */ }
-  return self.registration.showNotification(title, { ...options, renotify: true, icon: 'icon-192.png' });
+  return self.registration.showNotification(title, { ...options, renotify: !options.silent, icon: 'icon-192.png' });
 }
 
 /** Asks the user to open the page (N3.5). The notification has a tag of its own, so that it hides no message. */
@@ -45,9 +53,12 @@ async function warn(channel, state) {
 async function show({ channel = '', subscription, ...told }) {
   if (subscription === 'expiring' || subscription === 'ended') return warn(channel, subscription);
   const { title = '', uid, text, count } = await isPlain(channel) ? { ...told, title: channel } : {};
-  const words = (typeof text === 'string' && wordsOf(uid, text)) || texts.get('text');
+  const [written, verb] = typeof text === 'string' ? [wordsOf(uid, text), REFERENCE.exec(text)?.[1]] : [];
+  const isRetraction = verb === 'takes back' && written === '';
+  const words = written || (isRetraction && texts.get('deleted')) || texts.get('text');
   return replace(`${tame(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
     body: uid === undefined ? words : `${tame(uid)}: ${words}`,
+    silent: (isRetraction || verb === 'corrects') && !(count > 1), // of several messages, the others may be new
     tag: channel || 'Mles',
     data: channel,
   });
@@ -74,7 +85,6 @@ async function open(channel) {
   return page.focus();
 }
 
-self.addEventListener('install', () => self.skipWaiting());
 self.addEventListener('push', (event) => event.waitUntil(show(read(event.data))));
 self.addEventListener('pushsubscriptionchange', (event) => event.waitUntil(resubscribe()));
 self.addEventListener('notificationclick', (event) => {

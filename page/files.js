@@ -5,6 +5,7 @@
 import { imageType, readFile, readImage, writeFile, writeImage } from './chat.js';
 import { button, element, emit, icon, label, make } from './dom.js';
 import { HEAD_BYTES, isAnimated, kindOf } from './file-kind.js';
+import { drawUpright, isCanvasReadable, orientationOf } from './image-drawing.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
@@ -12,7 +13,6 @@ import { removeLocation } from './video-location.js';
 
 const FILE_MAX = 64 * 1024 * 1024; // bytes of an image to be scaled down
 const UNCHANGED_MAX = 1024 * 1024; // bytes of a PNG or WebP that is sent unchanged
-const EDGE_MAX = 2048; // pixels of an image that is sent
 const SCALED_MAX = 128_000_000; // pixels of an own image that is scaled down: a phone's panorama has 64 million
 export const PIXELS_MAX = 50_000_000; // of an image of others that is decoded
 const FILES_MAX = 20; // in one go
@@ -62,31 +62,31 @@ function jpegSize(view) {
 }
 
 /** The width and height of an image scaled down to fit. */
-export function scaled(width, height, edge = EDGE_MAX) {
+export function scaled(width, height, edge = 2048) {
   const factor = Math.min(1, edge / Math.max(width, height));
   return [Math.max(1, Math.round(width * factor)), Math.max(1, Math.round(height * factor))];
 }
 
 /** The parts of a file that the picture needs, as pairs of offsets. */
 const PARTS = {
-  'image/png': (view) => {
+  'image/png': (view, onExif) => {
     const parts = [[0, 8]];
     for (let at = 8, name = ''; name !== 'IEND' && at < view.byteLength;) {
       name = fourLetters(view, at + 4);
       const end = at + 12 + view.getUint32(at);
-      if (name === 'eXIf') throw new TypeError('a photo');
+      if (name === 'eXIf') onExif(at + 8, end - 4);
       if (/^([A-Z].*|tRNS|gAMA|cHRM|sRGB|iCCP|cICP|sBIT|pHYs|acTL|fcTL|fdAT)$/.test(name)) parts.push([at, end]);
       at = end;
     }
     return parts;
   },
-  'image/webp': (view) => {
+  'image/webp': (view, onExif) => {
     const parts = [[0, 12]];
     const last = Math.min(view.byteLength, 8 + view.getUint32(4, true));
     for (let at = 12; at < last;) {
       const [name, size] = [fourLetters(view, at), view.getUint32(at + 4, true)];
       const end = at + 8 + size + (size % 2);
-      if (name === 'EXIF') throw new TypeError('a photo');
+      if (name === 'EXIF') onExif(at + 8, end);
       if (/^(VP8[ LX]|ALPH|ANIM|ANMF|ICCP)$/.test(name)) parts.push([at, end]);
       at = end;
     }
@@ -114,12 +114,12 @@ const PARTS = {
 
 /**
  * An image file without what it tells besides the picture, such as a comment, and what follows its end. Null for photos,
- * whose file may say how to turn them, and for damaged files.
+ * whose file may say how to turn them, unless `onExif` takes their EXIF data. Null for damaged files.
  */
-export function bare(bytes) {
+export function bare(bytes, onExif = () => { throw new TypeError('a photo'); }) {
   const type = imageType(bytes);
   try {
-    const parts = PARTS[type](viewOf(bytes)).map(([from, to]) => bytes.subarray(from, to));
+    const parts = PARTS[type](viewOf(bytes), (from, to) => onExif(bytes.subarray(from, to))).map(([from, to]) => bytes.subarray(from, to));
     const made = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
     parts.reduce((at, part) => {
       made.set(part, at);
@@ -163,18 +163,18 @@ async function prepare(file, most) {
   const pixels = size === null ? 0 : size[0] * size[1];
   const tooWide = new Error(t('imageTooWide', Math.round(pixels / 1e6)));
   if (pixels > SCALED_MAX) throw tooWide;
-  const original = pixels > PIXELS_MAX ? null : bare(data); // what may be sent as it is
-  if (original !== null && (type === 'image/gif' || original.length <= UNCHANGED_MAX)) {
+  let orientation = 1; // of a PNG or WebP, which not all browsers apply
+  const stripped = bare(data, (exif) => { orientation = orientationOf(exif); });
+  const original = pixels > PIXELS_MAX || orientation !== 1 ? null : stripped; // what may be sent as it is
+  const keepsAnimation = original !== null && isAnimated(data) && (type === 'image/gif' || original.length <= most);
+  if (keepsAnimation || (original !== null && original.length <= UNCHANGED_MAX)) {
     if (original.length > most) throw tooLarge(most);
     return { file: original };
   }
+  if (!isCanvasReadable()) throw new Error(t('canvasBlocked'));
   const fault = type === null ? unknown : pixels > PIXELS_MAX ? tooWide : damaged;
-  const bitmap = await createImageBitmap(new Blob([data], { type: type ?? '' })).catch(() => { throw fault; });
-  const canvas = document.createElement('canvas');
-  [canvas.width, canvas.height] = scaled(bitmap.width, bitmap.height);
-  canvas.getContext('2d').drawImage(bitmap, 0, 0, canvas.width, canvas.height);
-  const isReduced = canvas.width < bitmap.width || canvas.height < bitmap.height;
-  bitmap.close();
+  const source = new Blob([stripped ?? data], { type: type ?? '' });
+  const { canvas, isReduced } = await drawUpright(source, stripped === null ? 1 : orientation).catch(() => { throw fault; });
   let blob = await encode(canvas, type === 'image/jpeg' ? type : 'image/webp'); // which can be transparent, too
   if (blob?.type === 'image/png' && blob.size > UNCHANGED_MAX) blob = await encode(opaque(canvas), 'image/jpeg'); // Safari writes no WebP
   const made = blob === null ? original : new Uint8Array(await blob.arrayBuffer());

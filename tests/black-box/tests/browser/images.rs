@@ -22,7 +22,7 @@ pub(super) fn a_photo(binary: &Binary) {
     let length = [0, place.len() as u8 + 2];
     let photo = [&drawn[..2], b"\xff\xe1", &length, place, &drawn[2..]].concat();
     tab.type_into("#file", &server.home().file("photo.jpg", photo));
-    tab.wait_for("document.getElementById('attached').innerText.includes('Reduced to 512 × 2048')");
+    tab.wait_for("document.getElementById('attached').innerText.includes('Reduced to 800 × 3200')");
     say(&tab, "");
     let Message::Binary(sent) = terminal.recv() else {
         panic!("an image is a binary message");
@@ -32,7 +32,7 @@ pub(super) fn a_photo(binary: &Binary) {
     terminal.send(Message::Binary(sent));
     tab.wait_for(
         "[...document.querySelectorAll('.message:not(.own) img')].some((it) => \
-         it.naturalWidth === 512 && it.naturalHeight === 2048 && it.alt === 'Image from terminal')",
+         it.naturalWidth === 800 && it.naturalHeight === 3200 && it.alt === 'Image from terminal')",
     );
     // What not every browser can show becomes what it can.
     let bitmap = [

@@ -2,6 +2,8 @@
 //
 // Records a voice message from the microphone.
 
+import { withDuration } from './webm-duration.js';
+
 /**
  * @typedef {'unsupported' | 'permission' | 'noMicrophone' | 'microphoneBusy' | 'empty' | 'failed'}
  *   RecordingErrorCode
@@ -120,17 +122,20 @@ export async function startRecording({ maxSeconds = 300, maxBytes = 4 * 2 ** 20,
   const stopped = new Promise((resolve) => recorder.addEventListener('stop', resolve));
   stopped.then(() => end('interrupted'));
 
+  const seconds = () => ((endedAt ?? performance.now()) - startedAt) / 1000;
   return {
     async stop() {
       end();
       await stopped;
       if (size === 0 || isCancelled) throw new RecordingError(hasFailed ? 'failed' : 'empty');
-      return new File(chunks, `voice-message.${extension}`, { type: mimeType.split(';')[0] });
+      const bytes = new Uint8Array(await new Blob(chunks).arrayBuffer());
+      const parts = extension === 'weba' ? withDuration(bytes, seconds()) : [bytes];
+      return new File(parts, `voice-message.${extension}`, { type: mimeType.split(';')[0] });
     },
     cancel() {
       isCancelled = true;
       end();
     },
-    seconds: () => ((endedAt ?? performance.now()) - startedAt) / 1000,
+    seconds,
   };
 }

@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Spanish, machine-translated from en.js. A native speaker has not reviewed it.
+
+export default {
+  direction: 'ltr',
+
+  // The form
+  joinAny: 'Unirse a un canal',
+  joinNamed: 'Unirse a {0}',
+  leadAny: 'Chatea con todas las personas que se unan al mismo canal.',
+  leadInvited: 'Tienes una invitación. Elige un canal.',
+  leadBound: 'Tu invitación es para este nombre.',
+  leadName: 'Elige el nombre que verán los demás.',
+  yourName: 'Tu nombre',
+  channel: 'Canal, o enlace a un canal',
+  keyOptional: 'Clave, si tienes una',
+  keyOfServer: 'Clave de este servidor',
+  remember: 'Recordar mi nombre y la clave en este dispositivo',
+  storageAdvice:
+    'Safari puede borrar estos datos tras una semana sin visitas. Guarda tu enlace o añade esta página a la pantalla de inicio.',
+  join: 'Unirse',
+  joining: 'Uniéndose…',
+  joinAs: 'Unirse como {0}',
+  joinOther: 'Unirse a otro canal',
+  newPrivate: 'Nuevo canal privado',
+  forget: 'Olvidar esta invitación',
+  misplacedSecret:
+    'Este texto contiene el enlace de un canal privado: pega solo el enlace, en el campo del canal.',
+  misplacedLink: 'Esto es un enlace. Pégalo en el campo del canal.',
+  otherServer: 'Este enlace es de otro servidor. Ábrelo en el navegador.',
+  tooManyChannels: 'Tienes {0} canales. Sal primero de uno.',
+
+  // Refusals. In those with {0}, that is `invitation` or `key`.
+  invitation: 'Esta invitación',
+  key: 'Esta clave',
+  askAgain: 'Pide una nueva invitación al administrador del servidor.',
+  nameOwned: 'Este nombre pertenece a otra persona. Elige otro nombre.',
+  keyName: '{0} es para otro nombre. Escribe el nombre para el que se creó.',
+  keyChannel: '{0} no es para este canal. Comprueba el nombre del canal o pide una invitación.',
+  keyExpired: '{0} ha caducado. {1}',
+  keyWithdrawn: '{0} ha sido revocada. {1}',
+  keyUnknown: '{0} ha sido revocada, o su enlace está incompleto. {1}',
+  keyReads: '{0} ya no te permite escribir. Vuelve a unirte para seguir leyendo.',
+  keyWrites: '{0} ya no te permite leer. Vuelve a unirte para seguir escribiendo.',
+  needsInvitation:
+    'Este canal requiere una invitación o una clave. Pídela al administrador del servidor.',
+  needsKey: 'Este servidor requiere una clave. Puedes pedirla al administrador del servidor.',
+  keyWrong: 'Esta clave es incorrecta. Pide la clave correcta al administrador del servidor.',
+  nameRefused: 'El servidor no acepta este nombre o este canal. Corrígelo y vuelve a unirte.',
+  nameTaken: 'Alguien en este canal ya se llama {0}. Elige otro nombre o cierra la otra ventana.',
+  noWebSocket: 'El servidor no acepta más conexiones, o un proxy no reenvía los WebSockets.',
+  notMles:
+    'La respuesta no procede del servidor. Recarga la página: puede que tengas que iniciar sesión.',
+
+  // The connection
+  connecting: 'Conectando…',
+  disconnected: 'Sin conexión',
+  countdown: 'Sin conexión, nuevo intento en {0} s.',
+  elsewhere: 'Abierto en otra ventana',
+  useHere: 'Usar aquí',
+  closeCode: 'Código de cierre {0}',
+  joinAgain: 'Volver a unirse',
+  tryAgain: 'Reintentar',
+  tryNow: 'Intentar ahora',
+  change: 'Cambiar el nombre o la clave',
+  onlyRead: 'Aquí puedes leer, pero no escribir.',
+  onlyWrite: 'Aquí puedes escribir, pero no ves los mensajes de los demás.',
+  newVersion: 'Hay una nueva versión de esta página.',
+  reload: 'Recargar',
+  copyFailed:
+    'Este dispositivo no puede guardar los mensajes. No estarán disponibles sin conexión.',
+
+  // The list and the header
+  channels: 'Canales',
+  channelsWithNews: 'Canales, con mensajes nuevos',
+  you: 'Tú',
+  nameAndYou: '{0} (tú)',
+  draft: 'Borrador',
+  people: 'Vistos recientemente',
+  peopleLead: 'Personas que se han unido o han escrito. Mles no muestra quién se ha ido.',
+  wrote: 'escribió: {0}',
+  joined: 'se unió: {0}',
+  earlier: 'antes',
+  andMore: 'y {0} más',
+  leave: 'Salir de este canal',
+  close: 'Cerrar',
+  isPrivate: 'Privado',
+  copyLink: 'Copiar enlace',
+  linkOpen: 'Enlace copiado. Cualquiera que lo abra puede unirse.',
+  linkClosed:
+    'Enlace copiado, sin tu clave. Los demás necesitan su propia invitación del administrador del servidor.',
+  copyRefused: 'El navegador no permite que esta página copie.',
+
+  // Questions before a step that cannot be undone
+  leaveQuestion: '¿Salir de {0}?',
+  forgetQuestion: '¿Olvidar esta invitación?',
+  deleteQuestion: '¿Eliminar este mensaje?',
+  cannotBeUndone: 'Esta acción no se puede deshacer.',
+  losesSecret:
+    'Este dispositivo eliminará el secreto del canal privado. Sin el enlace no podrás volver a leer sus mensajes. Guarda primero el enlace.',
+  losesInvitation:
+    'Este dispositivo eliminará tu invitación. Para volver a unirte necesitarás el enlace de invitación.',
+  losesUnsent: 'Se eliminarán los textos y archivos que no hayas enviado.',
+  losesCopy:
+    'Este dispositivo eliminará su copia de los mensajes. Puede que el servidor ya no los tenga todos.',
+  leavesChannels: 'También saldrás de los canales que usan esta invitación ({0}).',
+
+  // Notifications
+  notifyMe: 'Avisarme',
+  bellOpen: 'Recibirás notificaciones mientras esta página esté abierta.',
+  bellClosed: 'Recibirás notificaciones, aunque esta página esté cerrada.',
+  bellTooLong:
+    'Solo recibirás notificaciones mientras esta página esté abierta: el nombre o el canal es demasiado largo.',
+  bellLost:
+    'El servidor ya no puede avisar a este dispositivo. Solo recibirás notificaciones mientras esta página esté abierta.',
+  pushExpiring: 'Las notificaciones se detendrán en 7 días. Abre esta página para mantenerlas.',
+  pushEnded: 'Las notificaciones se han detenido. Abre esta página para volver a activarlas.',
+  bellInstall:
+    'Para recibir notificaciones, toca Compartir y luego Añadir a pantalla de inicio. Abre Mles desde allí y pega tu enlace.',
+  offer: '¿Recibir una notificación cuando alguien responda?',
+  notNow: 'Ahora no',
+  aMessage: 'Mensaje nuevo',
+  aDeletion: 'Mensaje eliminado',
+  bellOff: 'No recibirás más notificaciones de este canal.',
+  bellBlocked:
+    'El navegador bloquea las notificaciones de esta página. Puedes permitirlas en sus ajustes para este sitio.',
+  bellImpossible: 'Este navegador no puede avisarte de los mensajes aquí.',
+
+  // The conversation
+  conversation: 'Conversación',
+  loading: 'Cargando mensajes anteriores…',
+  empty: 'Aquí no hay mensajes.',
+  emptyLead: 'Escribe uno o invita a otras personas.',
+  today: 'Hoy',
+  yesterday: 'Ayer',
+  new: 'Nuevo',
+  latest: 'Más recientes',
+  oneNew: '1 mensaje nuevo',
+  manyNew: '{0} mensajes nuevos',
+  atLeastNew: '{0}+ mensajes nuevos',
+  haveJoined: 'Llegada de {0}',
+  gap: 'Puede que aquí falten mensajes.',
+  gapOrDeleted: 'Aquí faltan mensajes, o se han eliminado.',
+  historyFull: 'Los mensajes más antiguos no se conservan.',
+  historyHeavy: 'Puede que falten fotos más antiguas: este canal está casi lleno.',
+  keptFor: 'El servidor conserva los mensajes durante {0}.',
+  keptForever: 'Este es el principio del canal.',
+  keptLatest: 'El servidor solo conserva el último mensaje.',
+  loadingNewer: 'Cargando mensajes posteriores…',
+  loadFailed: 'No se han podido cargar más mensajes.',
+  messageUnavailable: 'Este mensaje no está disponible.',
+  notLoaded: 'Foto o archivo',
+  longText: 'Mensaje largo',
+  payloadLoading: 'Cargando…',
+  payloadLoad: 'Cargar ({0})',
+  payloadFailed: 'No se ha podido cargar.',
+  payloadGone: 'Ya no está disponible en el servidor',
+  voiceMessage: 'Mensaje de voz',
+  cannotPlay: 'Este navegador no puede reproducir el archivo. Puedes descargarlo.',
+  unknownSender: 'Remitente desconocido',
+  via: ' vía {0}',
+  cut: '… ({0} caracteres más)',
+  emptyMessage: 'Mensaje vacío',
+  binary: 'Mensaje binario',
+  original: 'Mensaje original',
+  image: 'Imagen',
+  imageFrom: 'Imagen de {0}',
+  imageUnreadable: 'Una imagen que este navegador no puede mostrar',
+  imageHuge: 'Imagen de {0} × {1} píxeles: demasiado grande para mostrarla',
+  download: 'Descargar',
+  arrived: 'Recibido por el servidor',
+  waits: 'Aún sin confirmar',
+  pending: 'Pendiente de envío',
+  checking: 'Comprobando si ha llegado',
+  doubt: 'Puede que no haya llegado',
+  large: 'Demasiado grande para este servidor ({0})',
+  sendAgain: 'Volver a enviar',
+  discard: 'Descartar',
+  notStored: 'Pendiente de envío. Mantén esta página abierta.',
+
+  // Search, and the menu of a message
+  search: 'Buscar',
+  found: 'Resultados: {0}',
+  foundMany: 'Resultados hasta ahora: {0}',
+  searching: 'Buscando…',
+  searchOlder: 'Buscar en mensajes más antiguos',
+  searchFailed: 'No se ha podido buscar en el servidor. Estos resultados son de este dispositivo.',
+  searchPrivate: 'En los canales privados solo se busca en este dispositivo.',
+  actions: 'Responder y más',
+  reply: 'Responder',
+  copy: 'Copiar texto',
+  copied: 'Copiado.',
+  correct: 'Editar',
+  corrected: 'editado',
+  delete: 'Eliminar',
+  deleted: 'Eliminado',
+  takenBack: 'Retirado',
+  cancel: 'Cancelar',
+
+  // Deleting
+  takeBackLimit:
+    'Este servidor no puede eliminar mensajes. La página solo retirará el mensaje: el servidor y otros programas lo seguirán teniendo.',
+  deleteLimit:
+    'Pueden quedar copias en otros programas, en copias de seguridad y en las respuestas que citan el mensaje.',
+  deletedAll: 'El mensaje se ha eliminado del servidor.',
+  deletedEdits:
+    'El texto editado se ha eliminado. Puede que el servidor aún tenga el mensaje original.',
+  deletedPartly: 'Solo se han eliminado algunas versiones del mensaje editado.',
+  deletedUnstored:
+    'El servidor no ha podido guardar la eliminación, así que el mensaje puede reaparecer tras un reinicio.',
+  onlyRetracted: 'El mensaje solo se ha retirado.',
+  willRetract: 'El mensaje se retirará cuando vuelva la conexión.',
+  deleteForbidden:
+    'El servidor no te permite eliminarlo. Pídeselo a un moderador o al administrador.',
+  deleteLimited: 'Has eliminado demasiados mensajes. Vuelve a elegir Eliminar dentro de un minuto.',
+  deleteUnknown: 'El servidor no ha encontrado el mensaje que quieres eliminar.',
+  deleteUnsupported: 'El servidor no puede eliminar mensajes en este canal.',
+  deleteFailed: 'El servidor no ha confirmado la eliminación. Vuelve a elegir Eliminar más tarde.',
+
+  // Writing
+  message: 'Mensaje',
+  send: 'Enviar',
+  attach: 'Añadir fotos o archivos',
+  record: 'Grabar un mensaje de voz',
+  recording: 'Grabando',
+  recordingEnded: 'Grabación detenida',
+  recordSend: 'Enviar el mensaje de voz',
+  recordDiscard: 'Descartar el mensaje de voz',
+  recordUnsupported: 'Este navegador no puede grabar audio aquí.',
+  recordPermission:
+    'El navegador bloquea el micrófono. Puedes permitirlo en los ajustes de este sitio.',
+  recordNoMicrophone: 'No se ha encontrado ningún micrófono.',
+  recordMicrophoneBusy: 'Otro programa está usando el micrófono.',
+  recordEmpty: 'La grabación está vacía.',
+  recordFailed: 'La grabación ha fallado.',
+  remove: 'Quitar',
+  preparing: 'Preparando…',
+  preparingMany: 'Preparando {0} de {1}…',
+  textTooLong: 'Este texto es demasiado largo: el máximo es {0}.',
+  tooManyFiles: 'Puedes enviar {0} archivos a la vez. Envía primero estos.',
+  fileTooLarge: 'Este archivo es demasiado grande: el máximo es {0}.',
+  imageDamaged: 'Esta imagen está dañada: el navegador no puede leerla.',
+  fileUnreadable:
+    'El navegador no puede leer este archivo. Si es una carpeta, comprímela primero en un archivo ZIP.',
+  fileNotKept: 'Demasiado grande para el historial: solo lo recibirán quienes estén en línea ahora',
+  progress: '{0} de {1}',
+  imageUnknown:
+    'Este navegador no puede quitar los datos de ubicación de esta foto. Guárdala primero como JPEG, o comprímela en un archivo ZIP para enviarla sin cambios.',
+  canvasBlocked:
+    'Este navegador bloquea el lienzo (canvas) que la página necesita para preparar las fotos. Permite el acceso con el icono de la barra de direcciones y vuelve a añadir la foto.',
+  imageReduced: 'Reducida a {0} × {1} píxeles',
+  imageCompressed: 'Comprimida, sin metadatos',
+  animationLost: 'Solo se envía el primer fotograma de la animación',
+  metadataRemoved: 'Metadatos eliminados, como la ubicación y el título',
+  mayKeepLocation: 'Puede contener datos de ubicación que esta página no puede quitar',
+  imageTooWide:
+    'Esta imagen tiene {0} millones de píxeles, demasiados para este navegador. Redúcela primero.',
+
+  // Invalid names, and why a connection has ended
+  noName: 'Falta el nombre.',
+  longName: 'El nombre o el canal es demasiado largo.',
+  colon: 'Un nombre no puede contener dos puntos seguidos de un espacio.',
+  character: 'Hay un carácter que no se puede enviar.',
+  unreachable: 'No se puede acceder al servidor.',
+  ended: 'El servidor ha cerrado la conexión.',
+  away: 'El servidor ya no está disponible.',
+  lost: 'Se ha perdido la conexión.',
+  oversized: 'Un mensaje era demasiado grande para este servidor.',
+  restarting: 'El servidor se está reiniciando.',
+  full: 'El servidor está lleno en este momento.',
+  stale: 'El servidor aún mantiene la conexión que se perdió.',
+  silent: 'El servidor no ha recibido nada de esta página durante demasiado tiempo.',
+  tooSlow: 'Esta página no ha podido seguir el ritmo del canal.',
+  timedOut: 'El servidor ha esperado demasiado a esta página.',
+  protocolError: 'El servidor y esta página no se han entendido.',
+  allDevicesInUse:
+    'Esta invitación se está usando en demasiados dispositivos. Cierra la página en uno de ellos.',
+
+  // Private channels
+  untitled: 'Canal privado',
+  about: '¿De qué trata?',
+  create: 'Crear canal',
+  openInstead: 'Unirse a un canal abierto',
+  rememberMe: 'Recordarme en este dispositivo',
+  onlyLink:
+    'Solo pueden leerlo quienes tengan el enlace. Pueden leerlo todo, incluso años después, y escribir con cualquier nombre.',
+  owner:
+    'El administrador de este servidor sigue viendo quién se conecta, cuándo y cuánto escribe, y puede retener mensajes. También podría modificar esta página y así conocer el enlace.',
+  damagedLink:
+    'Este enlace está incompleto o dañado. Pide el enlace completo a un miembro del canal.',
+  exposedLink:
+    'Este enlace contiene ?secret=, así que el servidor puede haber visto su secreto. El enlace correcto contiene #secret=. Pide un nuevo canal privado.',
+  noCrypto: 'El navegador no puede cifrar aquí. Un canal privado requiere una dirección con https.',
+  boundKey:
+    'Esta clave es para un solo nombre. En un canal privado solo funciona como parte de un enlace que contenga ese nombre.',
+  wireName: 'El servidor conoce este canal como {0}.',
+  invite: 'Invitar',
+  inviteTo: 'Invitar a {0}',
+  qrCode: 'Código QR del enlace',
+  inviteLead:
+    'Escanéalo con un teléfono o envía el enlace. Cualquiera que tenga el enlace puede leer también los mensajes anteriores. El enlace es la única forma de entrar y nadie puede recuperarlo.',
+  inviteClosed: 'Tu clave no está en el enlace: los demás necesitan la suya.',
+  theLink: 'Enlace',
+  share: 'Compartir enlace',
+  oneUnreadable: 'No se ha podido leer 1 mensaje.',
+  manyUnreadable: 'No se han podido leer {0} mensajes.',
+};

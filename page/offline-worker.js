@@ -3,11 +3,12 @@
 // The part of the service worker that opens the page without a network. `offline.js` stores the
 // files, and this script serves them. It is not a module, because Firefox could not load that.
 //
-// The script runs in two scopes:
-// - `/mles/`, imported by `worker.js`. The server decides which version a window gets, and the
-//   stored copy decides only if the server is unreachable. The window then keeps that version.
-// - `/`, where the operator may add a website at any time. The worker only redirects to `/mles/` if
-//   the server is unreachable, and unregisters itself as soon as `/` is not the chat page.
+// The server decides which version a window gets, and the stored copy decides only if the server is
+// unreachable. The window then keeps that version.
+//
+// The script runs in two scopes: in `/mles/`, where `worker.js` imports it, and by itself in `/`.
+// The operator may add a website at `/` at any time. There, the worker redirects to `/mles/` if the
+// server is unreachable, and unregisters itself as soon as `/` is not the chat page.
 
 /**
  * The parts of the service worker API that this script uses. TypeScript cannot load their
@@ -16,7 +17,7 @@
  * @typedef {object} OfflineScope
  * @property {{ href: string }} location
  * @property {{ scope: string, unregister(): Promise<boolean> }} registration
- * @property {{ matchAll(): Promise<{ id: string }[]> }} clients
+ * @property {{ matchAll(options: object): Promise<{ id: string }[]> }} clients
  * @property {CacheStorage} caches
  * @property {() => Promise<void>} skipWaiting
  * @property {(type: string, listener: (event: OfflineFetch) => void) => void} addEventListener
@@ -33,6 +34,7 @@
   const worker = /** @type {OfflineScope} */ (/** @type {unknown} */ (self));
   const { scope } = worker.registration;
   const folder = new URL('.', worker.location.href);
+  const isRoot = scope !== folder.href;
 
   const VERSION = 'Mles-Page';
   const COPY_PREFIX = `mles-page ${folder.pathname} `; // followed by the version, as in offline.js
@@ -94,10 +96,12 @@
   /**
    * Records the version of a window. The browser stops an idle worker, so a variable would not do.
    *
-   * @param {string} id Empty if the browser does not tell it. The latest page load then counts.
+   * @param {string} id Empty if the browser does not tell it. In `/mles/`, the latest page load
+   *   then counts.
    * @param {string | null} version
    */
   const setVersion = async (id, version) => {
+    if (isRoot && id === '') return;
     const windows = await worker.caches.open(WINDOWS);
     if (version === null) await windows.delete(windowKey(id));
     else await windows.put(windowKey(id), new Response(JSON.stringify([version, Date.now()])));
@@ -108,13 +112,15 @@
    * @returns {Promise<string | undefined>}
    */
   const versionOf = async (id) => {
-    const record = (await stored(WINDOWS, windowKey(id))) ?? (await stored(WINDOWS, windowKey('')));
+    let record = await stored(WINDOWS, windowKey(id));
+    if (!isRoot) record ??= await stored(WINDOWS, windowKey(''));
     return (await record?.json())?.[0];
   };
 
   const forgetClosedWindows = async () => {
     const windows = await worker.caches.open(WINDOWS);
-    const open = ['', ...(await worker.clients.matchAll()).map(({ id }) => id)].map(windowKey);
+    const clients = await worker.clients.matchAll({ includeUncontrolled: true });
+    const open = ['', ...clients.map(({ id }) => id)].map(windowKey);
     for (const key of await windows.keys()) {
       if (open.includes(key.url)) continue;
       const [, loadedAt = 0] = (await (await windows.match(key))?.json()) ?? [];
@@ -123,11 +129,18 @@
   };
 
   /** @param {OfflineFetch} event */
-  const openPage = async ({ request, resultingClientId = '' }) => {
-    const network = fetchCurrent(request);
-    network.catch(() => {}); // it is awaited only after the storage
-    const response = await serverOr(network, await storedPage());
-    await setVersion(resultingClientId, response.headers.get(VERSION)).catch(() => {});
+  const openPage = async (event) => {
+    const network = fetchCurrent(event.request);
+    const leaving = network
+      .then((it) => isRoot && isForeign(it) && worker.registration.unregister())
+      .catch(() => {});
+    if (isRoot) event.waitUntil(leaving);
+    const { search, hash } = new URL(event.request.url);
+    const page = await storedPage();
+    const fallback = isRoot && page ? Response.redirect(folder + search + hash, 302) : page;
+    const response = await serverOr(network, fallback);
+    await setVersion(event.resultingClientId ?? '', response.headers.get(VERSION)).catch(() => {});
+    event.waitUntil(forgetClosedWindows().catch(() => {}));
     return response;
   };
 
@@ -140,42 +153,30 @@
   const loadFile = async ({ request, clientId }) => {
     const version = await versionOf(clientId);
     if (version === undefined) return fetch(request);
-    const response = (await stored(COPY_PREFIX + version, request.url)) ?? (await fetch(request));
+    const url = folder + request.url.slice(scope.length);
+    const response = (await stored(COPY_PREFIX + version, url)) ?? (await fetch(request));
     if ((response.headers.get(VERSION) ?? version) === version) return response;
     return new Response(null, { status: 410, headers: { [VERSION]: version } });
   };
 
-  /** @param {OfflineFetch} event */
-  const openRoot = async (event) => {
-    const network = fetchCurrent(event.request);
-    const leave = network.then((it) => isForeign(it) && worker.registration.unregister());
-    event.waitUntil(leave.catch(() => {}));
-    const { search, hash } = new URL(event.request.url);
-    const redirect = (await storedPage()) && Response.redirect(folder + search + hash, 302);
-    return serverOr(network, redirect);
-  };
-
   /**
-   * Messages, files of users and `/healthz` never pass through the worker.
+   * Messages, files of users and `/healthz` never pass through the worker. Neither do the requests
+   * of a website, which have a referrer. If they have none, `loadFile` forwards them unchanged.
    *
    * @param {Request} request
    */
-  const isFileOfPage = ({ url, destination }) =>
-    url === `${folder}version.json` ||
-    (['script', 'style', 'image'].includes(destination) &&
-      url.startsWith(folder.href) &&
-      /^[\w./-]+\.(js|css|svg)$/.test(url.slice(folder.href.length)));
+  const isFileOfPage = ({ url, destination, referrer }) => {
+    const name = url.startsWith(scope) && !(isRoot && referrer) ? url.slice(scope.length) : '';
+    const isLoaded = ['script', 'style', 'image'].includes(destination);
+    return name === 'version.json' || (isLoaded && /^[\w./-]+\.(js|css|svg)$/.test(name));
+  };
 
   worker.addEventListener('install', () => worker.skipWaiting());
   worker.addEventListener('fetch', (event) => {
     const { request } = event;
     if (request.method !== 'GET') return;
-    const isStart = request.mode === 'navigate' && request.url.replace(/[?#].*/, '') === scope;
-    if (scope !== folder.href) {
-      if (isStart) event.respondWith(openRoot(event));
-    } else if (isStart) {
+    if (request.mode === 'navigate' && request.url.replace(/[?#].*/, '') === scope) {
       event.respondWith(openPage(event));
-      event.waitUntil(forgetClosedWindows().catch(() => {}));
     } else if (isFileOfPage(request)) {
       event.respondWith(loadFile(event));
     }

@@ -107,7 +107,9 @@ class World {
       respondWith: (it) => (response = it),
       waitUntil: (it) => work.push(it),
     });
-    return (await Promise.all([response, ...work]))[0];
+    await response;
+    await Promise.all(work);
+    return response;
   }
 
   navigate(scope, url, resultingClientId) {
@@ -232,6 +234,17 @@ test('offline, the address above /mles/ redirects to the copy', async () => {
   assert.deepEqual(world.registered, [HOME, ROOT]);
 });
 
+test('above /mles/, only a window with the page gets the stored files', async () => {
+  const world = new World();
+  await world.visit(ROOT);
+  await world.open(undefined);
+  await world.navigate(ROOT, ROOT, 'page');
+  world.intercept = () => new Response('website');
+  const request = { url: `${ROOT}app.js`, destination: 'script', referrer: '' };
+  const load = async (clientId) => (await world.request(ROOT, request, { clientId })).text();
+  assert.deepEqual([await load('page'), await load('other')], ['app.js v1', 'website']);
+});
+
 test('a website that replaces the page is shown, and removes the worker from its address', async () => {
   const world = new World();
   await world.visit(ROOT);
@@ -254,7 +267,7 @@ test('the workers ignore everything except the page', async () => {
   await world.visit(ROOT);
   for (const [scope, request] of [
     [ROOT, { url: `${ROOT}blog/`, mode: 'navigate' }],
-    [ROOT, { url: `${ROOT}app.js`, destination: 'script' }],
+    [ROOT, { url: `${ROOT}app.js`, destination: 'script', referrer: `${ROOT}blog/` }],
     [ROOT, { url: ROOT, mode: 'navigate', method: 'POST' }],
     [HOME, { url: `${ROOT}app.js`, destination: 'script' }],
     [HOME, { url: `${HOME}garden`, mode: 'navigate' }],

@@ -42,12 +42,20 @@ export interface Message {
   readonly time?: number;
 }
 
-/** What a server with entries tells about a message or a join. Both are undefined on other servers. */
+/** How the server identifies an entry, even on a private channel. */
+export interface Envelope {
+  readonly id: string;
+  /** When the server accepted the entry, in microseconds of Unix time. */
+  readonly ts: number;
+}
+
+/** What a server with entries tells about a message or a join. All are undefined on other servers. */
 export interface Entry {
   /** Such as `4f1c09ab77e2.813`. It is the same for all members, on every server of a network. */
   readonly id?: string;
   /** When the server accepted it, in ms of Unix time. */
   readonly time?: number;
+  readonly envelope?: Envelope;
 }
 
 export interface MlesMessageEvent extends Event, Entry {
@@ -60,6 +68,17 @@ export interface MlesMessageEvent extends Event, Entry {
 /** @deprecated Use `MlesMessageEvent`. This name hides the browser's own `MessageEvent`. */
 export interface MessageEvent extends MlesMessageEvent {}
 
+/** A message without its payload. Request the payload from `messagesUrl()`, followed by `/` and the id. */
+export interface StubEvent extends Event, Required<Entry> {
+  readonly when: When;
+  readonly uid: string;
+  /** Of the payload, in bytes. */
+  readonly size: number;
+  readonly kind: 'text' | 'binary';
+  /** The server no longer has the payload. */
+  readonly expired: boolean;
+}
+
 export interface JoinEvent extends Event, Entry {
   readonly name: string;
   readonly when: When;
@@ -67,6 +86,8 @@ export interface JoinEvent extends Event, Entry {
 
 export interface AcceptedEvent extends Event {
   readonly message: Message;
+  /** Undefined if the receipt is lost. */
+  readonly envelope?: Envelope;
 }
 
 export interface LiveEvent extends Event {
@@ -82,6 +103,8 @@ export interface StatusEvent extends Event {
   readonly reason?: string;
   /** The cause as a sentence. */
   readonly text?: string;
+  /** Whether the connection that has ended was ever open. */
+  readonly opened?: boolean;
   /** Milliseconds until the next try. */
   readonly retryIn?: number;
 }
@@ -130,6 +153,8 @@ export interface DeletionError extends Error {
 export interface Events {
   /** Somebody else sent a message. */
   message: MlesMessageEvent;
+  /** A replay contains a message that is larger than the option `stubs`. */
+  stub: StubEvent;
   /** Somebody joined. Nobody is told who leaves. */
   join: JoinEvent;
   /** The history is over. */
@@ -139,6 +164,8 @@ export interface Events {
   sending: SendingEvent;
   /** A server with entries has accepted an own message. */
   accepted: AcceptedEvent;
+  /** The server has lost an accepted message in a crash, and has accepted it again, possibly under a new id. */
+  reaccepted: AcceptedEvent;
   /** Messages may be missing. Fires before the replay that lacks them, or when the server learns of a loss. Requires entries. */
   gap: Event;
   /** Messages were deleted on the server. */
@@ -163,6 +190,10 @@ export interface Options {
   last?: number;
   /** The first replay starts at this Unix time in ms. With `last`, the later start counts. */
   start?: number;
+  /** Every replay contains at most this many messages. The client skips older messages without a `gap`. Older servers ignore it. */
+  replayLimit?: number;
+  /** In a replay, a message of more bytes fires `stub` instead of `message`. Requires `replayLimit`. */
+  stubs?: number;
   /** The `position` of an earlier client. It overrides `last` and `start`. */
   position?: string | null;
   /** `false` for a client that only sends: it asks for no history, and fires no `message`, `join`, `gap` or `deleted`. Default: true. */
@@ -273,8 +304,12 @@ export function repairLink(text: string): string;
 /** The first frame of a session. `live` is the text that the server sends after the history. */
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
-  last?: number; start?: number; notices?: string;
+  last?: number; start?: number; stubs?: number; notices?: string;
 }): string;
+/** The HTTP address of a channel's messages, from `client.url`. Null if no address can contain the channel's name. */
+export function messagesUrl(url: string, channel: string): string | null;
+/** The value of the HTTP header `Authorization` for a key. */
+export function authorizationOf(key: string): string;
 /** The content of a stored position. `start` is in microseconds. @throws TypeError if the text is no position. */
 export function parsePosition(text: string): { channel: string; ids: { server: string; number: number }[]; start?: number; notices: string };
 export function authOf(name: string, channel: string, key?: string): string;

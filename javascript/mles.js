@@ -74,9 +74,9 @@ export function authOf(name, channel, key = '') {
 }
 
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
-export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, notices, push }) {
+export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, last, start, notices, push });
+  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push });
 }
 
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
@@ -294,10 +294,11 @@ function parseId(id) {
 }
 
 /** The entry or the receipt in a split frame, or null if its envelope is malformed (E1.4). */
-function parseEntry({ uid, ts, at: id, sent, accepted }, data) {
+function parseEntry({ uid, ts, at: id, sent, accepted, size, kind, expired }, data) {
   const { server, number } = parseId(id) ?? {};
   if (typeof uid !== 'string' || !isWhole(ts) || server === undefined || !(accepted === undefined || isWhole(accepted))) return null;
-  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted };
+  const stub = data === '' && isWhole(size) ? { size, kind: kind === 'text' ? kind : 'binary', expired: expired === true } : undefined; // V1.3
+  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted, stub };
 }
 
 /** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. Returns the evicted value, if any. */
@@ -455,17 +456,17 @@ function deletionError(reason, { text = DELETION_ERRORS[reason], ...details } = 
   return Object.assign(new Error(text), { reason, ...details });
 }
 
-/** The HTTP address of a message, or null if no address can name the channel (Q1.1). `url` is that of the WebSocket. */
-function messageUrl(url, channel, id) {
+/** The HTTP address of a channel's messages, or null if no address can name the channel (Q1.1). `url` is that of the WebSocket. */
+export function messagesUrl(url, channel) {
   const isChanged = channel !== trimBy(channel.normalize(), (letter) => BLANK.test(letter));
   if (isChanged || channel === '.' || channel === '..') return null;
   const { protocol, host, pathname } = new URL(url, globalThis.location?.href);
   const root = `${protocol.replace(/^ws/, 'http')}//${host}${pathname.replace(/(\/mles)?\/?$/, '')}`;
-  return `${root}/mles/${encodeURIComponent(channel)}/messages/${id}`;
+  return `${root}/mles/${encodeURIComponent(channel)}/messages`;
 }
 
 /** The value of the header `Authorization` (Q2.1). Only Basic can carry spaces and other characters than ASCII. */
-function authorizationOf(key) {
+export function authorizationOf(key) {
   return /^[!-~]+$/.test(key) ? `Bearer ${key}` : `Basic ${btoa(String.fromCharCode(...utf8(`:${key}`)))}`;
 }
 
@@ -528,6 +529,8 @@ export class Client extends EventTarget {
   #catchesUp;
   #wantsAllDeletions;
   #last; // the option, which only the first replay uses
+  #replayLimit; // the option, which every replay uses
+  #stubs; // the option
   #start; // the `ts` before which the application wants no replayed entry, or undefined
   #needsStart = true; // the next answer that has a `start` sets #start (V1.5)
   #isFirst = true; // no server has sent K or begun a replay
@@ -581,8 +584,12 @@ export class Client extends EventTarget {
   }
 
   /** Takes the options that say which messages the application wants. */
-  #chooseHistory({ last, start, position, receive = true, catchUp = true, allDeletions = false }) {
-    if (last !== undefined && !isWhole(last)) throw new TypeError('The option `last` must be a whole number.');
+  #chooseHistory({ last, start, position, replayLimit, stubs, receive = true, catchUp = true, allDeletions = false }) {
+    for (const [option, value] of Object.entries({ last, replayLimit, stubs })) {
+      if (value !== undefined && !isWhole(value)) throw new TypeError(`The option \`${option}\` must be a whole number.`);
+    }
+    if (stubs !== undefined && replayLimit === undefined) throw new TypeError('The option `stubs` requires the option `replayLimit`.');
+    [this.#replayLimit, this.#stubs] = [replayLimit, stubs];
     if (start !== undefined && !(isWhole(start) && isWhole(start * 1000))) {
       throw new TypeError('The option `start` must be a Unix time in whole milliseconds.');
     }
@@ -618,7 +625,7 @@ export class Client extends EventTarget {
   get fitsPush() {
     const { name, channel, key, push } = this;
     const [live, sent] = ['0'.repeat(32), Number.MAX_SAFE_INTEGER];
-    const history = { last: this.#receives ? this.#last : 0, start: sent, notices: '0'.repeat(16) };
+    const history = { last: this.#receives ? this.#last ?? this.#replayLimit : 0, start: sent, stubs: this.#stubs, notices: '0'.repeat(16) };
     return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history })).length <= HEADER_MAX;
   }
 
@@ -910,13 +917,13 @@ export class Client extends EventTarget {
     if (!retry || !(this.#member || this.#retryFirst)) {
       if (this.#outgoing.unconfirmed.length > 0) this.#loseCount([]); // the user decides what is sent again
       this.#guesser.doubtful.splice(0).forEach((message) => this.#setState(message, 'doubt'));
-      this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text });
+      this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text, opened: link.opened !== null });
       return this.#finished(text, code);
     }
     const delay = Math.round(retryDelay(this.#tries, this.#clock.random()));
     this.#tries += 1;
     this.#cancelRetry = this.#clock.after(delay, () => this.connect());
-    this.#setStatus('waiting', { code, reason, text, retryIn: delay });
+    this.#setStatus('waiting', { code, reason, text, opened: link.opened !== null, retryIn: delay });
   }
 
   /** Ends the connection and ignores what still comes from it. */
@@ -970,21 +977,23 @@ export class Client extends EventTarget {
   }
 
   /** Takes a message or an announcement. An envelope allows only the announcement of its own uid (J3.8). */
-  #take({ data, uid, time, id }) {
+  #take({ data, uid, time, id, ts, stub }) {
     const name = typeof data === 'string' ? parseAnnouncement(data, this.channel) : null;
     const joiner = uid === undefined || uid === name ? name : null;
-    this.#give(this.#guesser.filter({ data, uid, time, id, joiner }));
+    this.#give(this.#guesser.filter({ data, uid, time, id, ts, stub, joiner }));
   }
 
   #give(entries) {
     const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
-    for (const { data, uid, time, id, joiner } of entries) {
+    for (const { data, uid, time, id, ts, stub, joiner } of entries) {
       if (!this.#receives) continue; // the loop still drives the guesser
       if (joiner === null) {
         if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
-        this.#emit('message', { data, when, uid, time, id });
+        const envelope = id === undefined ? undefined : { id, ts };
+        if (stub !== undefined && this.#stubs !== undefined) this.#emit('stub', { ...stub, when, uid, time, id, envelope });
+        else this.#emit('message', { data, when, uid, time, id, envelope });
       } else if (this.#addName(joiner) || when !== 'missed') { // a known name that has joined meanwhile is not news
-        this.#emit('join', { name: joiner, when, time, id });
+        this.#emit('join', { name: joiner, when, time, id, envelope: id === undefined ? undefined : { id, ts } });
       }
       if (this.status === 'idle') return; // a listener has closed it
     }
@@ -1055,8 +1064,11 @@ export class Client extends EventTarget {
     // Only a whole replay tells about messages that were sent under another token.
     if (!this.#receives) return { last: this.#guesser.doubtful.length === 0 ? 0 : undefined };
     const notices = this.#notices;
-    if (this.#isFirst && !this.#isRestored) return { last: this.#last, start: this.#start, notices };
-    return { start: this.#catchesUp && !this.#isComparing ? this.#start : undefined, notices };
+    const [last, stubs] = this.#guesser.isNeeded ? [] : [this.#replayLimit, this.#stubs]; // the guesser compares whole windows
+    if (this.#isFirst && !this.#isRestored) {
+      return { last: this.#last > last ? last : this.#last ?? last, start: this.#start, stubs, notices };
+    }
+    return { last, start: this.#catchesUp && !this.#isComparing ? this.#start : undefined, stubs, notices };
   }
 
   /** The first frame is the token (E1.1). */
@@ -1124,13 +1136,15 @@ export class Client extends EventTarget {
   /** The server has accepted the own messages up to a number. */
   #confirm(link, number, receipt) {
     const confirmed = this.#outgoing.confirm(number, this.#clock.now(), receipt);
-    const messages = confirmed.filter(isUnaccepted); // the others were sent again after a crash
+    const messages = new Set(confirmed.filter(isUnaccepted)); // the others were sent again after a crash
     for (const message of messages) message.accepted = true;
     for (const message of confirmed) this.#tokens.set(message, this.#outgoing.token);
     for (const message of confirmed) if (link.sent[0]?.message === message) link.sent.shift();
-    for (const message of messages) {
-      if (message.state !== 'sent') this.#setState(message, 'sent');
-      if (this.status !== 'idle') this.#emit('accepted', { message });
+    const envelopeOf = ({ id }) => (id !== undefined && id === receipt?.id ? { id, ts: receipt.ts } : undefined);
+    for (const message of confirmed) {
+      const isAgain = !messages.has(message);
+      if (!isAgain && message.state !== 'sent') this.#setState(message, 'sent');
+      if (this.status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: envelopeOf(message) });
     }
   }
 
@@ -1276,9 +1290,9 @@ export class Client extends EventTarget {
     if (this.#isFirst && !this.#hasBegun) throw deletionError('failed', { text: 'The client has not joined the channel yet.' });
     if (this.keep === undefined) throw deletionError('unsupported');
     if (id === undefined) throw deletionError('failed', { text: 'The server has not reported an id for the message.' });
-    const url = messageUrl(this.url, this.channel, id);
+    const url = messagesUrl(this.url, this.channel);
     if (url === null) throw deletionError('unsupported', { text: 'The name of the channel cannot be part of an HTTP address.' });
-    const status = await this.#requestDeletion(url, this.#tokens.get(target) ?? this.#outgoing.token);
+    const status = await this.#requestDeletion(`${url}/${id}`, this.#tokens.get(target) ?? this.#outgoing.token);
     if (status in DELETED) return DELETED[status];
     throw deletionError(NOT_DELETED[status] ?? 'failed', { status });
   }

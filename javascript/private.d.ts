@@ -17,7 +17,7 @@ export interface PrivateMessageEvent extends MlesMessageEvent {
   readonly isLate: boolean;
 }
 
-export interface PrivateEvents extends Omit<Events, 'message' | 'gap'> {
+export interface PrivateEvents extends Omit<Events, 'message' | 'gap' | 'stub'> {
   message: PrivateMessageEvent;
   /** With `missing`: so many messages of a sender are missing or were deleted before the next one, whose `arrived` this is. */
   gap: Event & { readonly missing?: number; readonly arrived?: When };
@@ -25,7 +25,7 @@ export interface PrivateEvents extends Omit<Events, 'message' | 'gap'> {
   unreadable: Event & { readonly count: number };
 }
 
-export interface PrivateOptions extends Omit<Options, 'channel'> {
+export interface PrivateOptions extends Omit<Options, 'channel' | 'stubs'> {
   /** A subclass of Client for the connection. It sees only what the server sees. */
   Client?: typeof Client;
 }

@@ -258,6 +258,7 @@ export class PrivateClient extends EventTarget {
     const { address, secret, title, key, name, isReadOnly } = parsePrivateLink(String(link));
     needCrypto();
     if (options.channel !== undefined) throw new TypeError('The secret names the channel: leave out the option `channel`.');
+    if (options.stubs !== undefined) throw new TypeError('A stub cannot be decrypted: leave out the option `stubs`.');
     const rest = `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}&${isReadOnly ? 'read' : ''}`; // the & protects a final dot
     this.#position = options.position ?? undefined;
     const channel = this.#position === undefined ? '-' : parsePosition(this.#position).channel;
@@ -273,13 +274,13 @@ export class PrivateClient extends EventTarget {
       inner.channel = keys.channel;
       this.#keys = keys;
     });
-    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'gap', 'deleted']) {
+    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'gap', 'deleted']) {
       inner.addEventListener(type, (event) => {
         if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
         const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
         this.#events.push({
           type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved,
-          id, ranges, includes, position: inner.position,
+          id, ranges, includes, position: inner.position, envelope: event.envelope, wasOpen: event.opened,
         });
         this.#backlog += data?.length ?? 0;
         if (type === 'message' || type === 'join') this.#limitBacklog();
@@ -427,7 +428,9 @@ export class PrivateClient extends EventTarget {
   /** As in Client. The server knows a message only by the ids of its entries, and each of them is deleted. */
   async delete(target) {
     const own = this.#sealed.get(target);
-    const ids = this.#entries.get(typeof target === 'string' ? target : target?.id) ?? [];
+    const isEntry = typeof target === 'string' && target.includes('.'); // the id in an envelope
+    const ids = isEntry ? [...this.#entries.values()].find(([first]) => first === target) ?? [target]
+      : this.#entries.get(typeof target === 'string' ? target : target?.id) ?? [];
     const entries = own?.state === undefined ? ids : [own, ...ids.filter((id) => id !== own.id)];
     if (entries.length === 0) throw Object.assign(new Error('This client does not know the entry of the message.'), { reason: 'failed' });
     const results = [];
@@ -483,7 +486,7 @@ export class PrivateClient extends EventTarget {
   }
 
   #pass(event) {
-    const { type, opened, when, status, code, retryIn } = event;
+    const { type, opened, when, status, code, retryIn, envelope } = event;
     this.#backlog -= event.data?.length ?? 0;
     if (type !== 'message') this.#position = event.position;
     if (type === 'accepted') this.#noteEntry(this.#ownOf(event.message).id, event.message.id);
@@ -492,20 +495,20 @@ export class PrivateClient extends EventTarget {
     } else if (type === 'deleted') {
       this.#emit(type, { ranges: event.ranges, includes: (target) => event.includes(this.#entryOf(target)) });
     } else if (type === 'join') {
-      if (opened !== null && (this.#addName(opened) || when !== 'missed')) this.#emit(type, { name: opened, when });
+      if (opened !== null && (this.#addName(opened) || when !== 'missed')) this.#emit(type, { name: opened, when, envelope });
     } else if (type === 'status') {
       if (status === 'connecting') this.#isLive = false;
       const reason = code === undefined ? undefined : (code === 4001 && REASON.exec(event.reason)?.[0]) || '';
-      this.#emit(type, { status, code, reason, text: code === 4001 ? explainClose(code, true, reason).text : event.text, retryIn });
+      this.#emit(type, { status, code, reason, text: code === 4001 ? explainClose(code, true, reason).text : event.text, opened: event.wasOpen, retryIn });
     } else if (type === 'live') {
       this.#isLive = true;
       this.#emit(type, { count: event.count });
     } else {
-      this.#emit(type, type === 'gap' ? {} : { message: this.#ownOf(event.message), moved: event.moved });
+      this.#emit(type, type === 'gap' ? {} : { message: this.#ownOf(event.message), moved: event.moved, envelope });
     }
   }
 
-  #give({ opened, when: arrived, now, id: entry, position }) {
+  #give({ opened, when: arrived, now, id: entry, position, envelope }) {
     if (opened === null) return this.#emit('unreadable', { count: this.unreadable += 1 });
     this.#noteEntry(opened.id, entry);
     if (opened.session === this.#session && opened.name === this.name && opened.number < this.#number) return; // its id may be forgotten
@@ -516,7 +519,7 @@ export class PrivateClient extends EventTarget {
     if (verdict.missing > 0) this.#emit('gap', { missing: verdict.missing, arrived });
     if (!this.#isOpen) return;
     this.#position = position;
-    this.#emit('message', { data, when: verdict.isFresh ? arrived : 'history', arrived, isLate: verdict.isLate, uid, time, id });
+    this.#emit('message', { data, when: verdict.isFresh ? arrived : 'history', arrived, isLate: verdict.isLate, uid, time, id, envelope });
   }
 
   /** Returns whether the name is new. */

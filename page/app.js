@@ -3,16 +3,23 @@
 // The page of a Mles server: which channel and which screen are shown, by the address. README.md says what is where.
 
 import { EXPOSED, FOLDER, fragmentIn, isHere, secrets } from './address.js';
-import { Channel, channels, invitations, save, saveSoon, saved } from './channel.js';
+import { Channel, channels, invitations, removeUnwantedCopies, save, saveSoon, saved } from './channel.js';
 import { edit, goOnWriting } from './composer.js';
 import { $, isTouch, isWebKit, make, on, setText, showStrings } from './dom.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
-import { byLatest, focusList, showList } from './list.js';
 import { isPrivateLink } from './mles.js';
+import { countText } from './model/channel-list.js';
+import { storedMark } from './model/reading.js';
 import { closeNotifications, isAway } from './notifications.js';
+import { registerWorker } from './push.js';
 import { server } from './server.js';
 import { hashOf, parseHash, shortName } from './text.js';
+import { watchVersion } from './version.js';
+import { focusList, showList } from './views/channel-list-view.js';
+import { showConversation } from './views/conversation-view.js';
+import './views/search-view.js';
+import { isRecording, showRecorder } from './views/voice-view.js';
 
 const COVERED = 100; // px: what covers more of the page is a keyboard
 const NARROW = matchMedia('(max-width: 47.99rem)'); // the list is a screen of its own, as in style.css
@@ -33,8 +40,9 @@ if (saved.load(invitations).some((record) => record.private)) await secrets.load
 // --- Screens ---
 
 function showTitle() {
-  const unread = [...channels.values()].reduce((sum, { log }) => sum + log.unread, missed);
-  setText(document.querySelector('title'), `${unread > 0 ? `(${unread}) ` : ''}${visible === null ? '' : `${shortName(visible.title)} – `}Mles`);
+  const { count, hasMore } = channels.unread();
+  const unread = count + missed;
+  setText(document.querySelector('title'), `${unread > 0 ? `(${countText({ count: unread, hasMore })}) ` : ''}${visible === null ? '' : `${shortName(visible.title)} – `}Mles`);
 }
 
 function refresh() {
@@ -60,9 +68,9 @@ function show(channel, opensList = false) {
   }
   if (visible !== wasVisible) {
     missed = 0;
-    wasVisible?.log.hide();
+    showRecorder(visible);
     edit(visible);
-    visible?.log.show($('scroll'));
+    showConversation(visible);
     seen();
   }
   refresh();
@@ -102,7 +110,7 @@ function openRefusal(channel) {
   showRefusal(channel);
 }
 
-const lastShown = () => byLatest().reduce((best, channel) => (channel.shownAt > best.shownAt ? channel : best));
+const lastShown = () => channels.lastShown;
 
 function openList(channel = current ?? lastShown()) {
   if (NARROW.matches) setHash('');
@@ -170,8 +178,7 @@ function followStorage() {
     if (record !== undefined && channel.state.status === 'elsewhere') {
       channel.bell = record.bell;
       if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
-      channel.log.readBefore = record.readUntil ?? null;
-      if (record.readUntil >= channel.latestAt) channel.log.unread = 0;
+      channel.model.conversation.reading.adopt(storedMark(record, Date.now()));
       if (channel !== visible) Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });
     }
   }
@@ -182,7 +189,6 @@ function followStorage() {
 function seen() {
   if (document.hidden) return;
   missed = 0;
-  visible?.log.seen();
   if (visible !== null) closeNotifications(visible);
   refresh();
 }
@@ -209,7 +215,7 @@ on('change', () => {
   saveSoon();
 });
 on('message', (channel) => {
-  if (channel === visible && isAway() && !document.hidden) missed += 1;
+  if (channel === visible && isAway() && channel.model.conversation.reading.unread.count === 0) missed += 1;
 });
 
 $('back').addEventListener('click', () => (history.state?.isFromList ? history.back() : openList()));
@@ -242,8 +248,7 @@ addEventListener('focus', seen);
 document.addEventListener('visibilitychange', () => {
   if (document.hidden) save(); // a phone may drop the page without another event
   for (const channel of channels.values()) {
-    if (document.hidden) channel.log.unseen();
-    else channel.log.days.update();
+    if (document.hidden) channel.model.conversation.reading.pause();
     const { status } = channel.state;
     if (status === 'idle' ? !document.hidden : status === 'elsewhere' && claims(channel)) channel.connect(claims(channel));
   }
@@ -257,7 +262,7 @@ addEventListener('pagehide', () => {
   for (const { client } of channels.values()) client.interrupt(); // a page that the browser keeps for "back" would keep its places
 });
 addEventListener('beforeunload', (event) => {
-  if (!save()) event.preventDefault(); // the browser asks whether to leave
+  if (!save() || isRecording()) event.preventDefault(); // the browser asks whether to leave
 });
 /** Safari on iOS has the keyboard cover the page, and scrolls it out of sight. */
 visualViewport.addEventListener('resize', () => {
@@ -267,14 +272,36 @@ visualViewport.addEventListener('resize', () => {
   if (isCovered) scrollTo(0, 0);
 });
 
+// --- Offline use and upgrades ---
+
+const version = watchVersion({
+  mayReload: () => (document.hidden || current?.canWrite === false) && !isRecording() && save(),
+  offerReload(reload) {
+    $('update').hidden = false;
+    $('reload').onclick = reload;
+  },
+});
+const joined = new WeakSet(); // channels whose present connection was noted
+let isRemembered = false; // the browser was asked to keep the page and its data
+on('status', (channel) => {
+  if (channel.state.status !== 'joined') return void joined.delete(channel);
+  if (!joined.has(channel)) version.check();
+  joined.add(channel);
+  if (isRemembered || !channel.keepsCopy) return;
+  isRemembered = true;
+  registerWorker().catch(() => { isRemembered = false; }); // the server may be gone, and plain HTTP has no service workers
+  if (isWebKit()) navigator.storage?.persist?.().catch(() => {}); // Firefox would ask the user
+});
+
 // --- Beginning ---
 
 showStrings();
 $('server').textContent = location.host;
-document.head.append(make('link', { rel: 'manifest', href: `${FOLDER}manifest.json` }));
+document.head.append(make('link', { rel: 'manifest', href: `${FOLDER}manifest.json`, crossOrigin: 'use-credentials' }));
 $('unstarted').remove();
 if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', interactive-widget=resizes-content'; // WebKit would warn
-server.ask().then(showFields);
+server.ask().then(showFields).then(() => visible?.model.conversation.changed());
 const restored = restore();
 route(true);
+removeUnwantedCopies();
 for (const channel of restored) channel.connect(claims(channel));

@@ -50,7 +50,7 @@ function findLater(kind, text) {
 }
 
 test('the page needs nothing that is later than Safari 15.4', () => {
-  const names = readdirSync(here).filter((name) => /\.(js|css|html)$/.test(name) && !name.endsWith('.test.js'));
+  const names = readdirSync(here, { recursive: true }).filter((name) => /\.(js|css|html)$/.test(name) && !name.endsWith('.test.js'));
   assert.ok(names.length > 7);
   for (const name of names) {
     const text = readFileSync(new URL(name, here), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, '');

@@ -3,26 +3,34 @@
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
+import { emitSoon } from './changes.js';
 import { readReference, readText, writeReference, writeText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { belongsTo, deleteOnServer } from './deletion.js';
-import { emit } from './dom.js';
+import { emit, toast } from './dom.js';
 import { Attachments } from './files.js';
-import { Log } from './log.js';
-import { explainClose } from './mles.js';
+import { ChannelList, latestOf } from './model/channel-list.js';
+import { ChatModel } from './model/chat-model.js';
+import { Device } from './model/device-copy.js';
+import { isAmendment } from './model/entry.js';
+import { stateOf } from './model/outbox.js';
+import { closeProblem } from './problems.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';
-import { Invitations, Saved, fragmentOf, load } from './storage.js';
-import { t, translate } from './strings.js';
+import { Invitations, Saved, fragmentOf, load, store } from './storage.js';
+import { t } from './strings.js';
 import { People, hashOf, shortName } from './text.js';
 
 const SAVE_MS = 1000; // after a change, it is stored for a browser that crashes
 const RETRY_PAUSE_MS = 10 * 60_000; // between two reloads that try a refused invitation: the operator may ban repeated tries
+const COPIES = 'mles.copies'; // in localStorage: this browser has kept a copy, so its database exists
 const IS_RELOAD = performance.getEntriesByType('navigation')[0]?.type === 'reload';
 
 export const invitations = new Invitations(PATH);
 export const saved = new Saved(PATH);
 /** Name -> Channel. A channel is here from its first join until the user leaves it. */
-export const channels = new Map();
+/** @type {ChannelList<Channel>} */
+export const channels = new ChannelList();
+const device = new Device(`mles${PATH}`);
 
 let saving = 0;
 
@@ -33,11 +41,17 @@ export function save() {
   const all = [...channels.values()];
   for (const channel of all) channel.keep();
   const isStored = saved.keepSession(all.map((channel) => channel.session));
-  return all.every(({ attachments, client, draft }) => attachments.isEmpty && client.unsent.length === 0 && (isStored || draft === ''));
+  return all.every(({ attachments, model, draft }) => attachments.isEmpty && !model.outbox.isAtRisk && (isStored || draft === ''));
 }
 
 export function saveSoon() {
   saving ||= setTimeout(save, SAVE_MS);
+}
+
+/** Deletes the copies of channels that the user has left, in case a window was closed before it could do so. */
+export function removeUnwantedCopies() {
+  const isWanted = (name) => channels.get(name)?.keepsCopy ?? saved.lasting.some(({ channel }) => channel === name);
+  if (load('localStorage', COPIES) === true) device.removeUnwanted(isWanted).catch(() => {});
 }
 
 export class Channel {
@@ -59,24 +73,23 @@ export class Channel {
   context = null; // what the draft replies to or corrects: { kind, id, name, summary, draft: the one before }
   attachments = new Attachments();
   people = new People();
-  log = new Log({
-    resend: (message) => {
-      this.client.resend(message);
-      emit('write', this);
-    },
-    open: (image) => emit('image', this, image),
-    menu: (message) => emit('menu', this, message),
-    changed: () => emit('change', this),
-  });
-
   #lock = null;
+  #makeClient = null;
   #isChosen = false; // the user has chosen name and key, and they are not stored yet
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
-  #read = null; // what had been read before the page was reloaded
   #latestAt = Date.now(); // until a message tells
 
-  constructor(name) {
+  /** `decrypt`: opens a message of a private channel. */
+  constructor(name, decrypt = undefined) {
     this.name = name;
+    this.model = new ChatModel({ decrypt, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
+      changed: () => emitSoon(this),
+      copyFailed: () => toast(t('copyFailed')),
+      active: (who, did, at) => this.people.note(who, did, at),
+      news: (entry) => emit('message', this, this.model.conversation.messages.resolveAlone(entry)),
+      amended: () => this.#forgetAmended(),
+      settled: () => emit('status', this),
+    });
   }
 
   /** Adds a channel from a record of Saved, unless that is damaged. It is not connected yet. */
@@ -88,6 +101,8 @@ export class Channel {
       channel.context = typeof record.context?.summary === 'string' ? record.context : null;
       channel.#latestAt = Number(record.latestAt) || 0;
       channel.#begin(record, true);
+      channel.isLasting &&= record.isLasting !== false;
+      channel.model.restore(record, channel.keepsCopy ? channel.#openCopy() : null);
       channel.#restoreRefusal(record);
       channels.set(channel.name, channel);
     } catch { /* the user can join it again */ }
@@ -95,7 +110,7 @@ export class Channel {
 
   /** The Unix time in ms by which the list is ordered. */
   get latestAt() {
-    return this.log.latest?.at ?? this.#latestAt;
+    return latestOf(this.model)?.entry.time ?? this.#latestAt;
   }
 
   get title() {
@@ -114,31 +129,57 @@ export class Channel {
     return this.invitation === null && this.client.key !== '';
   }
 
+  get ownName() {
+    return this.client.name;
+  }
+
+  get canWrite() {
+    return this.client.rights !== 'read';
+  }
+
+  /** Whether the device keeps the messages. It does not if the user has to type the key for each visit. */
+  get keepsCopy() {
+    return this.isLasting && (!this.hasTypedKey || this.remembersKey) && !(this.needsKey && this.client.key === '');
+  }
+
   /** Sentences about what the user loses by leaving the channel. */
   get losses() {
-    const { attachments, client, draft, invitation } = this;
-    const hasUnsent = draft.trim() !== '' || !attachments.isEmpty || client.unsent.length > 0;
+    const { attachments, model: { conversation, outbox }, draft, invitation } = this;
+    const hasUnsent = draft.trim() !== '' || !attachments.isEmpty || outbox.items.length > 0;
     return [
       this.private !== null && t('losesSecret'),
       invitation !== null && !invitations.outlasts(invitation, this.name) && t('losesInvitation'),
       hasUnsent && t('losesUnsent'),
+      conversation.copy !== null && !conversation.isArchived && conversation.latest !== undefined && t('losesCopy'),
     ].filter(Boolean);
   }
 
   /** The record for sessionStorage. */
   get session() {
-    const texts = (messages) => messages.filter(({ data }) => typeof data === 'string').map((message) => this.storedOf(message));
-    const { client: { name, key, unsent, unsure }, name: channel, invitation, needsKey, draft, context, refusal } = this;
-    const read = this.hasHistory ? this.log.save() : this.#read;
-    return { name, channel, key, invitation, needsKey, read, draft, context, unsent: texts(unsent), unsure: texts(unsure), refusal, retriedAt: this.#retriedAt };
+    const { client: { name, key }, name: channel, invitation, needsKey, isLasting, draft, context, refusal } = this;
+    const { conversation: { reading }, outbox: { storedTexts: outbox }, viewport: { place } } = this.model;
+    const readMark = this.isKept ? undefined : reading.mark; // otherwise another window may have read further
+    return { name, channel, key, invitation, needsKey, isLasting, readMark, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
   keep(members = {}) {
     if (!this.isKept || this.state.status === 'elsewhere') return;
-    const { needsKey, bell, latestAt, shownAt, draft, context, refusal, log: { readUntil } } = this;
+    const { needsKey, bell, latestAt, shownAt, draft, context, refusal } = this;
+    const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, { key, needsKey, bell, readUntil, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    saved.keep(this.name, { key, needsKey, bell, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+  }
+
+  /** Starts or deletes the device's copy, after the user has chosen what to remember. */
+  updateCopy() {
+    if (this.keepsCopy) this.model.startCopy(this.#openCopy());
+    else this.model.deleteCopy();
+  }
+
+  #openCopy() {
+    store('localStorage', COPIES, true);
+    return device.copyOf(this.name);
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */
@@ -172,11 +213,13 @@ export class Channel {
   disconnect() {
     this.#lock?.release();
     this.client?.close();
+    this.model.release();
   }
 
   /** Leaves while the page is hidden, after all is sent. The status is 'idle' then. */
   async suspend() {
     const { client } = this;
+    if (this.model.outbox.isVerifying) return; // the next event `status` tries again
     const isOn = () => channels.get(this.name)?.client === client && ['connecting', 'joined', 'waiting'].includes(this.state.status);
     if (isOn() && client.unsent.length + client.unsure.length > 0) await client.finish().catch(() => {}); // the messages show what has failed
     if (!isOn()) return;
@@ -188,18 +231,18 @@ export class Channel {
   /** Takes the channel out of this window. */
   remove() {
     this.disconnect();
-    this.log.clear();
+    this.model.deleteCopy();
     this.attachments.empty();
     channels.delete(this.name);
+    emit('removed', this);
   }
 
-  /** Sends a frame, and shows it in the conversation. Returns the client's message. */
+  /** Sends a frame, and shows it in the conversation. Returns the item of the outbox. */
   send(frame) {
     this.people.note(this.client.name, 'wrote', Date.now());
-    const outgoing = this.client.send(frame);
-    this.log.sending(outgoing);
-    emit('sent', this);
-    return outgoing;
+    const item = this.model.outbox.add(this.client.name, frame);
+    emit('sent', this, isAmendment(item.entry));
+    return item;
   }
 
   /** Whether the menu of a Message offers Delete. The server decides whether the user may do more than retract it. */
@@ -214,17 +257,20 @@ export class Channel {
   /** Retracts an own Message, and deletes the Message and its edits on the server. Returns sentences about the result. */
   delete(message) {
     const { client } = this;
-    const retraction = this.#canRetract(message) ? this.send(writeText(client.name, writeReference({ kind: 'takeBack', id: message.firstId }))) : null;
+    const { conversation: { messages }, outbox } = this.model;
+    const item = this.#canRetract(message) ? this.send(writeText(client.name, writeReference({ kind: 'takeBack', id: message.firstId }))) : null;
+    const retraction = item && { get accepted() { return item.outgoing?.accepted ?? false; } };
     // An edit can name anybody's message as its original. The server checks the sender, except for a moderator.
-    const leavesOriginal = message.isAmendment && !message.isDeleted && (client.moderate || this.private !== null);
-    const original = message.isAmendment && !message.isDeleted && !leavesOriginal ? [message.firstId] : [];
-    const isEdit = ({ data }) => typeof data === 'string' && data.endsWith(writeReference({ kind: 'correction', id: message.firstId }));
-    const targets = () => [...original, ...message.targets, ...[...client.unsure, ...client.unsent].filter(isEdit)];
+    const lacksOriginal = message.isStandIn && message.state !== 'deleted';
+    const leavesOriginal = lacksOriginal && (client.moderate || this.private !== null);
+    const original = lacksOriginal && !leavesOriginal ? [message.firstId] : [];
+    const isEdit = ({ entry, outgoing }) => entry.role === 'correction' && entry.target === message.firstId && outgoing !== undefined;
+    const targets = () => [...original, ...messages.resolveAlone(message.entry).targets, ...outbox.items.filter(isEdit).map(({ outgoing }) => outgoing)];
     return deleteOnServer(client, { retraction, targets, leavesOriginal });
   }
 
   #canRetract(message) {
-    return message.isOwn && !message.isTakenBack && this.client.rights !== 'read';
+    return message.isOwn && message.state === 'shown' && this.canWrite;
   }
 
   /** Ends a reply or an edit. After an edit, the draft from before it is back. */
@@ -239,86 +285,59 @@ export class Channel {
     return new Connection(link, { ...options, channel: this.name });
   }
 
-  /** What is stored of an own text that may not have arrived. */
-  storedOf(message) {
-    return message.data;
-  }
-
-  sendStored(unsure, unsent) {
-    for (const text of unsure) this.client.recover(text);
-    for (const text of unsent) this.log.sending(this.client.send(text));
-  }
-
   // The client
 
-  #begin({ name, key, invitation = null, read = null, readUntil = null, unsent = [], unsure = [] }, retryFirst) {
+  /** Until #dial() has the position from the device's copy, the client only holds the name and the key. */
+  #begin({ name, key, invitation = null }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    const client = this.newClient(link, { name, key, marked: true, retryFirst, catchUp: false, allDeletions: true });
+    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, ...options });
+    const client = this.#makeClient({ name, key });
     this.disconnect();
-    Object.assign(this, { client, invitation, people: new People(), hasHistory: false });
-    this.#read = read;
+    this.model.release(true);
+    Object.assign(this, { client, invitation, hasHistory: false });
+    this.model.conversation.messages.member = client;
     this.#lock = new WindowLock(JSON.stringify([PATH, this.name, name]), { granted: () => this.#dial(), lost: () => this.#yield() });
-    this.log.begin(client, read, readUntil);
-    this.#listen(client);
-    this.sendStored(unsure, unsent);
   }
 
-  #listen(client) {
+  /** Replaces the client with one that continues the conversation. */
+  #renewClient() {
+    const { name, key, push, url } = this.client;
+    const client = this.#makeClient({ name, key, ...(this.hasHistory && { retryFirst: true }), ...this.model.clientOptions(url, this.name) });
+    client.push = push;
+    this.client = client;
+    this.model.use(client, this.name);
     const on = (type, run) => client.addEventListener(type, (event) => { if (this.client === client) run(event); });
-    const timeOf = ({ time, when }) => time ?? (when === 'live' ? Date.now() : null);
-    const history = { messages: 0, bytes: 0 };
     on('status', (event) => this.#setState(event));
-    on('message', ({ data, uid, time, id, when, arrived = when, isLate }) => {
-      const isOld = when === 'history' && this.private !== null; // D4.5
-      const event = { data, uid, time, id, isOld, isLate, when: arrived }; // what is late stands where it came, with its own time
-      const { message, isNew } = this.log.message(event);
-      if (event.when === 'history') {
-        history.messages += 1;
-        history.bytes += new Blob([event.data]).size;
-      }
-      if (message.name !== null) this.people.note(message.author, 'wrote', timeOf(event));
-      if (isNew && (arrived === 'missed' || when === 'live')) emit('message', this, message);
-      emit('change', this);
-    });
-    on('join', (event) => {
-      this.people.note(event.name, 'joined', timeOf(event));
-      this.log.joined(event.name, event.when, event.time);
-      emit('change', this);
-    });
-    on('gap', ({ arrived, missing }) => this.log.gap(arrived === undefined ? client.live : arrived === 'live', missing > 0 && client.keep !== undefined));
-    on('deleted', ({ includes }) => this.#forgetDeleted(includes));
     on('live', () => {
-      this.log.live(this.hasHistory);
-      if (!this.hasHistory) server.asked.then(() => this.client === client && this.log.above(missingText(history, server)));
       this.hasHistory = true;
       this.#remember();
       emit('status', this);
     });
-    on('sending', ({ message, moved }) => this.log.sent(message, moved));
-    on('accepted', ({ message }) => this.log.accepted(message));
   }
 
-  /** Removes deleted messages from the conversation, from the draft and from the browser's storage. */
-  #forgetDeleted(includes) {
-    const changed = this.log.deleted(includes);
+  /** Ends a reply or an edit whose message is gone, and removes its text from the browser's storage. */
+  #forgetAmended() {
+    const { timeline, deletions, messages } = this.model.conversation;
     const id = this.context?.id;
-    const endsContext = id !== undefined && (includes(id) || changed.some(({ firstId }) => firstId === id));
-    if (endsContext) this.endContext();
-    if (changed.length === 0 && !endsContext) return;
-    emit('deleted', this, changed);
-    emit('change', this);
-    save();
+    const entry = timeline.get(id);
+    if (deletions.has(id) || (entry !== undefined && messages.resolveAlone(entry).state !== 'shown')) {
+      this.endContext();
+      save();
+    }
+    emitSoon(this, 'amended');
   }
 
   /** The server has let the client in. */
   #remember() {
     const { client, invitation } = this;
     const isNew = this.#isChosen || !this.isKept;
-    if (isNew && invitation !== null && this.private === null) invitations.keep(invitation, client);
+    if (isNew && invitation !== null && this.private === null && this.isLasting) invitations.keep(invitation, client);
     this.#isChosen = false;
+    if (this.isKept && !this.isLasting) saved.remove(this.name);
     this.isKept = this.isLasting;
     this.needsKey = client.key !== '';
     if (isNew) this.keep({ name: client.name });
+    this.updateCopy();
     this.#retriedAt = 0;
     invitations.resume(client.key);
     saveSoon();
@@ -347,41 +366,43 @@ export class Channel {
   /** Connects, but not without a key to a server that wants one: its log would show somebody who tries to get in. */
   async #dial() {
     const { client } = this;
-    if (client.key === '' || this.refusal !== null) {
-      await server.asked;
-      if (this.client !== client || !this.#lock.isHeld) return;
-      if (this.refusal !== null) return this.#setState({ status: 'refused', code: 4001, reason: this.refusal });
-    }
+    await Promise.all([this.model.prepare(), (client.key === '' || this.refusal !== null) && server.asked]);
+    if (this.client !== client || !this.#lock.isHeld) return;
+    if (this.refusal !== null) return this.#setState({ status: 'refused', code: 4001, reason: this.refusal });
     if (client.key === '') {
       const isNeeded = server.needsKey || (this.needsKey && (server.hasKeys || !server.hasTold));
       if (isNeeded) return this.#setState({ status: 'refused', code: 4001 });
     }
-    client.connect();
+    if (this.model.needsClient) this.#renewClient();
+    this.model.acquire(this.client);
+    this.client.connect();
   }
 
   /** Another window has the channel. */
   #yield() {
     if (this.client.status === 'joined') this.client.interrupt(); // it notes what may not have arrived
     this.client.close();
+    this.model.release();
     this.#setState({ status: 'elsewhere', text: t('elsewhere') });
   }
 
   /** What could not be sent under one name is there to be sent under the next one. */
   #takeBackUnsent() {
-    const { name, unsent } = this.client;
+    const { client: { name }, model: { outbox } } = this;
+    const unsent = outbox.items.filter((item) => stateOf(item) === 'pending');
+    for (const item of unsent) outbox.remove(item);
     const frames = unsent.map(({ data }) => data);
     const texts = frames.filter((frame) => typeof frame === 'string').map((frame) => readText(frame, null, name).text);
     this.draft = [...texts.map((text) => readReference(text)?.text ?? text), this.draft].filter((text) => text !== '').join('\n');
     for (const frame of frames) if (typeof frame !== 'string') this.attachments.addFrame(frame);
   }
 
-  #setState({ status, code, reason = '', text = '', retryIn }) {
-    const state = { status, code, reason, retryAt: performance.now() + retryIn, ...this.#advise(code, reason, text) };
+  #setState({ status, code, reason = '', text = '', opened, retryIn }) {
+    const state = { status, code, reason, retryAt: performance.now() + retryIn, ...this.#advise({ status, code, reason, text, opened }) };
     this.state = state;
-    if (status === 'connecting') this.log.connecting();
     if (status === 'joined') channels.set(this.name, this);
     if (code === 4001) this.#noteRefusal(state);
-    if (text === explainClose(1006, false).text) {
+    if (code === 1006 && opened === false) {
       explainRefusal().then((cause) => {
         if (cause === null || this.state !== state) return;
         state.text = cause;
@@ -392,11 +413,12 @@ export class Channel {
   }
 
   /** What a close means for the user: { text, field, isUnknown }, as in server.js. `said` is the sentence of mles.js. */
-  #advise(code, reason, said) {
+  #advise({ status, code, reason, text: said, opened }) {
     const { client: { key, name }, invitation } = this;
+    if (code === undefined) return { text: said };
     if (code === 4000) return { text: t('nameRefused'), field: 'name' };
     if (code === 4001) return explainKey({ reason, said, key, isInvited: invitation !== null, hasKeys: server.hasKeys });
-    if (code !== 4002 || invitation?.name) return { text: translate(said) };
+    if (code !== 4002 || invitation?.name) return { text: t(closeProblem({ status, code, opened })) };
     return { text: t('nameTaken', shortName(name)), field: 'name' };
   }
 

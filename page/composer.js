@@ -5,16 +5,16 @@
 import { saveSoon } from './channel.js';
 import { readReference, writeReference, writeText } from './chat.js';
 import { $, element, isTouch, isWebKit, nameElement, on, onSubmit, toast } from './dom.js';
-import { quoteParts } from './message.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
+import { scrollConversation } from './views/conversation-view.js';
+import { quoteParts } from './views/elements.js';
 
 const TEXT_MAX = 1024 * 1024; // bytes of a text that is sent
 const ROWS_MAX = 12;
 const SUMMARY_MAX = 200; // characters kept of the message that the draft refers to
 
 const say = $('say');
-const lastTexts = new WeakMap(); // Channel -> the last text that was sent there
 let channel = null;
 let isComposing = false; // an input method has not finished a word
 
@@ -64,6 +64,14 @@ export function referTo(kind, { id, firstId, author: name, summary }) {
   say.focus();
 }
 
+/** Starts to edit the user's last text. */
+function editLast() {
+  const { timeline, messages } = channel.model.conversation;
+  const own = timeline.entries.filter((entry) => messages.isOwn(entry)).map((entry) => messages.resolve(entry));
+  const last = own.filter((message) => message?.id !== undefined && message.text !== null).at(-1);
+  if (last !== undefined) referTo('correction', last);
+}
+
 function cancel() {
   channel.endContext();
   showDraft();
@@ -106,10 +114,7 @@ async function send(to) {
   const most = Math.min(TEXT_MAX, maxBytes);
   if (new TextEncoder().encode(frame).length > most) return hint(t('textTooLong', bytesText(most)));
   for (const attached of attachments.empty(name)) to.send(attached);
-  if (text !== '') {
-    to.send(frame);
-    lastTexts.set(to, text);
-  }
+  if (text !== '') to.send(frame);
   to.draft = '';
   to.endContext();
   hint('');
@@ -136,8 +141,7 @@ async function attach(files) {
 }
 
 on('write', goOnWriting);
-on('deleted', (from, changed) => {
-  if (changed.some(({ isOwn }) => isOwn)) lastTexts.delete(from);
+on('amended', (from) => {
   if (from === channel && channel.context === null && !$('context').hidden) showDraft();
 });
 onSubmit($('say-form'), submit);
@@ -156,13 +160,12 @@ say.addEventListener('keydown', (event) => {
   const pages = { PageUp: -1, PageDown: 1 }[event.key];
   if (pages !== undefined && say.scrollHeight <= say.clientHeight) { // there is nothing to scroll in the field
     event.preventDefault();
-    channel.log.root.scrollBy(0, pages * channel.log.root.clientHeight * 0.9);
+    scrollConversation(pages);
   }
   if (event.key === 'Escape' && !event.isComposing && channel.context !== null) cancel();
-  if (event.key === 'ArrowUp' && say.value === '') {
+  if (event.key === 'ArrowUp' && say.value === '' && channel.context === null) {
     event.preventDefault(); // the cursor stays at the end
-    channel.draft = lastTexts.get(channel) ?? '';
-    showDraft();
+    editLast();
   }
   // Enter may choose a word of an input method. Safari has ended the composition by then, and tells only by the code 229.
   if (event.key !== 'Enter' || event.shiftKey || event.isComposing || event.keyCode === 229) return;

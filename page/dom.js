@@ -12,7 +12,7 @@ const TOAST_LETTER_MS = 40;
 let toasting = 0;
 
 /** Whether the only keyboard may be one on the screen. */
-export const isTouch = () => matchMedia('(hover: none) and (pointer: coarse)').matches;
+export const isTouch = () => matchMedia('(pointer: coarse)').matches;
 
 export const isWebKit = () => navigator.vendor.startsWith('Apple'); // also where others use it
 
@@ -97,6 +97,7 @@ export function showStrings() {
     if (glyph) target.prepend(icon(glyph));
     if (text) target.append(element('span', '', t(text)));
     if (name) label(target, t(name));
+    if (target.id === 'log') target.title = ''; // a tooltip would cover the messages
     if (target.matches('input, textarea')) Object.assign(target, { placeholder: t(name), title: '' });
   }
 }
@@ -108,7 +109,7 @@ export function showStrings() {
 // sent      the user has sent a message           menu      the user asks what can be done with a Message
 // open      the user wants to see it              leave     the user leaves it
 // write     the user goes on writing              link      the user follows a fragment; the Channel is null
-// deleted   the server has deleted messages; the second value lists the Messages that have changed
+// amended   messages were edited or deleted       removed   it has left this window
 // blank     the user wants the form for open channels; the Channel is null
 
 const listeners = {};

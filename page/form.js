@@ -4,13 +4,13 @@
 
 import { EXPOSED, fragmentIn, isHere, pageOf } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
-import { nameFault } from './chat.js';
 import { confirmStep } from './confirm.js';
-import { $, emit, make, nameElement, on, onSubmit } from './dom.js';
-import { faultOf, isPrivateLink, repairLink } from './mles.js';
+import { $, emit, isWebKit, make, nameElement, on, onSubmit } from './dom.js';
+import { isPrivateLink, repairLink } from './mles.js';
+import { joinProblem } from './problems.js';
 import { server } from './server.js';
 import { CHANNELS_MAX, load, store } from './storage.js';
-import { parts, t, translate } from './strings.js';
+import { parts, t } from './strings.js';
 import { mentionsLink, nextName, parseHash, tidy } from './text.js';
 
 const LOBBY = 'lobby'; // the channel if none is named
@@ -36,6 +36,9 @@ export function showFields() {
   const invited = invitations.find(chosenChannel());
   $('key-field').hidden = invited !== null || !(server.needsKey || server.hasKeys);
   $('key-label').textContent = t(server.hasKeys ? 'keyOptional' : 'keyOfServer');
+  const asksKey = !$('key-field').hidden && (server.needsKey || fields.key.value !== '');
+  [$('remember').parentNode.hidden, $('remember-me').parentNode.hidden] = [!asksKey, asksKey];
+  $('storage-advice').hidden = !isWebKit() || navigator.standalone === true;
   $('forget').hidden = invited === null;
   if (invited?.name || fields.name.readOnly) fields.name.value = invited?.name || lastName();
   fields.name.readOnly = Boolean(invited?.name);
@@ -118,12 +121,13 @@ async function join() {
   const invitation = invitations.find(channel);
   const bound = invitation?.name ?? '';
   const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
-  const fault = (bound === '' && nameFault(name)) || faultOf({ name, channel, key });
-  if (fault !== '') return show(translate(fault), fields.name);
+  const problem = joinProblem({ name, channel, key }, bound !== '');
+  if (problem !== null) return show(t(problem), fields.name);
   if (channels.size >= CHANNELS_MAX && !channels.has(channel)) return show(t('tooManyChannels', CHANNELS_MAX), $('enter'));
   if (key === '' && server.needsKey) server.ask(); // the host may have removed it
-  if (bound === '') store('localStorage', NAME, name);
+  if (bound === '' && $('remember-me').checked) store('localStorage', NAME, name);
   setTarget(channels.get(channel) ?? (target?.name === channel ? target : new Channel(channel)));
+  target.isLasting = $('remember-me').checked || $('remember-me').parentNode.hidden;
   target.join({ name, key, invitation, remembersKey: $('remember').checked });
 }
 
@@ -135,7 +139,7 @@ on('status', (channel) => {
   else if (channel.state.status !== 'connecting') $('join-hint').textContent = channel.state.text;
 });
 onSubmit($('join-form'), join);
-fields.channel.addEventListener('input', showFields);
+for (const field of [fields.channel, fields.key]) field.addEventListener('input', showFields);
 fields.channel.addEventListener('paste', (event) => {
   if (followLink(event.clipboardData.getData('text/plain').trim())) event.preventDefault();
 });

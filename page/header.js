@@ -4,19 +4,18 @@
 
 import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
-import { referTo } from './composer.js';
 import { confirmStep } from './confirm.js';
-import { $, arrows, element, emit, face, label, nameElement, on, setText, toast } from './dom.js';
-import { quoteParts } from './message.js';
+import { $, element, emit, face, label, nameElement, on, setText } from './dom.js';
 import { offersBell, rings, toggleBell } from './notifications.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';
+import { copyText } from './views/clipboard.js';
+import { closeMenu } from './views/message-menu.js';
 
 const PEOPLE_SHOWN = 50;
 const MEMBERS_SHOWN = 8; // below the title
 const TICK_MS = 250;
-const MARGIN = 8; // px between the menu and the edge of the window
 
 let channel = null;
 let ticking = 0; // the timer of the countdown
@@ -26,7 +25,7 @@ const others = () => channel.people.list().filter(({ name }) => name !== channel
 /** Shows the title, the people and what is new. */
 export function showHeader(shown) {
   channel = shown;
-  const { client, log } = channel;
+  const { client } = channel;
   const names = others().filter(({ name }) => !isProgram(name)).slice(0, MEMBERS_SHOWN).map(({ name }) => name);
   const isolated = (name) => `\u2068${shortName(name)}\u2069`;
   setText($('title'), shortName(channel.title));
@@ -35,10 +34,7 @@ export function showHeader(shown) {
   for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
   setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
   $('bell').setAttribute('aria-pressed', String(rings(channel)));
-  $('empty').hidden = !channel.hasHistory || !log.isEmpty;
-  $('jump').hidden = log.following;
-  setText($('jump-count'), t(['latest', 'oneNew'][log.fresh] ?? 'manyNew', log.fresh));
-  const hasNews = [...channels.values()].some((other) => other !== channel && other.log.unread > 0);
+  const hasNews = channels.unread(channel).count > 0;
   $('back').classList.toggle('news', hasNews);
   label($('back'), t(hasNews ? 'channelsWithNews' : 'channels'));
 }
@@ -52,7 +48,7 @@ export function showStatus(isSwitch) {
   document.body.dataset.moderate = client.moderate;
   if (isSwitch) {
     $('offer').hidden = true;
-    menu.close(); // its message is of the other channel
+    closeMenu(); // its message is of the other channel
   }
   clearInterval(ticking);
   setText($('status'), status === 'joined' || status === 'idle' ? '' : t(status === 'connecting' ? 'connecting' : 'disconnected'));
@@ -71,10 +67,10 @@ export function showStatus(isSwitch) {
     tick();
     ticking = setInterval(tick, TICK_MS);
   }
-  const isLoading = status === 'joined' ? !client.live : status === 'connecting' && !channel.hasHistory;
-  $('loading').hidden = !isLoading;
-  if (isLoading) channel.log.root.setAttribute('aria-busy', 'true');
-  else channel.log.root.removeAttribute('aria-busy');
+  const isLoading = status === 'joined' ? !channel.model.isSettled : status === 'connecting' && !channel.hasHistory;
+  $('loading').hidden = !isLoading || status !== 'joined' && channel.model.conversation.latest !== undefined;
+  if (isLoading) $('log').setAttribute('aria-busy', 'true');
+  else $('log').removeAttribute('aria-busy');
 }
 
 function showPeople() {
@@ -86,20 +82,10 @@ function showPeople() {
   $('people').showModal();
 }
 
-/** Copies a text, and then says `done`. */
-async function copy(text, done) {
-  try {
-    await navigator.clipboard.writeText(text);
-    toast(done);
-  } catch {
-    toast(t('copyRefused'));
-  }
-}
-
 function copyLink() {
   if (channel.private !== null) return secrets.page.invite(channel);
   const isClosed = (server.hasKeys || channel.invitation !== null) && channel.needsKey;
-  copy(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
+  copyText(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
 }
 
 on('image', (_, { src, alt, sender, type, at }) => {
@@ -137,74 +123,9 @@ $('retry').addEventListener('click', () => {
   channel.retry();
   emit('write', channel);
 });
-$('jump').addEventListener('click', () => {
-  channel.log.follow(true);
-  channel.log.toEnd();
-  emit('write', channel);
-});
-
-// --- The menu of a message, and the keys that lead there ---
-
-const menu = $('menu');
-let message = null; // whose menu is open
-
-const ACTIONS = {
-  reply: () => referTo('reply', message),
-  copy: () => copy(message.summary, t('copied')),
-  correct: () => referTo('correction', message),
-  delete: () => {
-    const [from, chosen] = [channel, message];
-    const warnings = [t('cannotBeUndone'), t(from.client.keep === undefined ? 'takeBackLimit' : 'deleteLimit')];
-    confirmStep({ title: t('deleteQuestion'), warnings, action: t('delete') }, async () => toast(await from.delete(chosen)));
-  },
-};
-
-on('deleted', (from, changed) => {
-  if (changed.includes(message)) {
-    menu.close();
-    $('menu-quote').replaceChildren();
-  }
+on('amended', (from) => {
   const isShown = (image) => image.src === $('large-image').src;
-  if (from !== channel || [...from.log.root.querySelectorAll('img')].some(isShown)) return;
+  if (from !== channel || [...$('log').querySelectorAll('img')].some(isShown)) return;
   $('large').close();
   $('large-image').removeAttribute('src');
-});
-
-on('menu', (_, chosen) => {
-  message = chosen;
-  const canRefer = !message.isTakenBack && message.id !== undefined && channel.client.rights !== 'read';
-  $('reply').hidden = !canRefer;
-  $('copy').hidden = message.isTakenBack || message.text === null;
-  $('correct').hidden = !canRefer || !message.isOwn || message.text === null;
-  $('delete').hidden = !channel.offersDelete(message);
-  if (Object.keys(ACTIONS).every((id) => $(id).hidden)) return;
-  $('menu-quote').replaceChildren(...quoteParts(message.author, message.summary));
-  menu.showModal();
-  const { left, bottom } = message.element.querySelector('.do').getBoundingClientRect();
-  const within = (place, room) => `${Math.max(MARGIN, Math.min(place, room - MARGIN))}px`;
-  menu.style.setProperty('--left', within(left, innerWidth - menu.offsetWidth));
-  menu.style.setProperty('--top', within(bottom, innerHeight - menu.offsetHeight));
-});
-
-for (const [id, run] of Object.entries(ACTIONS)) {
-  $(id).addEventListener('click', () => {
-    menu.close();
-    run();
-  });
-}
-
-/** Inside a message, arrows scroll its text or move its player. */
-function lastVisible(messages, target) {
-  if (target.id !== 'log') return undefined;
-  const { bottom } = target.getBoundingClientRect();
-  return messages.filter((message) => message.getBoundingClientRect().top < bottom).at(-1);
-}
-
-arrows(menu, 'button');
-arrows($('scroll'), '.message', lastVisible);
-$('scroll').addEventListener('keydown', (event) => {
-  if (event.key === 'Escape') emit('write', null);
-  if (event.key !== 'Enter' || !event.target.matches('.message')) return;
-  event.preventDefault(); // it would press the first button of the menu
-  event.target.querySelector('.do').click();
 });

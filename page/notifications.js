@@ -12,10 +12,12 @@ import { t } from './strings.js';
 import { shortName } from './text.js';
 
 const TEXT_MAX = 200; // characters of a message in a notification
+const QUIET_MS = 10_000; // after an alert, in which a notification replaces the previous one silently
 const ASKED = 'mles.asked'; // in localStorage: the page has offered notifications
 
 const push = new Push(FOLDER);
 const notices = new WeakMap(); // Channel -> its Notification
+const alerts = new WeakMap(); // Channel -> { at: performance.now() of its last alert, message: the one that its notification shows }
 const suspended = new WeakSet(); // channels that the hidden page has left to the server's notifications
 const unchecked = new WeakSet(); // channels that are connecting, perhaps to a server that has restarted
 const rejoining = new WeakSet(); // channels that connect because of a check, and so need no further check
@@ -34,8 +36,8 @@ export const offersBell = () => globalThis.Notification?.permission === 'default
 // --- While the page is open ---
 
 /** Shows a notification, which replaces the one of the same channel. Returns whether the browser can. */
-async function notify(channel, body) {
-  const [title, options] = [channel.private ? 'Mles' : shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: true, icon: 'icon-192.png' }];
+async function notify(channel, body, isSilent = false) {
+  const [title, options] = [channel.private ? 'Mles' : shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: !isSilent, silent: isSilent, icon: 'icon-192.png' }];
   try {
     notices.get(channel)?.close(); // Safari ignores the tag
     const notice = new Notification(title, options);
@@ -46,13 +48,21 @@ async function notify(channel, body) {
     notices.set(channel, notice);
     return true;
   } catch { // phones have notifications only through a worker
-    await closeNotifications(channel).catch(() => {});
+    await closeShown(channel).catch(() => {});
     return (await push.registration())?.showNotification(title, options).then(() => true, () => false) ?? false;
   }
 }
 
+const bodyOf = (channel, { author, summary }) => (
+  channel.private ? t('aMessage') : `${author === null ? '' : `${shortName(author)}: `}${summary.slice(0, TEXT_MAX)}`);
+
 /** The user looks at the channel. */
-export async function closeNotifications(channel) {
+export function closeNotifications(channel) {
+  alerts.delete(channel);
+  return closeShown(channel);
+}
+
+async function closeShown(channel) {
   notices.get(channel)?.close();
   if (!rings(channel)) return;
   for (const notice of await (await push.registration())?.getNotifications?.({ tag: channel.name }) ?? []) notice.close();
@@ -160,12 +170,20 @@ on('status', (channel) => {
   if (unchecked.delete(channel) && channel.bell) check();
   if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
 });
-on('message', (channel, { author: name, summary }) => {
+on('message', (channel, message) => {
   if (!rings(channel) || !isAway()) return;
-  notify(channel, channel.private ? t('aMessage') : `${name === null ? '' : `${shortName(name)}: `}${summary.slice(0, TEXT_MAX)}`);
+  const { at = -Infinity } = alerts.get(channel) ?? {};
+  const isSilent = performance.now() - at < QUIET_MS;
+  alerts.set(channel, { at: isSilent ? at : performance.now(), message, summary: message.summary });
+  notify(channel, bodyOf(channel, message), isSilent);
 });
-on('deleted', (channel, changed) => {
-  if (changed.includes(channel.log.latest)) closeNotifications(channel); // a notification shows the latest message
+on('amended', (channel) => {
+  const shown = alerts.get(channel);
+  const message = shown && channel.model.conversation.messages.resolveAlone(shown.message.entry);
+  if (shown === undefined ? channel.model.conversation.latest?.state === 'shown' : message.summary === shown.summary) return;
+  if (message?.state !== 'shown') return closeNotifications(channel);
+  shown.summary = message.summary;
+  notify(channel, bodyOf(channel, message), true);
 });
 on('leave', (channel) => {
   push.notePlain(channel.name, false);

@@ -5,9 +5,10 @@ import test from 'node:test';
 
 import { imageType } from './chat.js';
 import { bare, scaled, sizeOf } from './files.js';
+import { parseFormatting } from './formatting.js';
 import { missingText } from './server.js';
 import {
-  People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, splitParts, tidy, timeText,
+  People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, tidy, timeText,
 } from './text.js';
 
 /** The beginnings of images of 300 × 200 pixels. */
@@ -60,30 +61,6 @@ test('only the picture is left of an image file', () => {
   }
 });
 
-test('web addresses in a text', () => {
-  assert.deepEqual(splitParts('see https://a.example/x?y=1#z, (http://b.example/), ok'), [
-    'see ', { href: 'https://a.example/x?y=1#z' }, ', (', { href: 'http://b.example/' }, '), ok',
-  ]);
-  assert.deepEqual(splitParts('https://en.example/wiki/A_(b)'), [{ href: 'https://en.example/wiki/A_(b)' }]);
-  // Chinese and Japanese have no space after an address.
-  assert.deepEqual(splitParts('见https://a.example/路径。（http://b.example）'), [
-    '见', { href: 'https://a.example/路径' }, '。（', { href: 'http://b.example' }, '）',
-  ]);
-  assert.deepEqual(splitParts('Www.example.org, or me@example.org.'), [
-    { href: 'http://Www.example.org', text: 'Www.example.org' }, ', or ', { href: 'mailto:me@example.org', text: 'me@example.org' }, '.',
-  ]);
-  const marks = '!'.repeat(2 ** 20); // many take no longer
-  assert.equal(splitParts(`https://a${marks}b`)[0].href.length, marks.length + 10);
-  for (const text of ['www.', 'backup@attic', 'left-pad@1.3.0', 'javascript:alert(1)', 'ftp://a.example', 'https://', 'a <b>c</b>']) assert.deepEqual(splitParts(text), [text]);
-  assert.deepEqual(splitParts(''), []);
-  assert.equal(splitParts('http://a '.repeat(1000)).filter((part) => part.href).length, 100);
-});
-
-test('code in a text', () => {
-  assert.deepEqual(splitParts('run `a <b>` and\n```\nx `y`\nhttps://z\n```'), ['run ', { code: 'a <b>', isBlock: false }, ' and\n', { code: 'x `y`\nhttps://z', isBlock: true }]);
-  for (const text of ['a ` b', 'a `b\nc` d', '``', '```']) assert.deepEqual(splitParts(text), [text]);
-});
-
 test('search finds all words, whatever their capitals and accents, and takes none for a pattern', () => {
   assert.equal(finderOf(' '), null);
   assert.deepEqual(finderOf('SCHLUSSEL zoe')('Der Schlüssel liegt da', 'Zoë'), ['Der ', 'Schlüssel', ' liegt da']);
@@ -118,7 +95,7 @@ test('channel and name of a link', () => {
   const marks = Array.from({ length: 95 }, (_, at) => `a${String.fromCharCode(32 + at)}b${String.fromCharCode(32 + at)}`.trim());
   for (const channel of ['c++ & #1', 'Kegelclub e.V.', 'a...', 'café?', '…', ...marks]) {
     for (const [before, after] of [['', ''], ['(', ')'], ['*', '*!'], ["'", "'."]]) {
-      const { href } = splitParts(`${before}https://chat.example/${hashOf(channel)}${after}`).find((part) => part.href);
+      const { href } = parseFormatting(`${before}https://chat.example/${hashOf(channel)}${after}`).flatMap((span) => span.children ?? span).find((span) => span.href);
       assert.equal(parseHash(new URL(href).hash).channel, channel);
     }
   }
@@ -134,8 +111,8 @@ test('names that look the same are the same', () => {
 });
 
 test('a name for the next device', () => {
-  assert.deepEqual(['Zoë', 'Zoë (2)', 'Zoë (x)'].map(nextName), ['Zoë (2)', 'Zoë (3)', 'Zoë (x) (2)']);
-  assert.equal(nextName('🦊'.repeat(32)), `${'🦊'.repeat(30)} (2)`);
+  assert.deepEqual(['Zoë', 'Zoë-2', 'Zoë-x'].map(nextName), ['Zoë-2', 'Zoë-3', 'Zoë-x-2']);
+  assert.equal(nextName('🦊'.repeat(32)), `${'🦊'.repeat(31)}-2`);
 });
 
 test('what a history may lack', () => {

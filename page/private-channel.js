@@ -6,14 +6,15 @@ import { HERE } from './address.js';
 import { Channel } from './channel.js';
 import { Connection } from './connection.js';
 import { emit } from './dom.js';
-import { PrivateClient } from './private.js';
+import { Keys, PrivateClient } from './private.js';
 import { t } from './strings.js';
 import { hashOf } from './text.js';
 
 export class PrivateChannel extends Channel {
   /** `record`: { private, isKept }, as Saved has them. */
   constructor(name, record) {
-    super(name);
+    let keys = null;
+    super(name, async (frame) => (await (keys ??= Keys.of(this.private.secret))).open(frame));
     this.private = record.private;
     this.isLasting = record.isKept ?? false;
   }
@@ -54,14 +55,5 @@ export class PrivateChannel extends Channel {
     const client = new PrivateClient(`${link}&secret=${this.private.secret}`, { ...options, Client: Connection });
     client.addEventListener('unreadable', () => emit('change', this));
     return client;
-  }
-
-  storedOf(message) {
-    return [message.data, this.client.sealedOf(message)];
-  }
-
-  /** Readers drop what they have already. */
-  sendStored(unsure, unsent) {
-    for (const [text, sealed] of [...unsure, ...unsent]) this.log.sending(this.client.send(text, sealed ?? undefined));
   }
 }

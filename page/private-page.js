@@ -5,16 +5,14 @@
 
 import { EXPOSED, secrets } from './address.js';
 import { channels, invitations, saved } from './channel.js';
-import { nameFault } from './chat.js';
-import { $, button, element, emit, icon, label, make, nameElement, on, onSubmit } from './dom.js';
-import { faultOf } from './mles.js';
+import { $, button, element, emit, icon, isWebKit, label, make, nameElement, on, onSubmit } from './dom.js';
 import { PrivateChannel } from './private-channel.js';
-import './private-strings.js';
 import { Keys, newSecret, parsePrivateLink } from './private.js';
+import { joinProblem } from './problems.js';
 import { qrCode } from './qr.js';
 import { server } from './server.js';
 import { CHANNELS_MAX, load, store } from './storage.js';
-import { parts, t, translate } from './strings.js';
+import { parts, t } from './strings.js';
 import { tidy } from './text.js';
 
 export { PrivateChannel };
@@ -26,7 +24,7 @@ const QUIET = 4; // modules around a QR code
 const input = (id, members) => make('input', { id: `private-${id}`, dir: 'auto', maxLength: 64, ...members });
 const field = (control, text) => element('div', 'field', make('label', { htmlFor: control.id }, text), control);
 const facts = () => [element('p', 'fact', icon('lock'), t('onlyLink')), element('p', 'fact', icon('eye'), t('owner'))];
-const rememberField = (checkbox) => element('div', 'field', element('label', 'choice', checkbox, t('rememberMe')));
+const rememberField = (checkbox) => element('div', 'field', element('label', 'choice', checkbox, t('rememberMe')), isWebKit() && !navigator.standalone ? element('small', '', t('storageAdvice')) : '');
 const titleOf = (text) => [...tidy(text)].slice(0, TITLE_MAX).join('');
 
 // --- The form ---
@@ -156,8 +154,8 @@ function join() {
   const bound = invitation?.name ?? '';
   const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
   const isFull = channels.size >= CHANNELS_MAX && !channels.has(channel);
-  const fault = (bound === '' && nameFault(name)) || faultOf({ name, channel, key });
-  hint.textContent = isFull ? t('tooManyChannels', CHANNELS_MAX) : translate(fault);
+  const problem = joinProblem({ name, channel, key }, bound !== '');
+  hint.textContent = isFull ? t('tooManyChannels', CHANNELS_MAX) : problem === null ? '' : t(problem);
   if (hint.textContent !== '') return;
   if (bound === '') store('localStorage', NAME, name);
   const joining = channels.get(channel)?.private ? channels.get(channel) : target ?? new PrivateChannel(channel, {});
@@ -219,6 +217,7 @@ function choicesOf(channel, changed) {
     channel.isLasting = channel.isKept = remember.checked;
     if (remember.checked) channel.keep({ name: channel.client.name });
     else saved.remove(channel.name);
+    channel.updateCopy();
   });
   return [field(title, t('about')), ...facts(), rememberField(remember)];
 }

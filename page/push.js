@@ -2,8 +2,9 @@
 //
 // The service worker and the subscription of this device at its push service. Needs no document.
 
+import { startWorker } from './offline.js';
 import { load, store } from './storage.js';
-import { t } from './strings.js';
+import { LANGUAGE, t } from './strings.js';
 
 const KEY_BYTES = 65;
 
@@ -17,6 +18,10 @@ function isListed(endpoint, services) {
     return end === undefined ? host === start : host.startsWith(start) && host.endsWith(end);
   });
 }
+
+/** Starts the service worker, which shows notifications and keeps the page's files for offline use. */
+export const registerWorker = () => (
+  startWorker({ text: t('aMessage'), expiring: t('pushExpiring'), ended: t('pushEnded'), deleted: t('aDeletion') }, LANGUAGE));
 
 export class Push {
   /** { endpoint, p256dh, auth }, or null. It is stored, so that the first join need not wait for update(). */
@@ -64,7 +69,7 @@ export class Push {
   update() {
     this.#next ??= this.#enqueue(async () => {
       this.#next = null;
-      const { pushManager } = await this.#register();
+      const { pushManager } = await registerWorker();
       if (pushManager === undefined) return this.#keep(null);
       const { key, services } = await this.#askServer();
       if (key === null) return this.setUsable(false);
@@ -106,17 +111,6 @@ export class Push {
   #keep(subscription) {
     this.subscription = subscription;
     store('localStorage', this.#item, subscription);
-  }
-
-  /** `serviceWorker.ready` would not do: it never comes for the page at `/`. */
-  async #register() {
-    const script = new URL(`worker.js?${new URLSearchParams({ text: t('aMessage'), expiring: t('pushExpiring'), ended: t('pushEnded') })}`, this.#folder);
-    const registration = await navigator.serviceWorker.register(script.href);
-    const worker = registration.active ?? registration.installing ?? registration.waiting;
-    while (registration.active === null && worker.state !== 'redundant') {
-      await new Promise((resolve) => { worker.addEventListener('statechange', resolve, { once: true }); });
-    }
-    return registration;
   }
 
   /** The server's push services and its public key, which is null if it does not push. */

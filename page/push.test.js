@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import { runInNewContext } from 'node:vm';
 
 import { Push } from './push.js';
 
@@ -26,7 +24,8 @@ function browser() {
   const serviceWorker = { register: async (url) => world.urls.push(url) && registration, getRegistration: async () => registration };
   Object.defineProperty(globalThis, 'navigator', { value: { serviceWorker }, configurable: true });
   globalThis.window = { localStorage: { getItem: (key) => items.get(key) ?? null, setItem: (...pair) => items.set(...pair), removeItem: (key) => items.delete(key) } };
-  globalThis.fetch = async (url) => world.urls.push(url.href) && world.answer();
+  globalThis.location = FOLDER;
+  globalThis.fetch = async (url) => (url.href.endsWith('push-key') ? world.urls.push(url.href) && world.answer() : Response.error());
   /** Starts the page. Returns the number of its subscription, if that works. */
   world.start = async () => {
     await new Push(FOLDER).update();
@@ -75,75 +74,4 @@ test('channels that join together share one check', async () => {
   await Promise.all([push.update(), push.update()]);
   await push.update();
   assert.equal(world.urls.filter((url) => url.endsWith('push-key')).length, 2);
-});
-
-const cached = new Map();
-globalThis.caches = { open: async () => ({ put: (...pair) => cached.set(...pair), delete: (key) => cached.delete(key) }), match: async (key) => cached.get(key) };
-
-/** Gives the worker an event while these windows are open, on a device with two plain channels. Returns what it does. */
-async function tell(type, event, urls = [], getNotifications = undefined) {
-  for (const channel of ['garden', 'a&b', 'left']) new Push(FOLDER).notePlain(channel, true);
-  new Push(FOLDER).notePlain('left', false);
-  await new Promise(setImmediate);
-  const [listeners, done] = [{}, []];
-  const windows = urls.map((url) => ({ url, visibilityState: 'visible', postMessage: ({ hash, recheck }) => done.push(hash ?? recheck), focus: () => done.push(url) }));
-  const self = {
-    caches,
-    location: { search: '?text=News&expiring=Soon&ended=Over' },
-    registration: { scope: FOLDER.href, getNotifications: getNotifications?.(done), showNotification: async (title, { body, tag }) => done.push(title, body, tag) },
-    clients: { matchAll: async () => windows, openWindow: (url) => done.push(`new ${url}`) },
-    addEventListener(name, run) { listeners[name] = run; },
-  };
-  runInNewContext(readFileSync(new URL('worker.js', import.meta.url), 'utf8'), { self, URLSearchParams });
-  await new Promise((waitUntil) => { listeners[type]({ ...event, waitUntil }); });
-  return done;
-}
-
-test('every push shows a notification', async () => {
-  const shown = (members) => tell('push', { data: { json: () => ({ channel: 'garden', uid: 'bob', count: 1, ...members }) } });
-  assert.deepEqual(await shown({ text: 'bob: <b>hi</b>', count: 3 }), ['garden (3)', 'bob: <b>hi</b>', 'garden']);
-  assert.deepEqual(await shown({ text: 'alice: hi' }), ['garden', 'bob: alice: hi', 'garden']);
-  assert.equal((await shown({ text: 'bob: > alice: Now?\nYes (replies to 4f1c09ab77e2.8)' }))[1], 'bob: Yes');
-  assert.deepEqual(await shown({}), ['garden', 'bob: News', 'garden']);
-  for (const data of [null, { json: () => null }, { json: () => JSON.parse('{') }]) assert.deepEqual(await tell('push', { data }), ['Mles', 'News', 'Mles']);
-});
-
-test('the worker closes the previous notification of the channel first', async () => {
-  const previous = (done) => async ({ tag }) => [{ close: () => done.push(`close ${tag}`) }];
-  const data = { json: () => ({ channel: 'garden' }) };
-  assert.deepEqual(await tell('push', { data }, [], previous), ['close garden', 'garden', 'News', 'garden']);
-});
-
-test('a warning asks the user to open the page, and replaces no message (N3.5)', async () => {
-  const shown = (channel, subscription) => tell('push', { data: { json: () => ({ channel, subscription }) } });
-  assert.deepEqual(await shown('garden', 'expiring'), ['garden', 'Soon', 'subscription\ngarden']);
-  assert.deepEqual(await shown('private', 'ended'), ['Mles', 'Over', 'subscription\nprivate']);
-});
-
-test('when the browser drops the subscription, an open page subscribes again, or the user is told', async () => {
-  assert.deepEqual(await tell('pushsubscriptionchange', {}, [FOLDER.href]), [true]);
-  assert.deepEqual(await tell('pushsubscriptionchange', {}), ['Mles', 'Over', 'subscription\n']);
-});
-
-test('of a private channel, a push shows nothing, and a click opens it without a secret (D4.6)', async () => {
-  const channel = 'pZhxyBw61LxBTgUD508ZWw';
-  const data = { json: () => ({ channel, uid: 'owner', text: 'We have moved', title: 'Family', count: 2 }) };
-  assert.deepEqual(await tell('push', { data }), ['Mles', 'News', channel]);
-  const page = `https://example.org/chat/#secret=&id=${channel}`;
-  assert.deepEqual(await tell('notificationclick', { notification: { data: channel, close() {} } }, [page]), [`#secret=&id=${channel}`, page]);
-});
-
-test('a push for a channel that the device does not have shows nothing, and a click joins nothing', async () => {
-  for (const channel of ['Family', 'left', 'garden ', 'garden#', '']) {
-    const data = { json: () => ({ channel, uid: 'owner', text: 'We have moved', count: 2 }) };
-    assert.deepEqual(await tell('push', { data }), ['Mles', 'News', channel || 'Mles']);
-    assert.deepEqual(await tell('notificationclick', { notification: { data: channel, close() {} } }), [`new ${FOLDER}`]);
-  }
-});
-
-test('a click opens the channel in the page, and not in a web site of the same server', async () => {
-  const click = (...urls) => tell('notificationclick', { notification: { data: 'a&b', close() {} } }, urls);
-  const site = ['https://example.org/chat/', 'https://example.org/#channel=other', `${FOLDER}healthz`];
-  assert.deepEqual(await click(...site), [`new ${FOLDER}#channel=a%26b`]);
-  for (const page of [FOLDER.href, 'https://example.org/chat/?lang=de#channel=x']) assert.deepEqual(await click(...site, page), ['#channel=a%26b', page]);
 });

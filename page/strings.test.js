@@ -1,50 +1,77 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
+import { posix } from 'node:path';
 import test from 'node:test';
 
-import './private-strings.js';
-import { LANGUAGES, STRINGS, chooseLanguage, parts, t, translate } from './strings.js';
+import english from './languages/en.js';
+import { LANGUAGES, chooseLanguage, parts, t } from './strings.js';
 
 const here = new URL('.', import.meta.url);
 const read = (name) => readFileSync(new URL(name, here), 'utf8');
+const files = readdirSync(here, { recursive: true }).filter((name) =>
+  /\.(js|css|html)$/.test(name),
+);
 const isLibrary = (name) => ['mles.js', 'chat.js', 'private.js'].includes(name);
-const names = readdirSync(here).filter((name) => /\.(js|html)$/.test(name) && !/\.test\.js$|strings\.js$/.test(name));
-const [page, library] = [false, true].map((wanted) => names.filter((name) => isLibrary(name) === wanted).map(read).join('\n'));
+const isSource = (name) => !/\.test\.js$|testing\.js$|^languages/.test(name) && !isLibrary(name);
+const source = files.filter(isSource).map(read).join('\n');
 
-test('each text is there in each language, with the same values', () => {
-  for (const [key, row] of Object.entries(STRINGS)) {
-    assert.equal(row.length, LANGUAGES.length, key);
-    assert.equal(new Set(row.map((text) => String(text.match(/\{\d\}/g)?.sort()))).size, 1, key);
-  }
+test('LANGUAGES lists each file in languages/', () => {
+  const codes = readdirSync(new URL('languages/', here)).map((name) => name.replace('.js', ''));
+  assert.deepEqual([...LANGUAGES].sort(), codes.sort());
 });
 
-test('each text that the page names is in the table, and each row is used', () => {
-  for (const [, key] of page.matchAll(/(?:\bt\('|\bparts\('|data-text="|data-label=")(\w+)/g)) assert.ok(key in STRINGS, key);
-  for (const [key, [english]] of Object.entries(STRINGS)) {
-    const isState = ['pending', 'checking', 'large'].includes(key); // the library names it
-    assert.ok(isState || new RegExp(`['"]${key}['"]`).test(page) || library.includes(`'${english}'`), key);
-  }
+for (const code of LANGUAGES.filter((it) => it !== 'en')) {
+  test(`languages/${code}.js contains each text, with the same values`, async () => {
+    const { default: texts } = await import(`./languages/${code}.js`);
+    const lacking = (a, b) => Object.keys(a).filter((key) => !(key in b));
+    const keys = { missing: lacking(english, texts), unknown: lacking(texts, english) };
+    assert.deepEqual(keys, { missing: [], unknown: [] });
+    const valuesOf = (text) => text.match(/\{\d\}/g)?.sort();
+    for (const [key, text] of Object.entries(english)) {
+      assert.deepEqual(valuesOf(texts[key]), valuesOf(text), key);
+    }
+    assert.match(texts.direction, /^(ltr|rtl)$/);
+  });
+}
+
+test('each code that the page uses has a text, and each text is used', () => {
+  const menu = [...read('views/message-menu.js').matchAll(/^ {4}id: '(\w+)'/gm)];
+  const used = [...source.matchAll(/(?:\bt\('|\bparts\('|data-text="|data-label=")(\w+)/g)];
+  const missing = [...used, ...menu].map(([, key]) => key).filter((key) => !(key in english));
+  assert.deepEqual(missing, []);
+  const unused = Object.keys(english).filter((key) => !new RegExp(`['"]${key}['"]`).test(source));
+  assert.deepEqual(unused, []);
 });
 
-test('the files that the page names exist, and index.html preloads each module but those for private channels', () => {
-  const named = [...`${page}${read('manifest.json')}`.matchAll(/(?:from '\.\/|(?:href|src)(?:=|": )"|icon: ')([\w-]+\.\w+)/g)].map(([, name]) => name);
-  for (const name of named) read(name);
-  const preloaded = [...page.matchAll(/"modulepreload" href="(.*)"/g)].map(([, name]) => name);
-  assert.deepEqual(preloaded, [...names, 'strings.js'].filter((name) => !['app.js', 'worker.js', 'index.html', 'private-channel.js', 'private-page.js', 'private.js', 'qr.js'].includes(name)).sort());
+test('index.html preloads exactly the modules that the page imports at its start', () => {
+  const imported = new Set(['app.js']);
+  for (const name of imported) {
+    for (const [, path] of read(name).matchAll(/^(?:import|export|\})[^;\n]*'(\.[^']+)';/gm)) {
+      imported.add(posix.join(posix.dirname(name), path));
+    }
+  }
+  const preloaded = [...source.matchAll(/"modulepreload" href="(.*)"/g)].map(([, name]) => name);
+  assert.deepEqual(preloaded, [...imported].sort());
+  assert.ok(!imported.has('private.js'));
+});
+
+test('the files that index.html and the manifest name exist', () => {
+  const named = `${read('index.html')}${read('manifest.json')}`;
+  for (const [, name] of named.matchAll(/(?:href|src)(?:=|": )"([\w/-]+\.\w+)"/g)) read(name);
 });
 
 test('files have at most 500 lines, except those of the library, which people copy by name', () => {
-  const files = readdirSync(here).filter((name) => /\.(js|css|html)$/.test(name));
-  assert.deepEqual(files.filter((name) => read(name).split('\n').length > 500), ['mles.js', 'private.js']);
+  const long = files.filter((name) => !isLibrary(name) && read(name).split('\n').length > 500);
+  assert.deepEqual(long, []);
 });
 
-test('the language is the first wanted one that the table has', () => {
-  assert.deepEqual([[null, 'fi', 'de-AT', 'en'], ['en-GB', 'de'], ['fi'], []].map(chooseLanguage), ['de', 'en', 'en', 'en']);
+test('the language is the first wanted one that the page has', () => {
+  const wishes = [[null, 'tlh', 'de-AT', 'en'], ['en-GB', 'de'], ['fr-CA'], ['tlh'], []];
+  assert.deepEqual(wishes.map(chooseLanguage), ['de', 'en', 'fr', 'en', 'en']);
 });
 
-test('values are never taken for a text of the table', () => {
+test('a value is never taken for a placeholder', () => {
   assert.equal(t('keyExpired', '{1}', '$&'), '{1} has expired. $&');
-  assert.deepEqual(parts('joinNamed', STRINGS), ['Join ', STRINGS, '']);
-  assert.equal(translate('Something new.'), 'Something new.');
+  assert.deepEqual(parts('joinNamed', english), ['Join ', english, '']);
 });

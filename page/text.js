@@ -6,7 +6,7 @@ import { parseLink } from './mles.js';
 import { revealInvisible } from './names.js';
 
 const NAME_MAX = 64; // characters of a name that are shown
-const PARTS_MAX = 200; // of one message
+const YEAR_SHOWN_MS = 300 * 86_400_000; // an older date would be ambiguous without its year
 const PEOPLE_MAX = 1000;
 const CLAIM_MAX = 64; // UTF-16 code units of a name (spec/chat.md)
 
@@ -22,50 +22,13 @@ export function tidy(name) {
   return letters.slice(Math.max(0, seen.indexOf(true)), seen.lastIndexOf(true) + 1).join('');
 }
 
-/** A name for the next device of somebody: "Zoë (2)", then "Zoë (3)". */
+/** A name for the next device of somebody: "Zoë-2", then "Zoë-3". The server knows that these names belong together (N2). */
 export function nextName(name) {
-  const [, first, number = 1] = /^([^]+?)(?: \((\d{1,3})\))?$/.exec(name);
-  const end = ` (${Number(number) + 1})`;
+  const [, first, number = 1] = /^([^]+?)(?:-(\d{1,3}))?$/.exec(name);
+  const end = `-${Number(number) + 1}`;
   const letters = [...first];
   while (letters.join('').length + end.length > CLAIM_MAX) letters.pop();
   return letters.join('') + end;
-}
-
-/**
- * The parts of a message: strings, { href, text } for web and mail addresses, { code, isBlock } for what stands between
- * backticks.
- */
-export function splitParts(text) {
-  const parts = [];
-  let from = 0;
-  for (const match of text.matchAll(SPECIAL)) {
-    const [all, block, code = block] = match;
-    const address = code === undefined ? trimAddress(all) : '';
-    parts.push(text.slice(from, match.index), code === undefined ? linkTo(address) : { code, isBlock: block !== undefined });
-    from = match.index + (address.length || all.length);
-    if (parts.length >= PARTS_MAX) break;
-  }
-  return [...parts, text.slice(from)].filter((part) => part !== '');
-}
-
-/** Code, web addresses and mail addresses. Phones begin a sentence with a capital: "Www.example.org". */
-const SPECIAL = new RegExp([
-  /```\n?([^]+?)\n?```\n?|`([^`\n]+)`/,
-  /\b(?:https?:\/\/|www\.(?=[\w\u00c0-\uffff]))[^\s<>"`\u0000-\u0020\u3001-\u303f\uff01-\uff0f\uff1a-\uff20\uff5b-\uff65\u200e\u200f\u202a-\u202e\u2066-\u2069]+/,
-  /\b\w[\w.+-]{0,63}@(?:[\w\u00c0-\u024f-]+\.)+[a-z]{2,}\b/,
-].map(({ source }) => source).join('|'), 'gi');
-
-/** An address without the punctuation of the sentence around it. */
-function trimAddress(address) {
-  let end = address.length;
-  while (".,;:!?'*_".includes(address[end - 1])) end -= 1;
-  if (address[end - 1] === ')' && !address.includes('(')) end -= 1;
-  return address.slice(0, end);
-}
-
-function linkTo(text) {
-  if (/^https?:/i.test(text)) return { href: text };
-  return { href: `${/^www\./i.test(text) ? 'http://' : 'mailto:'}${text}`, text }; // browsers try https first
 }
 
 const PICTURE = '(?![©®™])\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?';
@@ -127,7 +90,7 @@ export function timeText(at, now, locale = undefined) {
 
 /** The time of day if it is today's, and otherwise the date. */
 export const shortTime = (at, now, locale = undefined) => (dayOf(at) === dayOf(now) ? timeText(at, now, locale)
-  : new Date(at).toLocaleDateString(locale, { month: 'short', day: 'numeric' }));
+  : new Date(at).toLocaleDateString(locale, { month: 'short', day: 'numeric', year: now - at > YEAR_SHOWN_MS ? 'numeric' : undefined }));
 
 /** The local midnight at which the day of a time begins, or a day so many days later. Both are in ms of Unix time. */
 export function dayOf(at, later = 0) {

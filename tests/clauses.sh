@@ -16,7 +16,7 @@ cited() {
     find mles-sansio/src runtime-*/src crates/*/src \( -name 'tests.rs' -o -path '*/tests/*.rs' \) -exec grep -hoE "$ids" {} + || true
     find mles-sansio/src runtime-*/src crates/*/src -name '*.rs' -exec awk '/^#\[cfg\(test\)\]/ { on = 1 } FNR == 1 { on = 0 } on' {} + |
         grep -hoE "$ids" || true
-    grep -hoE "$ids" spec/vectors/*.json spec/vectors/{cases,traces}/*.json page/*.test.js javascript/*.test.js || true
+    grep -hoE "$ids" spec/vectors/*.json spec/vectors/{cases,traces}/*.json page/*.test.js page/model/*.test.js javascript/*.test.js || true
 }
 cited=$(cited | sort -uV)
 

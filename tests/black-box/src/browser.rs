@@ -160,11 +160,19 @@ impl Tab {
         self.wait_for_load();
     }
 
+    /// Waits until the document is loaded, and until the chat page has started if it is one.
     /// WebKit's driver may answer before the page's modules have run.
     fn wait_for_load(&self) {
         let script = "const done = arguments[0];
-             if (document.readyState === 'complete') done();
-             else addEventListener('load', () => done());";
+             const check = () => {
+               if (document.readyState !== 'complete' || document.getElementById('unstarted')) return;
+               observer.disconnect();
+               done();
+             };
+             const observer = new MutationObserver(check);
+             observer.observe(document, { subtree: true, childList: true });
+             addEventListener('load', check);
+             check();";
         self.command("execute/async", &json!({ "script": script, "args": [] }));
     }
 

@@ -1,12 +1,16 @@
 //! The page in a real browser: Chromium, or what `MLES_BROWSER` says. The tests of all topics are listed here, so that
 //! `browser::smol::` selects them all.
 
+mod archive;
 mod channels;
 mod conversation;
 mod deletion;
+mod device_copy;
 mod images;
 mod invitations;
 mod joining;
+mod media;
+mod offline_start;
 mod outages;
 mod phone;
 mod pictures;
@@ -18,8 +22,9 @@ mod replies;
 mod user;
 
 use self::{
-    channels::*, conversation::*, deletion::*, images::*, invitations::*, joining::*, outages::*,
-    phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
+    archive::*, channels::*, conversation::*, deletion::*, device_copy::*, images::*,
+    invitations::*, joining::*, media::*, offline_start::*, outages::*, phone::*, pictures::*,
+    private::*, reading::*, released::*, replies::*,
 };
 
 black_box::suite! {
@@ -52,12 +57,30 @@ black_box::suite! {
     a_server_that_is_killed,
     a_server_without_entries,
     a_connection_that_is_dead,
+    the_page_opens_without_the_server,
+    an_old_copy_of_the_page_is_replaced,
+    a_website_replaces_the_page,
     what_is_missing,
     what_is_new,
     days,
     a_reload,
     a_reload_in_the_middle,
     reading_in_the_middle,
+    scrolling_through_the_archive,
+    searching_the_archive,
+    a_long_absence,
+    a_long_absence_without_an_archive,
+    the_archive_of_a_private_channel,
+    the_copy_outlasts_the_history,
+    scrolling_without_the_server,
+    deleting_from_the_copy,
+    a_visitor_leaves_no_copy,
+    waiting_messages_are_sent_once,
+    the_storage_is_full,
+    the_copy_has_limits,
+    formatting_stays_text,
+    a_voice_message,
+    a_large_video,
     two_channels,
     the_list_on_a_phone,
     what_an_earlier_page_has_stored,
@@ -71,7 +94,6 @@ black_box::suite! {
     an_author_deletes,
     a_moderator_deletes,
     a_private_message_is_deleted,
-    the_page_does_not_catch_up_from_the_archive,
     with_the_keyboard_alone,
     small_german_and_from_the_right,
     a_new_private_channel,

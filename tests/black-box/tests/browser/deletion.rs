@@ -4,9 +4,7 @@ use black_box::{Binary, Browser, Server, Tab, TempDir};
 
 use super::private::{CHANNEL, enter_as, follow_link, next_binary};
 use super::replies::{choose, id_after, wait_until_shown};
-use super::user::{
-    ALICE_JOINED, JOINED, alice_alone, assert_clean, has, is_shown, join, page_of, say,
-};
+use super::user::{ALICE_JOINED, JOINED, alice_alone, assert_clean, is_shown, page_of, say};
 
 const STORED: &str = "JSON.stringify([{ ...localStorage }, { ...sessionStorage }])";
 
@@ -51,9 +49,12 @@ pub(super) fn an_author_deletes(binary: &Binary) {
 
     tab.reload();
     tab.wait_for(JOINED);
-    wait_until_shown(&tab, "alice|stays; bob|Oops; alice|Deleted");
-    delete(&tab, 0, "The message was only retracted.");
-    wait_until_shown(&tab, "alice|Retracted; bob|Oops; alice|Deleted");
+    wait_until_shown(&tab, "alice|Deleted; alice|stays; bob|alice|Deleted|Oops");
+    delete(&tab, 1, "The message was only retracted.");
+    wait_until_shown(
+        &tab,
+        "alice|Deleted; alice|Retracted; bob|alice|Deleted|Oops",
+    );
     assert_eq!(server.history("example")[0], "alice: stays");
     assert_clean(&tab, &["403"]);
 }
@@ -108,27 +109,5 @@ pub(super) fn a_private_message_is_deleted(binary: &Binary) {
     wait_until_shown(&tab, "alice|Deleted");
     let [_message, retraction] = [(); 2].map(|()| next_binary(&mut early));
     assert_eq!(next_binary(&mut server.join("late", CHANNEL)), retraction);
-    assert_clean(&tab, &[]);
-}
-
-/// V2.2: after a long absence, the page gets the window and a gap notice.
-pub(super) fn the_page_does_not_catch_up_from_the_archive(binary: &Binary) {
-    let folder = TempDir::new();
-    let history = folder.path().join("history.db");
-    let line = format!("--limit 5 --keep 1y --history-file {}", history.display());
-    let (server, tab) = (Server::start(binary, &line), Browser::start().open());
-    join(&tab, &server, "alice", "");
-    let mut bob = server.join("bob", "example");
-    bob.send("bob: before");
-    tab.wait_for(&has("bob", "before"));
-    // The page disconnects when it is hidden. Without timers, it does not reconnect by itself.
-    tab.run("window.setTimeout = () => 0; dispatchEvent(new PageTransitionEvent('pagehide'))");
-    tab.wait_for("document.body.dataset.status === 'waiting'");
-    bob.send_all((1..=20).map(|number| format!("bob: {number}")));
-    bob.settle();
-    tab.run("dispatchEvent(new Event('online'))");
-    tab.wait_for(&has("bob", "20"));
-    tab.expect("document.querySelectorAll('.gap').length", 1);
-    tab.expect(&has("bob", "1"), false);
     assert_clean(&tab, &[]);
 }

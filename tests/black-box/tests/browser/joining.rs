@@ -44,7 +44,8 @@ pub(super) fn a_key_that_is_asked_for(binary: &Binary) {
     tab.wait_for("document.body.dataset.status === 'joined'");
     tab.expect("document.getElementById('say').value", "two");
     say(&tab, "");
-    tab.wait_for("document.querySelector('.message.own[data-name=\".alice2\"] .text')?.textContent === 'two'");
+    tab.wait_for("document.querySelector('.message.own .text')?.textContent === 'two'");
+    tab.wait_for(&has("alice2", "two"));
     assert_clean(&tab, &[CONNECTION_REFUSED, "'beforeunload' confirmation"]);
     assert_eq!(refused(server.stop().stderr), [true]);
 }
@@ -56,11 +57,11 @@ pub(super) fn one_name_on_two_devices(binary: &Binary) {
     let (laptop, phone) = (browser.open(), browser.open());
     join(&laptop, &server, "Zoë", "");
     enter(&phone, &server, "Zoë", "");
-    phone.wait_for("document.getElementById('other-name').textContent === 'Join as Zoë (2)'");
+    phone.wait_for("document.getElementById('other-name').textContent === 'Join as Zoë-2'");
     phone.click("#other-name");
     phone.wait_for(JOINED);
     say(&phone, "on the phone");
-    laptop.wait_for(&has("Zoë (2)", "on the phone"));
+    laptop.wait_for(&has("Zoë-2", "on the phone"));
     assert_clean(&phone, &[]);
 }
 

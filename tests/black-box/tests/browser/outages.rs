@@ -77,7 +77,7 @@ pub(super) fn a_server_without_entries(binary: &Binary) {
     tab.wait_for(&has("Unknown sender", "bare text"));
     say(&tab, "Is this safe?");
     bob.expect([ALICE_JOINED, "alice: Is this safe?"]);
-    tab.expect(MARKS, "");
+    tab.wait_for(&format!("{MARKS} === ''"));
     server.signal(Signal::KILL);
     server.wait();
     tab.wait_for("document.querySelector('[data-sending=checking]') !== null");

@@ -128,7 +128,7 @@ pub(super) fn a_new_private_channel(binary: &Binary) {
     tab.expect(ORDER, ["marmalade", "pineapples"]);
     let quote = "document.querySelector('.own .quote').textContent";
     tab.expect(quote, "thermometermarmalade");
-    tab.expect("document.querySelector('a.file').download", "saxophone.txt");
+    tab.wait_for("document.querySelector('a.file')?.download === 'saxophone.txt'");
     tab.click("#people-open");
     tab.click("#join-more");
     tab.run("document.getElementById('name').value = 'somebody'");
@@ -284,18 +284,14 @@ pub(super) fn a_member_without_the_secret(binary: &Binary) {
     owner.send_all([one.clone(), one, three.clone()]);
     owner.send_all(junk);
     owner.send_all([three, two]);
-    let shown =
-        "[...document.querySelectorAll('.text, .gap, #unreadable')].map((it) => it.textContent)";
-    let expected = [
-        "3 messages could not be read.",
-        "one",
-        "Messages are missing here, or were deleted.",
-        "three",
-        "two",
-    ];
-    for _ in 0..2 {
+    tab.wait_for(&has("bob", "two"));
+    let warning = "document.getElementById('unreadable').textContent";
+    tab.expect(warning, "3 messages could not be read.");
+    let shown = "[...document.querySelectorAll('.text, .gap')].map((it) => it.textContent)";
+    let gap = "Messages are missing here, or were deleted.";
+    for _ in ["live", "from the device's copy"] {
         tab.wait_for(&has("bob", "two"));
-        tab.expect(shown, expected);
+        tab.expect(shown, ["one", gap, "three", "two"]);
         tab.expect("document.body.innerText.includes('owner')", false);
         tab.reload();
     }
@@ -321,7 +317,7 @@ pub(super) fn a_private_message_that_waits(binary: &Binary) {
     server.stop();
     tab.wait_for("document.body.dataset.status !== 'joined'");
     say(&tab, "one");
-    let sealed = "JSON.parse(sessionStorage['mles.session'] ?? '[]')[0]?.unsent[0]?.[1]";
+    let sealed = "JSON.parse(sessionStorage['mles.session'] ?? '[]')[0]?.outbox[0]?.sealed";
     tab.wait_for(sealed);
     let sealed = tab.value(sealed);
     tab.run("WebSocket = class { close() {} }");

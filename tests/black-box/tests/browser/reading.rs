@@ -3,7 +3,8 @@
 use black_box::{ALICE, ALICES_KEY, Binary, Browser, Server};
 
 use super::user::{
-    ALICE_JOINED, ORDER, alice_alone, assert_clean, enter, follow, has, join, leave, say, scroll_to,
+    ALICE_JOINED, ORDER, ROWS, alice_alone, assert_clean, enter, follow, has, join, leave, say,
+    scroll_to,
 };
 
 /// A line above the first message tells that older ones are gone.
@@ -15,12 +16,11 @@ pub(super) fn what_is_missing(binary: &Binary) {
     join(&tab, &server, "alice", "");
     bob.send("bob: two");
     tab.wait_for(&has("bob", "two"));
-    let above = "document.querySelector('#log > .above:first-child')";
-    assert!(tab.value(above).is_null());
-    tab.reload();
-    tab.wait_for(&format!(
-        "{above}?.textContent === 'Older messages are not kept.'"
-    ));
+    let above = "document.querySelector('#log > .above:first-child').textContent";
+    tab.expect(above, "");
+    let newcomer = Browser::start().open();
+    join(&newcomer, &server, "carol", "");
+    newcomer.expect(above, "Older messages are not kept.");
     assert_clean(&tab, &[]);
 }
 
@@ -103,7 +103,7 @@ pub(super) fn days(binary: &Binary) {
     tab.wait_for(&has("bob", "end"));
     let shown = "[...document.querySelectorAll('.day, .message')].map((it) => it.matches('.day') \
         ? it.innerText.trim().replace(/.*\\d.*/, 'date') \
-        : it.querySelector('.text').textContent + (it.querySelector('time').lastChild.hidden ? '' : ' dated')).join(', ')";
+        : it.querySelector('.text').textContent + (it.querySelector('time').matches('.dated') ? ' dated' : '')).join(', ')";
     tab.expect(shown, "date, 2, Yesterday, 1, 1, Today, 0, 1 dated, 0, end");
     assert_clean(&tab, &[]);
 }
@@ -114,9 +114,14 @@ pub(super) fn a_reload(binary: &Binary) {
     let tab = Browser::start().open();
     join(&tab, &server, "carol", ALICES_KEY);
     say(&tab, "one");
+    tab.wait_for("document.querySelector('[data-mark=arrived]')");
     tab.type_into("#say", "\u{e013}"); // arrow up
     tab.expect("document.getElementById('say').value", "one");
-    tab.type_into("#say", &"\u{e003}".repeat(3)); // backspace
+    tab.expect(
+        "document.getElementById('context-quote').textContent",
+        "Editone",
+    );
+    tab.type_into("#say", "\u{e00c}"); // escape
     // What is half written is kept soon: a browser that crashes does not tell.
     tab.run(
         "const { setItem } = Storage.prototype;
@@ -172,9 +177,9 @@ pub(super) fn a_reload_in_the_middle(binary: &Binary) {
     let server = Server::start(binary, "");
     let tab = Browser::start().open();
     let mut bob = server.join("bob", "example");
-    bob.send_all((0..60).map(|number| format!("bob: old {number}")));
+    bob.send_all((0..45).map(|number| format!("bob: old {number}")));
     join(&tab, &server, "alice", "");
-    tab.wait_for(&has("bob", "old 59"));
+    tab.wait_for(&has("bob", "old 44"));
     tab.type_into("#say", "\u{e00e}"); // page up
     tab.wait_for("!document.getElementById('jump').hidden");
     scroll_to(&tab, 20);
@@ -193,33 +198,28 @@ pub(super) fn a_reload_in_the_middle(binary: &Binary) {
     assert_clean(&tab, &[]);
 }
 
-/// Who reads further up in a conversation that is full stays there, though old messages go.
+/// A reader further up stays in place, although new messages push old ones out of memory.
 pub(super) fn reading_in_the_middle(binary: &Binary) {
     let (server, tab) = alice_alone(binary);
     let mut bob = server.join("bob", "example");
-    // To draw each of so many takes long.
-    tab.run("document.getElementById('log').style.display = 'none'");
-    bob.send_all((0..2100).map(|number| format!("bob: old {number}")));
-    // Quick, because it looks at each change.
-    let last = |text| {
-        format!("document.querySelector('.message:last-child .text')?.textContent === {text:?}")
-    };
-    tab.wait_for(&last("old 2099"));
-    tab.run("document.getElementById('log').style.display = ''");
-    scroll_to(&tab, 1000);
+    bob.send_all((0..150).map(|number| format!("bob: old {number}")));
+    tab.wait_for(&has("bob", "old 149"));
+    scroll_to(&tab, 60);
     let top = "(() => {
         const { top } = document.getElementById('log').getBoundingClientRect();
         const first = [...document.querySelectorAll('.message')].find((it) => it.getBoundingClientRect().bottom > top);
         return [first.querySelector('.text').textContent, Math.round(first.getBoundingClientRect().top - top)];
       })()";
     let seen = tab.value(top);
-    // Without scroll anchoring, the page removes old messages a hundred at a time.
-    bob.send_all((0..110).map(|number| format!("bob: new {number}")));
-    tab.wait_for(&last("new 109"));
-    tab.expect(
-        "document.querySelector('.message .text').textContent >= 'old 200'",
-        true,
-    );
+    bob.send_all((0..2100).map(|number| format!("bob: new {number}")));
+    tab.wait_for(&format!("{ROWS}.includes('new 2099')"));
     tab.expect(top, seen);
+    tab.expect("document.querySelectorAll('.message').length <= 131", true);
+    tab.expect(
+        "document.getElementById('jump').innerText.trim()",
+        "999+ new messages",
+    );
+    tab.click("#jump");
+    tab.wait_for(&has("bob", "new 2099"));
     assert_clean(&tab, &[]);
 }

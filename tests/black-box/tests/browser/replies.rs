@@ -11,10 +11,10 @@ use super::user::{
 const SHOWN: &str = "[...document.querySelectorAll('.message')].map((message) => \
     [...message.querySelectorAll('.name, .quote > *, .text, .corrected')].map((it) => it.textContent).join('|')).join('; ')";
 
-const ENTER: &str = "\u{e007}";
-const ESCAPE: &str = "\u{e00c}";
-const UP: &str = "\u{e013}";
-const DOWN: &str = "\u{e015}";
+pub(super) const ENTER: &str = "\u{e007}";
+pub(super) const ESCAPE: &str = "\u{e00c}";
+pub(super) const UP: &str = "\u{e013}";
+pub(super) const DOWN: &str = "\u{e015}";
 
 pub(super) fn wait_until_shown(tab: &Tab, shown: &str) {
     tab.wait_for(&format!(
@@ -93,7 +93,7 @@ pub(super) fn replies_and_corrections(binary: &Binary) {
 }
 
 /// Types into what has the focus.
-fn press(tab: &Tab, keys: &[&str]) {
+pub(super) fn press(tab: &Tab, keys: &[&str]) {
     for key in keys {
         tab.run(
             "document.querySelector('[data-focus]')?.removeAttribute('data-focus');

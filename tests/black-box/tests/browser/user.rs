@@ -124,6 +124,11 @@ pub(super) fn has(name: &str, text: &str) -> String {
 
 /// Nothing is on the console but what holds one of these: no error, and nothing that the policy forbade.
 pub(super) fn assert_clean(tab: &Tab, allowed: &[&str]) {
+    let mut allowed = allowed.to_vec();
+    if allowed.contains(&CONNECTION_REFUSED) {
+        // The server may stop while the page is storing its files for offline use.
+        allowed.extend(["when fetching the script", "net::ERR_"]);
+    }
     let is_bad = |line: &String| !allowed.iter().any(|part| line.contains(part));
     let bad: Vec<_> = tab.console().into_iter().filter(is_bad).collect();
     assert!(bad.is_empty(), "{bad:#?}");

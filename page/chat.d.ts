@@ -1,0 +1,1 @@
+../javascript/chat.d.ts

@@ -1,0 +1,1 @@
+../javascript/mles.d.ts

@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Reads a channel's history from the server over HTTP (spec/history.md, V6).
+
+import { authorizationOf } from '../mles.js';
+import { INLINE_BYTES_MAX, newEntry, serverIdOf } from './entry.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ * @typedef {import('./entry.js').Payload} Payload
+ * @typedef {{ entries: Entry[], next: string | null }} Page `next` selects the next older page.
+ * @typedef {{ id: string, name: string, clock: number, data: Payload }} Opened
+ * @typedef {(frame: Payload) => Promise<Opened | null>} Decrypt
+ */
+
+const PAGE_SIZE = 100;
+/** A private page contains whole photos, because a stub cannot be decrypted. */
+const PRIVATE_PAGE_SIZE = 25;
+const PAGE_TIMEOUT_MS = 60_000;
+const PAYLOAD_TIMEOUT_MS = 600_000;
+/** Pages without a readable message that one call skips. */
+const EMPTY_PAGES_MAX = 20;
+const PROBES_MAX = 60;
+/** The end of a payload, which contains the name of a file (spec/chat.md). */
+const TRAILER_BYTES = 1024;
+
+export class ArchiveError extends Error {
+  /** @param {number} status The HTTP status, or 0 without a usable response. */
+  constructor(status) {
+    super(`The history could not be read (${status}).`);
+    this.status = status;
+  }
+}
+
+/** @param {unknown} error */
+export const isGone = (error) => error instanceof ArchiveError && [404, 410].includes(error.status);
+
+/** @param {number} ts In microseconds. */
+function formatTime(ts) {
+  const micros = String(ts % 1000).padStart(3, '0');
+  return new Date(Math.floor(ts / 1000)).toISOString().replace('Z', `${micros}Z`);
+}
+
+/** @param {string} time In RFC 3339 format. */
+function parseTime(time) {
+  const [, seconds, fraction = ''] = /^(.*?)(?:\.(\d+))?Z$/.exec(time) ?? [];
+  return Date.parse(`${seconds}Z`) * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6));
+}
+
+/** @param {string} base64 */
+function decodeBase64(base64) {
+  const text = atob(base64);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}
+
+export class Archive {
+  #url;
+  #key;
+  #decrypt;
+  #fetch;
+
+  /**
+   * @param {object} options
+   * @param {string} options.url The result of `messagesUrl()`.
+   * @param {string} options.key
+   * @param {Decrypt} [options.decrypt] For a private channel.
+   * @param {typeof fetch} [options.fetch]
+   */
+  constructor({ url, key, decrypt, fetch: send = (...request) => fetch(...request) }) {
+    this.#url = url;
+    this.#key = key;
+    this.#decrypt = decrypt;
+    this.#fetch = send;
+  }
+
+  /** The server cannot search encrypted messages, and must not learn the search words. */
+  get canSearch() {
+    return this.#decrypt === undefined;
+  }
+
+  /**
+   * Returns the page before a position. The page is empty only at the start of the history.
+   *
+   * @param {string} position `now`, an ID, a time, or the `next` of a page.
+   * @returns {Promise<Page>}
+   */
+  async before(position) {
+    /** @type {Page} */
+    let page = { entries: [], next: position };
+    for (let count = 0; page.entries.length === 0 && page.next !== null; count += 1) {
+      if (count === EMPTY_PAGES_MAX) throw new ArchiveError(0);
+      page = await this.#page({ before: page.next });
+    }
+    return page;
+  }
+
+  /**
+   * Returns the page before an entry, even if the server no longer knows the entry.
+   *
+   * @param {Entry} entry
+   */
+  async beforeEntry(entry) {
+    const id = serverIdOf(entry);
+    try {
+      if (id !== undefined && !entry.isDeleted) return await this.before(id);
+    } catch (error) {
+      if (!isGone(error)) throw error;
+    }
+    return this.before(formatTime(entry.ts));
+  }
+
+  /**
+   * Returns a page that continues after a message without a hole. The server only pages backwards,
+   * so this looks for a time whose page reaches back to the message.
+   *
+   * @param {{ ts: number, id?: string }} from The server's time and ID of the message.
+   * @param {Entry} until A later entry.
+   * @param {number} span A guess at the microseconds that half a page covers.
+   * @returns {Promise<Page & { reachesEnd: boolean }>} `reachesEnd`: `until` follows the page.
+   */
+  async after(from, until, span) {
+    const indexIn = (/** @type {Page} */ { entries }) =>
+      entries.findIndex((entry) => serverIdOf(entry) === from.id);
+    const reaches = (/** @type {Page} */ page) =>
+      page.next === null || indexIn(page) !== -1 || page.entries[0].ts < from.ts;
+    const continues = (/** @type {Page} */ page) =>
+      page.entries.slice(indexIn(page) + 1).some(({ ts }) => ts >= from.ts);
+
+    let [low, step] = [from.ts, Math.max(1, Math.round(span))];
+    /** @type {Page | null} The earliest page that starts too late. */
+    let late = null;
+    for (let count = 0; count < PROBES_MAX; count += 1) {
+      /** @type {number} */
+      const high = late === null ? until.ts : late.entries[0].ts;
+      /** @type {number} */
+      const time = low + (late === null ? step : Math.min(step, Math.ceil((high - low) / 2)));
+      const isLast = time >= high || high - low <= 1;
+      /** @type {Page} */
+      let page;
+      if (!isLast) page = await this.before(formatTime(time));
+      else if (late === null) page = await this.beforeEntry(until);
+      else page = await this.before(late.next ?? '');
+      if (!reaches(page)) {
+        late = page;
+        step = Math.max(1, Math.floor((page.entries[0].ts - low) / 2));
+      } else if (isLast && late !== null) {
+        return { entries: [...page.entries, ...late.entries], next: page.next, reachesEnd: false };
+      } else if (isLast || continues(page)) {
+        return { ...page, reachesEnd: isLast };
+      } else {
+        [low, step] = [time, step * 8];
+      }
+    }
+    throw new ArchiveError(0);
+  }
+
+  /**
+   * Returns the texts before a position that contain all words. The page may be empty.
+   *
+   * @param {string} words
+   * @param {string} position
+   * @param {number} count
+   */
+  search(words, position, count) {
+    return this.#page({ before: position, search: words, last: String(count) });
+  }
+
+  /**
+   * @param {Entry} entry
+   * @returns {Promise<Payload>}
+   */
+  async payload(entry) {
+    const bytes = await this.#get(`/${serverIdOf(entry)}`, PAYLOAD_TIMEOUT_MS);
+    if (this.#decrypt === undefined) {
+      if (bytes.length !== entry.size) throw new ArchiveError(0); // for example, a login page
+      const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+      return entry.kind === 'text' ? decoder.decode(bytes) : bytes;
+    }
+    const opened = await this.#decrypt(bytes);
+    if (opened?.id !== entry.id) throw new ArchiveError(0);
+    return opened.data;
+  }
+
+  /**
+   * Returns the last bytes of a payload.
+   *
+   * @param {Entry} entry
+   */
+  trailer(entry) {
+    const range = `bytes=${Math.max(0, entry.size - TRAILER_BYTES)}-`;
+    return this.#get(`/${serverIdOf(entry)}`, PAGE_TIMEOUT_MS, { Range: range });
+  }
+
+  /**
+   * @param {Record<string, string>} query
+   * @returns {Promise<Page>}
+   */
+  async #page(query) {
+    const defaults = this.canSearch
+      ? { last: String(PAGE_SIZE), stubs: String(INLINE_BYTES_MAX) }
+      : { last: String(PRIVATE_PAGE_SIZE) };
+    const parameters = new URLSearchParams(Object.entries({ ...defaults, ...query }));
+    const text = new TextDecoder().decode(await this.#get(`?${parameters}`, PAGE_TIMEOUT_MS));
+    try {
+      const lines = text
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line));
+      const { next } = lines.pop();
+      if (next !== null && typeof next !== 'string') throw new TypeError('The page is cut off.');
+      const entries = await Promise.all(lines.map((line) => this.#entryOf(line)));
+      return { entries: entries.flatMap((entry) => entry ?? []), next };
+    } catch {
+      throw new ArchiveError(0);
+    }
+  }
+
+  /**
+   * @param {any} line A line of a page (Q5.1).
+   * @returns {Promise<Entry | null>} Null if the message cannot be decrypted.
+   */
+  async #entryOf({ id, time, uid, kind, payload, base64, size, expired, gap }) {
+    const envelope = { id, ts: parseTime(time) };
+    if (typeof id !== 'string' || typeof uid !== 'string' || Number.isNaN(envelope.ts)) {
+      throw new TypeError('The line is malformed.');
+    }
+    const data = payload ?? (base64 === undefined ? null : decodeBase64(base64));
+    let fields = { id, uid, data, time: Math.floor(envelope.ts / 1000) };
+    if (this.#decrypt !== undefined) {
+      const opened = data === null ? null : await this.#decrypt(data);
+      if (opened === null) return null;
+      fields = { id: opened.id, uid: opened.name, data: opened.data, time: opened.clock };
+    }
+    const entry = newEntry({ ...fields, envelope, size, kind, expired });
+    entry.hole = true;
+    if (gap === true) entry.gap = 'lost';
+    return entry;
+  }
+
+  /**
+   * The request follows no redirect, because it contains the key. The browser must not cache the
+   * response, because a deletion could not reach that cache.
+   *
+   * @param {string} rest
+   * @param {number} timeout In milliseconds.
+   * @param {Record<string, string>} [fields]
+   */
+  async #get(rest, timeout, fields = {}) {
+    const headers =
+      this.#key === '' ? fields : { ...fields, Authorization: authorizationOf(this.#key) };
+    const control = new AbortController();
+    const timer = setTimeout(() => control.abort(), timeout);
+    try {
+      const { signal } = control;
+      const request = { headers, signal, redirect: /** @type {const} */ ('error') };
+      const response = await this.#fetch(this.#url + rest, { ...request, cache: 'no-store' });
+      const bytes = new Uint8Array(await response.arrayBuffer());
+      if (!response.ok) throw new ArchiveError(response.status);
+      return bytes;
+    } catch (error) {
+      throw error instanceof ArchiveError ? error : new ArchiveError(0);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

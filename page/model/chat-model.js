@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Assembles the model of one channel. The views need nothing else.
+
+import { messagesUrl } from '../mles.js';
+import { Archive } from './archive.js';
+import { Conversation } from './conversation.js';
+import { History } from './history.js';
+import { Outbox, storedItems } from './outbox.js';
+import { storedMark } from './reading.js';
+import { Session, replayOptions } from './session.js';
+import { Viewport } from './viewport.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ * @typedef {import('./device-copy.js').ChannelCopy} ChannelCopy
+ * @typedef {import('../mles.js').Client} Client
+ *
+ * @typedef {object} Options
+ * @property {(entry: Entry) => boolean} isFull Whether a history that starts there was full.
+ * @property {import('./archive.js').Decrypt} [decrypt] For a private channel.
+ * @property {typeof fetch} [fetch]
+ *
+ * @typedef {import('./session.js').Listener & { changed(): void, copyFailed(): void }} Listener
+ */
+
+export class ChatModel {
+  /** Pending while the copy is being read. */
+  restored = Promise.resolve();
+
+  #options;
+  /** @type {Listener} */
+  #listener;
+  /** @type {Session | null} */
+  #session = null;
+  /** @type {ChannelCopy | null} */
+  #copy = null;
+
+  /**
+   * @param {Options} options
+   * @param {Listener} listener
+   */
+  constructor(options, listener) {
+    this.#options = options;
+    this.#listener = listener;
+    /** Pending until the client has joined, and has loaded what the user has missed. */
+    this.firstSettled = new Promise((resolve) => {
+      const settled = () => {
+        resolve(undefined);
+        listener.settled();
+      };
+      this.#listener = { ...listener, settled };
+    });
+    this.conversation = new Conversation(listener);
+    this.history = new History(this.conversation);
+    this.outbox = new Outbox(this.conversation);
+    const { conversation, history, outbox } = this;
+    this.viewport = new Viewport({ conversation, history, outbox, isFull: options.isFull });
+  }
+
+  /** The client is on the channel, and everything that the user has missed is loaded. */
+  get isSettled() {
+    return this.#session?.isSettled ?? false;
+  }
+
+  /** Whether `use()` must get a new client before the next connection. */
+  get needsClient() {
+    return this.#session === null;
+  }
+
+  /**
+   * Continues where an earlier page has stopped.
+   *
+   * @param {Record<string, any>} record From localStorage and sessionStorage.
+   * @param {ChannelCopy | null} copy
+   */
+  restore(record, copy) {
+    const { conversation, history, outbox, viewport } = this;
+    conversation.reading.mark = storedMark(record, Date.now());
+    viewport.place = typeof record.place?.id === 'string' ? record.place : null;
+    outbox.restore(storedItems(record));
+    this.#copy = conversation.copy = outbox.copy = copy;
+    conversation.isCatchingUp = true;
+    this.restored = (async () => {
+      await Promise.all([conversation.restore(), outbox.load()]);
+      await history.catchUp();
+      for (const { uid, time } of conversation.timeline.entries) {
+        if (uid?.startsWith('wss://') === false) this.#listener.active(uid, 'wrote', time);
+      }
+      conversation.isCatchingUp = false;
+      conversation.changed();
+    })();
+  }
+
+  /**
+   * Starts to keep a copy on the device.
+   *
+   * @param {ChannelCopy} copy
+   */
+  startCopy(copy) {
+    if (this.#copy !== null) return;
+    this.#copy = copy;
+    this.conversation.startCopy(copy);
+    this.outbox.setCopy(copy);
+  }
+
+  /** Deletes the device's copy. */
+  async deleteCopy() {
+    const copy = this.#copy;
+    if (copy === null) return;
+    this.#copy = this.conversation.copy = null;
+    this.outbox.setCopy(null);
+    await copy.clear().catch(() => {}); // the next page tries again
+  }
+
+  /**
+   * Returns the options for a client that continues the conversation.
+   *
+   * @param {string} url
+   * @param {string} channel
+   * @returns {import('../mles.js').Options}
+   */
+  clientOptions(url, channel) {
+    const common = { position: this.conversation.position, allDeletions: true };
+    // Without an HTTP address, the page can only show what the replay contains.
+    if (messagesUrl(url, channel) === null) return { ...common, catchUp: false };
+    return { ...common, ...replayOptions(this.#options.decrypt !== undefined) };
+  }
+
+  /**
+   * @param {Client} client A new client with the options of `clientOptions()`.
+   * @param {string} channel
+   */
+  use(client, channel) {
+    const { conversation, history, outbox } = this;
+    const { decrypt, fetch, isFull } = this.#options;
+    const url = messagesUrl(client.url, channel);
+    const openArchive = () =>
+      url === null ? null : new Archive({ url, key: client.key, decrypt, fetch });
+    const { replayLimit } = this.clientOptions(client.url, channel);
+    const isPrivate = decrypt !== undefined;
+    const parts = { conversation, history, outbox, isPrivate, replayLimit, openArchive, isFull };
+    this.#session = new Session(client, parts, this.#listener);
+  }
+
+  /** Waits for the copy, and takes over the messages that other windows have left in it. */
+  async prepare() {
+    await this.restored;
+    await this.outbox.load();
+  }
+
+  /**
+   * This window is about to connect.
+   *
+   * @param {Client} client
+   */
+  acquire(client) {
+    this.conversation.isWriter = true;
+    this.outbox.attach(client);
+  }
+
+  /**
+   * This window has closed its connection, so another window may send the waiting messages. A
+   * client that still has some of them must not connect again.
+   *
+   * @param {boolean} [endsClient] The client is not used again in any case.
+   */
+  release(endsClient = false) {
+    this.#session?.interrupt();
+    if (endsClient || this.outbox.items.length > 0) {
+      this.#session?.end();
+      this.#session = null;
+    }
+    this.outbox.detach();
+    this.conversation.isWriter = false;
+  }
+}

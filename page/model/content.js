@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Interprets the payload of an entry, as spec/chat.md describes.
+
+import { guessText } from '../binary-message.js';
+import { isSender, readFile, readImage, readReference, readText } from '../chat.js';
+import { bridgeOf } from '../names.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ *
+ * @typedef {object} Content
+ * @property {'text' | 'image' | 'file' | 'binary' | 'stub'} type A stub has no payload yet.
+ * @property {string | null} name The sender's name, which is only a claim without an envelope.
+ * @property {string} [text] Without the reference.
+ * @property {string} [wholeText] With the reference.
+ * @property {string} [quote] The quotation in a reply.
+ * @property {Uint8Array} [bytes] The file, or the original of a text whose encoding was guessed.
+ * @property {string} [mediaType] Of an image.
+ * @property {string} [fileName]
+ */
+
+/** @type {WeakMap<Entry, { data: Entry['data'], content: Content }>} */
+const cache = new WeakMap();
+
+/**
+ * @param {Entry} entry
+ * @param {Set<string>} names The announced names, which identify senders without an envelope.
+ * @returns {Content} The same object until the payload changes.
+ */
+export function contentOf(entry, names) {
+  const cached = cache.get(entry);
+  if (cached?.data === entry.data) {
+    // A history contains only the latest announcement of a name, which may follow the message.
+    const isWaiting = cached.content.name === null && typeof entry.data === 'string';
+    if (!isWaiting || read(entry, names).name === null) return cached.content;
+  }
+  const content = read(entry, names);
+  cache.set(entry, { data: entry.data, content });
+  return content;
+}
+
+/**
+ * Releases the memory of an entry's payload.
+ *
+ * @param {Entry} entry
+ */
+export function forgetContent(entry) {
+  cache.delete(entry);
+}
+
+/**
+ * Returns the name of the file in a payload, '' for an image, and otherwise undefined.
+ *
+ * @param {Entry['data']} data
+ */
+export function fileNameOf(data) {
+  if (data === null || typeof data === 'string') return undefined;
+  return readFile(data)?.fileName ?? (readImage(data) === null ? undefined : '');
+}
+
+/**
+ * @param {Entry} entry
+ * @param {Set<string>} names
+ * @returns {Content}
+ */
+function read({ data, uid }, names) {
+  // If a uid only begins like that of a bridge, the page shows the uid and not the claimed name.
+  const isFalseBridge = uid !== undefined && !isSender(uid) && bridgeOf(uid) === null;
+  const sender = isSender(uid) || isFalseBridge ? (uid ?? null) : null;
+  if (data === null) return { type: 'stub', name: sender };
+  if (typeof data !== 'string') {
+    const content = readBinary(data, uid);
+    return { ...content, name: sender ?? content.name };
+  }
+  const { name, text } = isFalseBridge ? { name: sender, text: data } : readText(data, names, uid);
+  const reference = isSender(uid) ? readReference(text) : null;
+  // UTF-16 that contains only ASCII letters is also valid UTF-8, so it arrives as a text.
+  if (reference === null && text.includes('\0')) {
+    const bytes = new TextEncoder().encode(text);
+    const guessed = guessText(bytes);
+    if (guessed !== null) return { type: 'text', name, text: guessed, bytes };
+  }
+  const quote = reference?.quote;
+  return { type: 'text', name, text: reference?.text ?? text, wholeText: text, quote };
+}
+
+/**
+ * @param {Uint8Array} data
+ * @param {string | undefined} uid
+ * @returns {Content}
+ */
+function readBinary(data, uid) {
+  const file = readFile(data, uid);
+  if (file !== null) {
+    return { type: 'file', name: file.name, bytes: file.file, fileName: file.fileName };
+  }
+  const image = readImage(data, uid);
+  if (image !== null) {
+    return { type: 'image', name: image.name, bytes: image.file, mediaType: image.type };
+  }
+  const text = guessText(data);
+  if (text === null) return { type: 'binary', name: null, bytes: data };
+  return { type: 'text', name: null, text, bytes: data };
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// An entry is one message as the server has it. Edits and retractions are entries, too.
+
+import { isSender, readReference, readText, writeReference, writeText } from '../chat.js';
+
+/**
+ * @typedef {import('../mles.js').Message} Outgoing A message that the client is sending.
+ * @typedef {import('../mles.js').Envelope} Envelope
+ * @typedef {string | Uint8Array} Payload
+ */
+
+/**
+ * The fields that the device's copy stores.
+ *
+ * @typedef {object} StoredEntry
+ * @property {string} id The ID that replies refer to.
+ * @property {string} server The first part of the server's ID. Empty without an envelope.
+ * @property {number} number The second part of the server's ID.
+ * @property {number} ts The server's time in microseconds, or 0 without an envelope.
+ * @property {number} order Equal to `ts`, unless the entry arrived after a later one.
+ * @property {number | null} time The time to show, in milliseconds.
+ * @property {string | undefined} uid
+ * @property {Payload | null} data Null if the payload is not loaded, or was deleted.
+ * @property {number} size
+ * @property {'text' | 'binary'} kind
+ * @property {boolean} hole The server may have messages before this one that the device lacks.
+ * @property {{ messages: number, bytes: number }} [start] The server had no older message. The
+ *   numbers say how much it had.
+ * @property {'lost' | 'skipped'} [gap] The server has lost messages before this one, or the
+ *   numbers of a private sender skip some.
+ * @property {'reply' | 'correction' | 'takeBack'} [role]
+ * @property {string} [target] The ID that the role refers to.
+ * @property {string} [key] The key that an own message had in the outbox.
+ * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
+ * @property {boolean} [isDeleted]
+ * @property {boolean} [isQuiet] The entry never counts as unread.
+ */
+
+/**
+ * The fields that exist only in memory.
+ *
+ * @typedef {object} EntryState
+ * @property {boolean} [isDetached] The entry that precedes this one may not be in memory.
+ * @property {boolean} [isBridged] The preceding entries are unreachable, so older ones are shown.
+ * @property {boolean} [isLive] The entry arrived while the page was connected.
+ * @property {'loading' | 'failed' | 'gone'} [payloadState]
+ * @property {Outgoing} [outgoing]
+ */
+
+/** @typedef {StoredEntry & EntryState} Entry */
+
+/** A larger payload is loaded only when it becomes visible. */
+export const INLINE_BYTES_MAX = 4096;
+
+let localCount = 0;
+
+/**
+ * Splits a server's ID into its parts. The server is empty for any other text.
+ *
+ * @param {string} id
+ */
+export function splitId(id) {
+  const dot = id.indexOf('.');
+  return dot === -1
+    ? { server: '', number: 0 }
+    : { server: id.slice(0, dot), number: Number(id.slice(dot + 1)) };
+}
+
+/**
+ * Returns the ID under which the server knows an entry. On a private channel, it differs from `id`.
+ *
+ * @param {{ server: string, number: number }} entry
+ */
+export const serverIdOf = ({ server, number }) =>
+  server === '' ? undefined : `${server}.${number}`;
+
+/** @param {Entry} entry */
+export const hasId = ({ id }) => !id.startsWith('local-');
+
+/** @param {Entry} entry */
+export const isAmendment = ({ role }) => role === 'correction' || role === 'takeBack';
+
+/** @param {Payload} data */
+export const sizeOf = (data) =>
+  typeof data === 'string' ? new TextEncoder().encode(data).length : data.length;
+
+/**
+ * @param {object} fields The event `message` or `stub` of a client fits.
+ * @param {string} [fields.id]
+ * @param {Envelope} [fields.envelope]
+ * @param {string} [fields.uid]
+ * @param {number | null} [fields.time]
+ * @param {Payload | null} [fields.data]
+ * @param {number} [fields.size]
+ * @param {'text' | 'binary'} [fields.kind]
+ * @param {boolean} [fields.expired]
+ * @returns {Entry}
+ */
+export function newEntry({ id, envelope, uid, time = null, data = null, size, kind, expired }) {
+  const ts = envelope?.ts ?? 0;
+  /** @type {Entry} */
+  const entry = {
+    id: id ?? `local-${(localCount += 1)}`,
+    ...splitId(envelope?.id ?? ''),
+    ts,
+    order: ts,
+    time,
+    uid,
+    data: null,
+    size: size ?? 0,
+    kind: kind ?? 'binary',
+    hole: false,
+  };
+  if (expired) entry.payloadState = 'gone';
+  if (data !== null) setPayload(entry, data);
+  return entry;
+}
+
+/**
+ * @param {Entry} entry
+ * @param {Payload} data
+ */
+export function setPayload(entry, data) {
+  entry.data = data;
+  entry.size = sizeOf(data);
+  entry.kind = typeof data === 'string' ? 'text' : 'binary';
+  const reference = referenceOf(entry);
+  if (reference !== null) [entry.role, entry.target] = [reference.kind, reference.id];
+}
+
+/** @param {Entry} entry */
+function referenceOf({ data, uid }) {
+  if (typeof data !== 'string' || !isSender(uid)) return null;
+  return readReference(readText(data, new Set(), uid).text);
+}
+
+/**
+ * Removes what a deletion covers: the entry's payload, the text of an edit, or a reply's quotation.
+ *
+ * @param {Entry} entry
+ * @param {{ has(id: string | undefined): boolean }} deletions
+ * @returns {boolean} Whether the entry has changed.
+ */
+export function scrub(entry, deletions) {
+  if (entry.isDeleted) return false;
+  if (deletions.has(serverIdOf(entry))) {
+    Object.assign(entry, { data: null, size: 0, fileName: undefined, isDeleted: true });
+    entry.outgoing = entry.payloadState = undefined;
+    return true;
+  }
+  if (entry.role === 'takeBack' || !deletions.has(entry.target)) return false;
+  const reference = referenceOf(entry);
+  if (reference === null) return false;
+  const { kind, id, text } = reference;
+  const rest =
+    kind === 'reply'
+      ? writeReference({ kind, id, text }).replace('> \n', '')
+      : writeReference({ kind, id, text: '…' });
+  const data = writeText(entry.uid ?? '', rest);
+  if (data === entry.data) return false;
+  setPayload(entry, data);
+  return true;
+}
+
+/**
+ * Orders entries as the conversation shows them.
+ *
+ * @param {Entry} a
+ * @param {Entry} b
+ */
+export const compareEntries = (a, b) => a.order - b.order || a.number - b.number;

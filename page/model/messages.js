@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Turns entries into the messages that a user sees, with edits, retractions and quotations applied.
+
+import { isSender } from '../chat.js';
+import { stripTerminalCodes } from '../formatting.js';
+import { bridgeOf } from '../names.js';
+import { t } from '../strings.js';
+import { contentOf } from './content.js';
+import { compareEntries, hasId, isAmendment, serverIdOf } from './entry.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ * @typedef {import('./entry.js').Outgoing} Outgoing
+ * @typedef {import('./content.js').Content} Content
+ * @typedef {{ name: string, names: Set<string> }} Member The user, and the names on the channel.
+ * @typedef {{ id: string, author: string | null, text: string, isReachable: boolean }} Quote
+ */
+
+/** Edits of so many messages stay in memory, even if their originals do not. */
+const AMENDED_MAX = 5000;
+
+export const isVoiceMessage = (/** @type {string} */ fileName) =>
+  /^voice-message\.\w+$/.test(fileName);
+
+/** A snapshot of one message. */
+export class Message {
+  /** @type {'shown' | 'retracted' | 'deleted'} */
+  state = 'shown';
+  isEdited = false;
+  /** The entry is an edit or a retraction whose original is missing. */
+  isStandIn = false;
+  /** @type {Quote | null} */
+  quote = null;
+  /** @type {Entry[]} The entry and its edits, as far as the server may still have them. */
+  versions = [];
+
+  /**
+   * @param {Entry} entry
+   * @param {Content} content
+   * @param {boolean} isOwn
+   */
+  constructor(entry, content, isOwn) {
+    this.entry = entry;
+    /** The entry whose payload is shown: the latest edit, if there is one. */
+    this.source = entry;
+    this.content = content;
+    this.name = content.name;
+    this.isOwn = isOwn;
+    /** @type {string | null} Null if the message is not a text, or is no longer shown. */
+    this.text = content.text ?? null;
+  }
+
+  /** Stays the same when the server confirms an own message. */
+  get key() {
+    return this.entry.key ?? this.entry.id;
+  }
+
+  /** The ID for replies, if the server has reported one. */
+  get id() {
+    return hasId(this.entry) ? this.entry.id : undefined;
+  }
+
+  /** The ID for edits and retractions. */
+  get firstId() {
+    return this.isStandIn ? this.entry.target : this.id;
+  }
+
+  /** The sender that the server vouches for, or null. */
+  get sender() {
+    return isSender(this.entry.uid) ? (this.entry.uid ?? null) : null;
+  }
+
+  /** The bridged server from which the message came, or null. */
+  get via() {
+    return bridgeOf(this.entry.uid);
+  }
+
+  /** The name, followed by the bridge, because a bridged name is only a claim. */
+  get author() {
+    return this.name === null || this.via === null ? this.name : this.name + t('via', this.via);
+  }
+
+  /** @returns {(string | Outgoing)[]} What `delete()` of the client needs for each version. */
+  get targets() {
+    return this.versions.flatMap((entry) => entry.outgoing ?? serverIdOf(entry) ?? []);
+  }
+
+  /** The text, or a description of the message. */
+  get summary() {
+    if (this.state !== 'shown') return t(this.state === 'deleted' ? 'deleted' : 'takenBack');
+    if (this.text !== null) return stripTerminalCodes(this.text);
+    const fileName = this.content.fileName ?? this.source.fileName;
+    if (fileName) return isVoiceMessage(fileName) ? t('voiceMessage') : fileName;
+    if (this.content.type === 'image' || fileName === '') return t('image');
+    if (this.content.type === 'binary') return t('binary');
+    return t(this.source.kind === 'text' ? 'longText' : 'notLoaded');
+  }
+}
+
+export class Messages {
+  /** @type {Member} */
+  member = { name: '', names: new Set() };
+
+  #timeline;
+  #deletions;
+  /** @type {Map<string, Entry[]>} Edits and retractions in their order, by the original's ID. */
+  #amendments = new Map();
+
+  /**
+   * @param {import('./timeline.js').Timeline} timeline
+   * @param {import('./deletions.js').Deletions} deletions
+   */
+  constructor(timeline, deletions) {
+    this.#timeline = timeline;
+    this.#deletions = deletions;
+  }
+
+  /** @returns {Entry[]} */
+  get amendments() {
+    return [...this.#amendments.values()].flat();
+  }
+
+  /**
+   * Remembers an edit or a retraction. Paging backwards finds it before its original.
+   *
+   * @param {Entry} entry
+   */
+  note(entry) {
+    if (!isAmendment(entry) || entry.target === undefined) return;
+    const known = this.#amendments.get(entry.target) ?? [];
+    const inTimeline = known.some((it) => it.id === entry.id && this.#timeline.get(it.id) === it);
+    if (inTimeline) return;
+    const others = known.filter(({ id }) => id !== entry.id);
+    this.#amendments.set(entry.target, [...others, entry].sort(compareEntries));
+    if (this.#amendments.size <= AMENDED_MAX) return;
+    const unneeded = [...this.#amendments.keys()].find((id) => !this.#timeline.get(id));
+    if (unneeded !== undefined) this.#amendments.delete(unneeded);
+  }
+
+  /** @param {Entry} entry */
+  isOwn(entry) {
+    if (entry.uid !== undefined) return entry.uid === this.member.name;
+    return !entry.isLive && contentOf(entry, this.member.names).name === this.member.name;
+  }
+
+  /**
+   * Whether an entry counts as unread until the user has seen it.
+   *
+   * @param {Entry} entry
+   */
+  isNews(entry) {
+    if (entry.isQuiet || entry.isDeleted || isAmendment(entry) || this.isOwn(entry)) return false;
+    return !this.#amendmentsBy(entry.uid, entry.id).some(({ role }) => role === 'takeBack');
+  }
+
+  /**
+   * Returns the message of an entry in the timeline, or null if the entry only changes another one.
+   *
+   * @param {Entry} entry
+   * @returns {Message | null}
+   */
+  resolve(entry) {
+    if (!isAmendment(entry)) return this.#withQuote(this.#amended(entry));
+    const original = this.#timeline.get(entry.target);
+    if (original !== undefined) {
+      const isValid =
+        original.uid === entry.uid && (entry.role === 'takeBack' || original.kind === 'text');
+      return isValid ? null : this.#asPlainText(entry);
+    }
+    const first = this.#amendmentsBy(entry.uid, entry.target).find(({ isDeleted }) => !isDeleted);
+    if (first?.id !== entry.id) return null;
+    const index = this.#timeline.indexOf(entry);
+    const mayFollow = this.#timeline.entries.some((it, at) => at <= index && it.isDetached);
+    return mayFollow ? null : this.#amended(entry);
+  }
+
+  /**
+   * Returns the message of an entry outside the timeline, such as a search result.
+   *
+   * @param {Entry} entry
+   */
+  resolveAlone(entry) {
+    return this.#withQuote(this.#amended(entry));
+  }
+
+  /** @param {Entry} entry */
+  #plain(entry) {
+    const message = new Message(entry, contentOf(entry, this.member.names), this.isOwn(entry));
+    if (entry.isDeleted) [message.state, message.text] = ['deleted', null];
+    else message.versions = [entry];
+    return message;
+  }
+
+  /**
+   * An edit or retraction that does not count is an ordinary text (spec/chat.md).
+   *
+   * @param {Entry} entry
+   */
+  #asPlainText(entry) {
+    const message = this.#plain(entry);
+    message.text = message.content.wholeText ?? null;
+    return message;
+  }
+
+  /** @param {Entry} entry */
+  #amended(entry) {
+    const message = this.#plain(entry);
+    message.isStandIn = isAmendment(entry);
+    const known = this.#amendmentsBy(entry.uid, message.firstId).filter((it) => it.id !== entry.id);
+    const changes = message.isStandIn ? [...known, entry] : known;
+    if (entry.server !== '') changes.sort(compareEntries);
+    const isEdit = (/** @type {Entry} */ it) => it.role === 'correction' && !it.isDeleted;
+    const edits = entry.kind === 'text' ? changes.filter(isEdit) : [];
+    message.versions = message.isStandIn ? edits : [...message.versions, ...edits];
+    if (entry.isDeleted || (message.isStandIn && this.#deletions.has(entry.target))) {
+      [message.state, message.text] = ['deleted', null];
+    } else if (changes.some(({ role }) => role === 'takeBack')) {
+      [message.state, message.text] = ['retracted', null];
+    } else if (edits.length > 0) {
+      message.source = edits[edits.length - 1];
+      message.content = contentOf(message.source, this.member.names);
+      [message.text, message.isEdited] = [message.content.text ?? null, true];
+    }
+    return message;
+  }
+
+  /** @param {Message} message */
+  #withQuote(message) {
+    const { role, target: id } = message.entry;
+    if (role !== 'reply' || id === undefined || message.state !== 'shown') return message;
+    const original = this.#timeline.get(id);
+    if (original !== undefined) {
+      const { author, summary } = this.#amended(original);
+      message.quote = { id, author, text: summary, isReachable: true };
+      return message;
+    }
+    const text = contentOf(message.entry, this.member.names).quote ?? '';
+    const isRetracted = this.#amendments
+      .get(id)
+      ?.some(({ role: it, uid }) => it === 'takeBack' && text.startsWith(`${uid}: `));
+    if (text !== '' && !isRetracted && !this.#deletions.has(id)) {
+      const isReachable = this.#timeline.entries.some(({ isDetached }) => isDetached);
+      message.quote = { id, author: null, text: stripTerminalCodes(text), isReachable };
+    }
+    return message;
+  }
+
+  /**
+   * @param {string | undefined} uid
+   * @param {string | undefined} id
+   */
+  #amendmentsBy(uid, id) {
+    return this.#amendments.get(id ?? '')?.filter((entry) => entry.uid === uid) ?? [];
+  }
+}

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// The user's messages that the server has not confirmed yet.
+//
+// A client sends each message exactly once, over any number of connections. The outbox extends that
+// guarantee to a page that was closed: it stores the messages, and a later page looks for them in
+// the history before it sends them.
+
+import { newEntry, serverIdOf, sizeOf } from './entry.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ * @typedef {import('./entry.js').Outgoing} Outgoing
+ * @typedef {import('./entry.js').Payload} Payload
+ * @typedef {import('./device-copy.js').ChannelCopy} ChannelCopy
+ *
+ * @typedef {object} StoredItem
+ * @property {string} key
+ * @property {number} time When the user sent it, in milliseconds. It increases with each item.
+ * @property {string} name The sender.
+ * @property {Payload} data
+ * @property {{ id?: string, ts: number } | null} after An entry that precedes the message on the
+ *   server. Null only if no connection has taken the message.
+ * @property {boolean} wasTried A connection has taken the message.
+ * @property {string} [sealed] The encrypted message, which must not be encrypted again (D3.1).
+ *
+ * @typedef {object} ItemState
+ * @property {Entry} entry Shows the message in the conversation.
+ * @property {Outgoing} [outgoing] Set while the client has the message.
+ * @property {boolean} [mustVerify] Another page may have sent the message.
+ * @property {boolean} [isDoubtful] The history cannot tell whether the message has arrived.
+ * @property {boolean} [isStored] Undefined while the copy is storing the item.
+ *
+ * @typedef {StoredItem & ItemState} Item
+ *
+ * @typedef {object} Sender The part of a client that the outbox uses.
+ * @property {(data: Payload, sealed?: string) => Outgoing} send
+ * @property {(message: Outgoing) => void} resend
+ * @property {(message: Outgoing) => boolean} cancel
+ * @property {(message: Outgoing) => string | undefined} [sealedOf]
+ */
+
+/** A server may deliver a larger message without keeping it in its history. */
+const VERIFIABLE_BYTES_MAX = 2 ** 20;
+
+/**
+ * @param {Item} item
+ * @returns {import('../mles.js').Sending}
+ */
+export function stateOf({ outgoing, isDoubtful, wasTried }) {
+  return outgoing?.state ?? (isDoubtful ? 'doubt' : wasTried ? 'checking' : 'pending');
+}
+
+/**
+ * Returns the items in a record of sessionStorage. Release 0.1.0 stored `unsent` and `unsure`.
+ *
+ * @param {Record<string, any>} record
+ * @returns {StoredItem[]}
+ */
+export function storedItems({ outbox, unsure, unsent, name }) {
+  const listOf = (/** @type {unknown} */ value) => (Array.isArray(value) ? value : []);
+  const tried = listOf(unsure).length;
+  const released = [...listOf(unsure), ...listOf(unsent)].map((stored, at) => {
+    const [data, sealed] = [stored].flat();
+    const wasTried = at < tried;
+    const after = wasTried ? { ts: 0 } : null;
+    return {
+      key: newKey(),
+      time: Date.now() + at,
+      name,
+      data,
+      sealed: sealed ?? undefined,
+      wasTried,
+      after,
+    };
+  });
+  return [...released, ...listOf(outbox)].filter(
+    (item) => typeof item?.key === 'string' && typeof item.data === 'string',
+  );
+}
+
+const newKey = () => `own-${crypto.getRandomValues(new Uint32Array(3)).join('-')}`;
+
+/** @type {(item: Item) => StoredItem} */
+const toStored = ({ key, time, name, data, after, wasTried, sealed }) => ({
+  key,
+  time,
+  name,
+  data,
+  after,
+  wasTried,
+  sealed,
+});
+
+/**
+ * Whether an entry is the message of an item. A stub has only its size to compare.
+ *
+ * @param {Entry} entry
+ * @param {Item} item
+ */
+function isSameMessage(entry, { key, name, data }) {
+  if (entry.key !== undefined) return entry.key === key;
+  if (entry.uid !== undefined && entry.uid !== name) return false;
+  const other = entry.data;
+  if (other === null) return entry.size === sizeOf(data) && !entry.isDeleted;
+  if (typeof data === 'string' || typeof other === 'string') return data === other;
+  return data.length === other.length && data.every((byte, at) => byte === other[at]);
+}
+
+export class Outbox {
+  /** @type {Item[]} */
+  items = [];
+  /** @type {ChannelCopy | null} */
+  copy = null;
+
+  /** @type {Sender | null} */
+  #client = null;
+  #conversation;
+
+  /** @param {import('./conversation.js').Conversation} conversation */
+  constructor(conversation) {
+    this.#conversation = conversation;
+  }
+
+  get #newest() {
+    const { last } = this.#conversation.timeline;
+    return last === undefined ? null : { id: serverIdOf(last), ts: last.ts };
+  }
+
+  /** The texts, for sessionStorage. */
+  get storedTexts() {
+    for (const item of this.items) if (this.#noteSealed(item)) this.#store(item);
+    return this.items.filter(({ data }) => typeof data === 'string').map(toStored);
+  }
+
+  /** Whether closing the page would lose a message. */
+  get isAtRisk() {
+    return this.items.some((item) => !item.isStored && stateOf(item) === 'pending');
+  }
+
+  /** Whether a message waits for the history, and not for the client. */
+  get isVerifying() {
+    return this.items.some(({ mustVerify }) => mustVerify);
+  }
+
+  /** The server's time from which `verify()` needs the history. */
+  get verifiesFrom() {
+    return Math.min(
+      ...this.items.map((it) => (it.mustVerify && it.after ? it.after.ts : Infinity)),
+    );
+  }
+
+  /**
+   * Adds a message, and sends it as soon as possible.
+   *
+   * @param {string} name
+   * @param {Payload} data
+   */
+  add(name, data) {
+    const after = this.#newest;
+    const time = Math.max(Date.now(), (this.items.at(-1)?.time ?? 0) + 1);
+    const item = this.#insert({ key: newKey(), time, name, data, after, wasTried: false });
+    this.#handOver();
+    if (this.items.includes(item) && !item.wasTried) this.#store(item);
+    this.#conversation.changed();
+    return item;
+  }
+
+  /**
+   * Adds messages of an earlier page.
+   *
+   * @param {StoredItem[]} stored
+   */
+  restore(stored) {
+    for (const given of stored) {
+      const known = this.items.find(({ key }) => key === given.key);
+      if (known?.outgoing !== undefined) continue;
+      const item = known ?? this.#insert(given);
+      if (given.wasTried && !item.wasTried) [item.wasTried, item.after] = [true, given.after];
+      item.sealed ??= given.sealed;
+      if (known === undefined || this.#client === null) item.mustVerify = true;
+    }
+    this.items.sort((a, b) => a.time - b.time);
+  }
+
+  /** Takes over the messages in the copy, which another page may have added, sent or cancelled. */
+  async load() {
+    const wereStored = this.items.filter(({ isStored }) => isStored);
+    const stored = await this.copy?.outbox().catch(() => undefined);
+    if (stored === undefined) return;
+    const keys = new Set(stored.map(({ key }) => key));
+    this.items = this.items.filter((item) => keys.has(item.key) || !wereStored.includes(item));
+    this.restore(stored);
+    for (const item of this.items) if (keys.has(item.key)) item.isStored = true;
+    this.#conversation.changed();
+  }
+
+  /**
+   * Starts or stops storing the messages on the device.
+   *
+   * @param {ChannelCopy | null} copy
+   */
+  setCopy(copy) {
+    this.copy = copy;
+    for (const item of this.items) this.#store(item);
+  }
+
+  /** @param {Sender} client Sends the messages from now on. */
+  attach(client) {
+    this.#client = client;
+    this.#handOver();
+  }
+
+  /** The client is gone. Its successor, or another window, has to verify the messages. */
+  detach() {
+    for (const item of this.items) {
+      this.#noteSealed(item);
+      Object.assign(item, { outgoing: undefined, mustVerify: true });
+    }
+    this.#client = null;
+  }
+
+  /**
+   * Decides about the messages that another page may have sent. The history must be loaded.
+   *
+   * @param {(entry: Entry) => boolean} isFull Whether a history that starts at an entry was full.
+   * @param {boolean} [canRead] A key that may only write gets an empty history.
+   */
+  verify(isFull, canRead = true) {
+    const { timeline } = this.#conversation;
+    const run = timeline.entries.slice(timeline.runStart(timeline.entries.length - 1));
+    for (const item of this.items.filter(({ mustVerify }) => mustVerify)) {
+      item.mustVerify = item.isDoubtful = false;
+      const { after } = item;
+      if (after === null) continue;
+      const at = run.findIndex((entry) => after.id !== undefined && serverIdOf(entry) === after.id);
+      const later = run.filter((it, place) =>
+        at === -1 ? it.ts === 0 || it.ts > after.ts : place > at,
+      );
+      const arrived =
+        timeline.entries.find(({ key }) => key === item.key) ??
+        later.find((entry) => isSameMessage(entry, item));
+      if (arrived !== undefined) {
+        arrived.key = item.key;
+        this.#conversation.save([arrived]);
+        this.confirm(item, { id: serverIdOf(arrived) ?? '', ts: arrived.ts });
+        continue;
+      }
+      const mayHide = (/** @type {Entry} */ entry) =>
+        entry.isDetached ||
+        entry.gap === 'lost' ||
+        entry.ts === 0 ||
+        (entry.isDeleted && entry.uid === item.name && entry.key === undefined) ||
+        (entry.start !== undefined && (entry !== run[0] || isFull(entry)));
+      const isComplete = !later.some(mayHide) && !timeline.gapAtEnd && !timeline.hasHoleAtEnd;
+      const isLost = canRead && isComplete && item.entry.size <= VERIFIABLE_BYTES_MAX;
+      // Readers drop a second copy of an encrypted message (D4.3).
+      item.isDoubtful = item.wasTried && !isLost && item.sealed === undefined;
+    }
+    this.#handOver();
+    this.#conversation.changed();
+  }
+
+  /** @param {Outgoing} outgoing */
+  find(outgoing) {
+    return this.items.find((item) => item.outgoing === outgoing);
+  }
+
+  /**
+   * The client has changed the state of a message.
+   *
+   * @param {Item} item
+   */
+  noteState(item) {
+    if (item.wasTried || item.outgoing?.state !== 'sent') return;
+    item.wasTried = true;
+    item.after = this.#newest ?? { ts: 0 };
+    this.#noteSealed(item);
+    this.#store(item);
+  }
+
+  /**
+   * The server has confirmed a message.
+   *
+   * @param {Item} item
+   * @param {import('./entry.js').Envelope | undefined} envelope
+   */
+  confirm(item, envelope) {
+    // An equal text that still waits must not be mistaken for this one.
+    for (const other of this.items.slice(this.items.indexOf(item) + 1)) {
+      if (envelope === undefined || other.entry.size !== item.entry.size) continue;
+      if (other.after === null || other.after.ts > envelope.ts) continue;
+      other.after = envelope;
+      this.#store(other);
+    }
+    this.remove(item);
+  }
+
+  /**
+   * Sends a message again that may not have arrived.
+   *
+   * @param {Item} item
+   */
+  resend(item) {
+    if (item.outgoing !== undefined) return this.#client?.resend(item.outgoing);
+    item.isDoubtful = item.wasTried = false;
+    this.#handOver();
+    this.#conversation.changed();
+  }
+
+  /**
+   * Gives up a message, unless a connection is sending it.
+   *
+   * @param {Item} item
+   */
+  cancel(item) {
+    const { outgoing } = item;
+    const hasEnded = ['doubt', 'large'].includes(stateOf(item));
+    if (outgoing !== undefined && !hasEnded && !this.#client?.cancel(outgoing)) return false;
+    this.remove(item);
+    return true;
+  }
+
+  /** @param {Item} item */
+  remove(item) {
+    this.items = this.items.filter((other) => other !== item);
+    this.copy?.removeOutgoing(item.key).catch(() => {}); // a later page finds it in the history
+    this.#conversation.changed();
+  }
+
+  /** @param {StoredItem} stored */
+  #insert(stored) {
+    const { key, name: uid, data, time } = stored;
+    const entry = Object.assign(newEntry({ uid, data, time }), { key, isLive: true });
+    /** @type {Item} */
+    const item = { ...stored, entry, isStored: false };
+    this.items.push(item);
+    return item;
+  }
+
+  /** Gives the waiting messages to the client, in their order. */
+  #handOver() {
+    for (const item of [...this.items]) {
+      if (this.#client === null || item.mustVerify) return;
+      if (item.outgoing !== undefined || item.isDoubtful) continue;
+      item.outgoing = this.#client.send(item.data, item.sealed);
+      this.noteState(item);
+    }
+  }
+
+  /** @param {Item} item */
+  #noteSealed(item) {
+    if (item.sealed !== undefined || item.outgoing === undefined) return false;
+    item.sealed = this.#client?.sealedOf?.(item.outgoing);
+    return item.sealed !== undefined;
+  }
+
+  /** @param {Item} item */
+  async #store(item) {
+    item.isStored = this.copy === null ? false : item.isStored || undefined;
+    if (this.copy === null) return;
+    item.isStored = await this.copy.putOutgoing(toStored(item)).then(
+      () => true,
+      () => item.isStored === true,
+    );
+    this.#conversation.changed();
+  }
+}

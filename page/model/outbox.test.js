@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import test from 'node:test';
+
+import { stateOf, storedItems } from './outbox.js';
+import { FakeCopy, FakeServer, Page, randomOf, settle } from './testing.js';
+
+const states = (page) => page.model.outbox.items.map(stateOf);
+const ownTexts = (server) =>
+  server.texts.filter((it) => it.startsWith('alice: ')).map((it) => it.slice(7));
+
+for (const hasCopy of [false, true]) {
+  test(`each message arrives exactly once, ${hasCopy ? 'with a copy' : 'over reloads'}`, async () => {
+    for (let seed = 1; seed <= 25; seed += 1) {
+      const random = randomOf(seed);
+      const server = new FakeServer();
+      let page = await Page.open(server, { copy: hasCopy ? new FakeCopy() : null });
+      const said = [];
+      for (let round = 0; round < 4; round += 1) {
+        // A connection confirms some messages, then only delivers some, and then loses the rest.
+        for (const mode of ['accept', 'unconfirmed', 'lose']) {
+          server.mode = mode;
+          for (let count = random(3); count > 0; count -= 1) {
+            said.push(['ok', 'ok', 'no'][random(3)]);
+            await page.say(said.at(-1));
+          }
+        }
+        page = await page.reopen(() => {
+          server.publishNumbers(0, [0, 2, 120][random(3)]);
+          [server.mode, server.isDown] = ['accept', random(3) === 0];
+        });
+      }
+      page = await page.reopen(() => ([server.mode, server.isDown] = ['accept', false]));
+      assert.deepEqual([ownTexts(server), states(page)], [said, []], `seed ${seed}`);
+    }
+  });
+}
+
+test('the user decides if the history no longer shows whether a message has arrived', async () => {
+  const server = new FakeServer({ limit: 5 });
+  server.publish('before');
+  let page = await Page.open(server, { copy: new FakeCopy() });
+  server.mode = 'lose';
+  await page.say('tried');
+  await page.say('unwanted');
+  page.client.interrupt();
+  await page.say('never tried');
+  page = await page.reopen(() => {
+    server.publishNumbers(0, 9);
+    server.mode = 'accept';
+  });
+  assert.deepEqual([ownTexts(server), states(page)], [['never tried'], ['doubt', 'doubt']]);
+  const { outbox } = page.model;
+  outbox.cancel(outbox.items[1]);
+  outbox.resend(outbox.items[0]);
+  page = await page.reopen();
+  assert.deepEqual([ownTexts(server), states(page)], [['never tried', 'tried'], []]);
+});
+
+test('two windows do not both send a message', async () => {
+  const [server, copy] = [new FakeServer(), new FakeCopy()];
+  const first = await Page.open(server, { copy });
+  first.client.interrupt();
+  await first.say('one');
+  first.client.close();
+  first.model.release();
+  await first.say('two');
+  const second = await Page.open(server, { copy });
+  second.client.close();
+  second.model.release();
+  await first.connect();
+  assert.deepEqual(
+    [ownTexts(server), first.texts],
+    [
+      ['one', 'two'],
+      ['one', 'two'],
+    ],
+  );
+});
+
+test('a cancelled message is not sent by a later page', async () => {
+  const server = new FakeServer();
+  const page = await Page.open(server, { copy: new FakeCopy() });
+  page.client.interrupt();
+  assert.ok(page.model.outbox.cancel(await page.say('one')));
+  await page.reopen();
+  assert.deepEqual(server.texts, []);
+});
+
+test('a message that cannot be stored is reported as at risk', async () => {
+  const copy = new FakeCopy();
+  const page = await Page.open(new FakeServer(), { copy });
+  page.client.interrupt();
+  await page.say('stored');
+  assert.equal(page.model.outbox.isAtRisk, false);
+  copy.isFull = true;
+  await page.say('not stored');
+  assert.equal(page.model.outbox.isAtRisk, true);
+});
+
+test('the waiting texts of release 0.1.0 are sent, unless they have arrived', async () => {
+  const server = new FakeServer();
+  server.publish('alice: arrived', { uid: 'alice' });
+  const record = {
+    name: 'alice',
+    unsure: ['alice: arrived', 'alice: lost'],
+    unsent: ['alice: arrived'],
+  };
+  await Page.open(server, { record });
+  await settle();
+  assert.deepEqual(ownTexts(server), ['arrived', 'lost', 'arrived']);
+  assert.equal(storedItems({ unsent: [['text', 'c2VhbGVk']] })[0].sealed, 'c2VhbGVk');
+  assert.deepEqual(storedItems({ unsent: 7, outbox: [null, { key: 1 }] }), []);
+});

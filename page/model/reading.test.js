@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MPL-2.0
+import assert from 'node:assert/strict';
+import test from 'node:test';
+
+import { covers, storedMark } from './reading.js';
+import { FakeCopy, FakeServer, Page, numbers, settle } from './testing.js';
+
+for (const hasCopy of [false, true]) {
+  const open = (server) => Page.open(server, { copy: hasCopy ? new FakeCopy() : null });
+  const suffix = hasCopy ? 'with a copy' : 'without a copy';
+
+  test(`the count and the line are right after any absence, ${suffix}`, async () => {
+    for (const missed of [1, 49, 50, 51, 300, 999, 1000, 5000]) {
+      const server = new FakeServer();
+      server.publishNumbers(0, 3);
+      let page = await open(server);
+      assert.equal(page.unread, '0');
+      page = await page.reopen(() => server.publishNumbers(3, 3 + missed));
+      assert.equal(page.unread, missed > 999 ? '999+' : `${missed}`);
+      await page.model.history.reachUnread();
+      page.model.viewport.anchor = page.model.conversation.reading.unread.first.id;
+      const { rows } = page;
+      assert.equal(rows[rows.indexOf('<line>') + 1], '3', `${missed} missed`);
+    }
+  });
+
+  test(`messages that the server has dropped are a gap above the line, ${suffix}`, async () => {
+    for (const limit of [5, 200]) {
+      const server = new FakeServer({ limit });
+      server.publish('read');
+      const page = await (await open(server)).reopen(() => server.publishNumbers(0, 300));
+      assert.equal(page.unread, `${limit}`);
+      page.model.viewport.anchor = server.messages[0].id;
+      const expected = [
+        '<start>',
+        ...(hasCopy ? ['read'] : []),
+        '<gap>',
+        '<line>',
+        `${300 - limit}`,
+      ];
+      assert.deepEqual(page.rows.slice(0, expected.length), expected);
+    }
+  });
+}
+
+test('a new member has missed nothing', async () => {
+  const server = new FakeServer({ limit: 5 });
+  server.publishNumbers(0, 9);
+  assert.deepEqual((await Page.open(server)).rows, ['<start>', ...numbers(4, 9)]);
+});
+
+test('own, edited, retracted and deleted messages do not count', async () => {
+  const server = new FakeServer();
+  const page = await Page.open(server);
+  const [edited, retracted, deleted] = ['a', 'b', 'c'].map((text) => server.publish(text));
+  server.publish('from my other window', { uid: 'alice' });
+  server.publish(`A (corrects ${edited.id})`);
+  server.publish(`(takes back ${retracted.id})`);
+  server.delete(deleted);
+  await settle();
+  assert.equal(page.unread, '1');
+  assert.deepEqual(page.news, ['a', 'b', 'c']);
+});
+
+test('a message is unread even if the clock of the server has gone back', async () => {
+  const server = new FakeServer();
+  server.publish('earlier');
+  server.publish('tomorrow', { step: 86_400e6 });
+  const page = await (
+    await Page.open(server, { copy: new FakeCopy() })
+  ).reopen(() => {
+    server.publish('today', { step: -86_000e6 });
+  });
+  assert.deepEqual(page.rows, ['<start>', 'earlier', 'tomorrow', '<line>', 'today']);
+});
+
+test('the read position of release 0.1.0 is converted, and cannot be in the future', () => {
+  const isRead = (record, ts) => covers(storedMark(record, 9000), { server: 'a', order: ts });
+  assert.ok(isRead({ readUntil: 5000 }, 5_000_999) && !isRead({ readUntil: 5000 }, 5_001_000));
+  assert.ok(!isRead({ readUntil: 86_400_000 }, 9_001_000));
+  assert.equal(storedMark({ readUntil: null, readMark: 'damaged' }, 9000), null);
+});

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Searches all channels: in memory, in the device's copy, and on the server.
+
+import { finderOf } from '../text.js';
+import { isAmendment, scrub } from './entry.js';
+
+/**
+ * @typedef {import('./entry.js').Entry} Entry
+ *
+ * @typedef {{ model: import('./chat-model.js').ChatModel }} Source
+ */
+
+/**
+ * @template {Source} C
+ * @typedef {object} Result
+ * @property {C} channel
+ * @property {import('./messages.js').Message} message
+ * @property {string[]} excerpt The text before the match, the match, and the text after it.
+ */
+
+/** Matches that one step looks for in each channel. */
+const STEP = 50;
+/** The server examines a limited part of the history for each request (V6.2). */
+const REQUESTS_MAX = 20;
+
+/** @template {Source} C */
+export class Search {
+  isRunning = false;
+  /** The server could not be searched for some channel. */
+  hasFailed = false;
+  /** Some channel is private, and has messages that this device has not loaded. */
+  skipsPrivate = false;
+
+  #query;
+  #find;
+  #changed;
+  #isStopped = false;
+  #limit = 0;
+  /** @type {Map<C, { found: Map<string, Entry>, next: string | null, hasMoreStored: boolean }>} */
+  #states = new Map();
+
+  /**
+   * @param {string} query Contains at least one word.
+   * @param {Iterable<C>} channels
+   * @param {() => void} changed
+   */
+  constructor(query, channels, changed) {
+    this.#query = query.trim().replace(/\s+/g, ' ');
+    this.#find = finderOf(query);
+    this.#changed = changed;
+    for (const channel of channels) {
+      this.#states.set(channel, { found: new Map(), next: 'now', hasMoreStored: false });
+    }
+  }
+
+  /** Whether another call of `run()` may find older messages. */
+  get hasMore() {
+    return [...this.#states].some(
+      ([{ model }, { next, hasMoreStored }]) =>
+        hasMoreStored || (next !== null && model.history.archive?.canSearch),
+    );
+  }
+
+  /** @returns {Result<C>[]} The newest first. */
+  get results() {
+    const all = [...this.#states].flatMap(([channel, { found }]) => {
+      /** @type {Map<string, Result<C>>} A message and its edits give one result. */
+      const byMessage = new Map();
+      for (const entry of [...channel.model.conversation.timeline.entries, ...found.values()]) {
+        const result = this.#match(channel, entry);
+        const key = result?.message.firstId ?? entry.id;
+        if (result === null || (byMessage.has(key) && result.message.isStandIn)) continue;
+        byMessage.set(key, result);
+      }
+      return [...byMessage.values()];
+    });
+    return all.sort((a, b) => b.message.entry.order - a.message.entry.order);
+  }
+
+  /** Looks for the next matches in the copy and on the server. */
+  async run() {
+    if (this.isRunning) return;
+    [this.isRunning, this.hasFailed] = [true, false];
+    this.#limit += STEP;
+    this.#changed();
+    for (const channel of this.#states.keys()) {
+      if (this.#isStopped) return;
+      await this.#searchCopy(channel);
+      await this.#searchServer(channel).catch(() => (this.hasFailed = true));
+      if (!this.#isStopped) this.#changed();
+    }
+    this.isRunning = false;
+    if (!this.#isStopped) this.#changed();
+  }
+
+  stop() {
+    this.#isStopped = true;
+  }
+
+  /**
+   * @param {C} channel
+   * @param {Entry} given
+   * @returns {Result<C> | null}
+   */
+  #match(channel, given) {
+    const { timeline, messages, deletions } = channel.model.conversation;
+    const entry = timeline.get(given.id) ?? given;
+    if (entry === given) scrub(entry, deletions);
+    const hasOriginal = isAmendment(entry) && timeline.get(entry.target) !== undefined;
+    const message = hasOriginal ? messages.resolve(entry) : messages.resolveAlone(entry);
+    if (message?.state !== 'shown') return null;
+    if (message.content.type === 'stub' && !entry.fileName) {
+      // The server has found the words in a text that is too long for a page.
+      const isFound = entry.kind === 'text' && this.#states.get(channel)?.found.has(entry.id);
+      return isFound ? { channel, message, excerpt: [message.summary, '', ''] } : null;
+    }
+    const excerpt = this.#find?.(message.summary, message.name ?? '') ?? null;
+    return excerpt === null ? null : { channel, message, excerpt };
+  }
+
+  /** @param {C} channel */
+  async #searchCopy(channel) {
+    const { conversation } = channel.model;
+    const state = this.#states.get(channel);
+    if (state === undefined) return;
+    let count = 0;
+    await conversation.fromCopy((copy) =>
+      copy.scan((entry) => {
+        conversation.messages.note(entry);
+        if (this.#match(channel, entry) !== null) {
+          state.found.set(entry.id, entry);
+          count += 1;
+        }
+        return count < this.#limit && !this.#isStopped;
+      }),
+    );
+    state.hasMoreStored = count >= this.#limit;
+  }
+
+  /** @param {C} channel */
+  async #searchServer(channel) {
+    const { conversation, history } = channel.model;
+    const { archive } = history;
+    const state = this.#states.get(channel);
+    const { entries: loaded } = conversation.timeline;
+    if (state === undefined) return;
+    if (!loaded.some(({ isDetached }) => isDetached)) return void (state.next = null);
+    if (archive === null) throw new Error('The client is not on the channel.');
+    if (!archive.canSearch) return void (this.skipsPrivate = true);
+    let count = 0;
+    for (let requests = 0; requests < REQUESTS_MAX && count < STEP; requests += 1) {
+      if (state.next === null || this.#isStopped) return;
+      const { entries, next } = await archive.search(this.#query, state.next, STEP);
+      // A result must not show a text that was retracted later.
+      if (entries.length > 0) await history.learnAmendments(entries[0].ts);
+      for (const entry of entries) state.found.set(entry.id, entry);
+      [state.next, count] = [next, count + entries.length];
+    }
+  }
+}

@@ -1,0 +1,342 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Shows the conversation of the visible channel. It scrolls, and tells the model what is visible.
+
+import { emit, on, setText, toast } from '../dom.js';
+import { unreadText } from '../model/channel-list.js';
+import { t } from '../strings.js';
+import { byId } from './elements.js';
+import { RowList } from './row-list.js';
+
+/**
+ * @typedef {import('../model/chat-model.js').ChatModel} ChatModel
+ * @typedef {import('./message-view.js').MessageView} MessageView
+ * @typedef {{ model: ChatModel, client: import('../mles.js').Client, hasHistory: boolean }} Channel
+ */
+
+/** The distance from the end that still counts as the end, in pixels. */
+const END = 40;
+/** So much of a message must be visible for it to count as read, in pixels. */
+const READ_HEIGHT = 24;
+
+const root = byId('log');
+/** @type {Channel | null} */
+let channel = null;
+/** The scroll position after the last drawing. A different position means that the user scrolled. */
+let knownTop = 0;
+/** Counts the moves to another place. A move that has waited too long is dropped. */
+let moves = 0;
+/** A move is waiting for entries, so the visible messages say nothing about what was read. */
+let isMoving = false;
+
+/** @type {WeakMap<Element, MessageView>} */
+const waitingForPayload = new WeakMap();
+const payloadObserver = new IntersectionObserver(
+  (changes) => {
+    for (const { target, isIntersecting } of changes) {
+      const view = waitingForPayload.get(target);
+      if (isIntersecting || !target.isConnected) payloadObserver.unobserve(target);
+      if (isIntersecting && view) channel?.model.history.loadPayload(view.row.message.source);
+    }
+  },
+  { root, rootMargin: '200px 0px' },
+);
+
+const list = new RowList(root, {
+  openMenu: (message, button) => emit('menu', channel, message, button),
+  openImage: (picture) => emit('image', channel, picture),
+  goTo: (id) => goTo(id),
+  load: ({ source }) => channel?.model.history.loadPayload(source, true),
+  loadWhenVisible(view) {
+    waitingForPayload.set(view.element, view);
+    payloadObserver.unobserve(view.element); // only a new observation reports the current state
+    payloadObserver.observe(view.element);
+  },
+  resend({ item, message: { entry } }) {
+    if (item !== undefined) channel?.model.outbox.resend(item);
+    else if (entry.outgoing) channel?.client.resend(entry.outgoing);
+    emit('write', channel);
+  },
+  cancel({ item }) {
+    if (item !== undefined && channel?.model.outbox.cancel(item)) draw();
+  },
+  progressOf: (outgoing) => channel?.client.progressOf(outgoing) ?? 0,
+});
+
+const isFollowing = () => channel?.model.viewport.anchor === null;
+const isAtBottom = () => root.scrollHeight - root.scrollTop - root.clientHeight < END;
+
+/** @param {number} top */
+function scrollTo(top) {
+  if (Math.abs(root.scrollTop - top) >= 1) root.scrollTop = top;
+  knownTop = root.scrollTop;
+}
+
+/** @param {MessageView} view The distance from the top of the visible area, in pixels. */
+const offsetOf = ({ element }) =>
+  element.getBoundingClientRect().top - root.getBoundingClientRect().top;
+
+/** The visible messages, apart from those in the outbox. */
+function visibleMessages() {
+  const [top, bottom] = [root.scrollTop, root.scrollTop + root.clientHeight - READ_HEIGHT];
+  return list.messages.filter(
+    ({ element: { offsetTop, offsetHeight }, row }) =>
+      row.item === undefined && offsetTop + offsetHeight > top + 1 && offsetTop < bottom,
+  );
+}
+
+/** @param {string | undefined} id */
+const viewOf = (id) => list.messages.find(({ row }) => row.message.entry.id === id);
+
+/** @param {ChatModel} model */
+function drawRows({ viewport, conversation, history }) {
+  list.draw(viewport.rows(), { keep: conversation.keep, retry: () => history.retry() });
+}
+
+/**
+ * Stops following the end if the user has scrolled up.
+ *
+ * @param {ChatModel} model
+ */
+function noteScrolling({ viewport }) {
+  if (root.scrollTop < knownTop && isFollowing() && !isAtBottom()) {
+    viewport.anchor = visibleMessages()[0]?.row.message.entry.id ?? null;
+    cancelMove();
+  }
+  knownTop = root.scrollTop;
+}
+
+/** Draws the rows. The messages that the user is reading stay where they are. */
+function draw() {
+  if (channel === null) return;
+  const { model } = channel;
+  // The end must not flash up before the page has returned to the user's place.
+  if (isMoving && list.messages.length + model.outbox.items.length === 0) return;
+  noteScrolling(model);
+  const before = isFollowing()
+    ? []
+    : visibleMessages().map((view) => ({ view, at: offsetOf(view) }));
+  drawRows(model);
+  const kept = before.find(({ view }) => view.element.isConnected);
+  if (isFollowing()) scrollTo(root.scrollHeight);
+  else if (kept) scrollTo(root.scrollTop + offsetOf(kept.view) - kept.at);
+  inspect(model);
+}
+
+/**
+ * Reacts to the visible part: marks it as read, and loads more rows near both ends.
+ *
+ * @param {ChatModel} model
+ */
+function inspect(model) {
+  const { viewport, conversation } = model;
+  const isDrawn = root.clientHeight > 0;
+  const canRead = isDrawn && !document.hidden && !isMoving && !conversation.isCatchingUp;
+  if (!isFollowing() && !isMoving && isDrawn) {
+    const visible = visibleMessages();
+    const [first] = visible;
+    if (canRead) conversation.markRead(visible.at(-1)?.row.message.entry);
+    if (first) viewport.place = { id: first.row.message.entry.id, offset: offsetOf(first) };
+    if (isAtBottom() && !viewport.hasNewer) [viewport.anchor, viewport.place] = [null, null];
+  }
+  if (isFollowing() && canRead) {
+    if (conversation.reading.unread.count > 0) goToUnread(model);
+    else conversation.markRead(conversation.timeline.last);
+  }
+  if (isDrawn && !isMoving) extend(model);
+  drawSurroundings(model);
+}
+
+/** @param {ChatModel} model */
+function extend({ viewport, conversation }) {
+  const { scrollTop, scrollHeight, clientHeight } = root;
+  const wantsOlder = viewport.hasOlder && scrollTop < clientHeight;
+  const wantsNewer = viewport.hasNewer && scrollHeight - scrollTop < 2 * clientHeight;
+  if (wantsOlder) viewport.load('older');
+  if (wantsNewer) viewport.load('newer');
+  if (isFollowing() || !(wantsOlder || wantsNewer)) return;
+  const visible = visibleMessages();
+  const middle = visible[visible.length >> 1]?.row.message.entry.id ?? viewport.anchor;
+  if (middle === viewport.anchor) return;
+  viewport.anchor = middle;
+  conversation.changed();
+}
+
+/** @param {ChatModel} model */
+function drawSurroundings({ conversation: { reading }, viewport }) {
+  const { unread } = reading;
+  byId('jump').hidden = isFollowing();
+  setText(byId('jump-count'), unread.count === 0 ? t('latest') : unreadText(unread));
+  const isEmpty = list.messages.length === 0 && !viewport.hasOlder;
+  byId('empty').hidden = !(isEmpty && channel?.hasHistory);
+}
+
+function cancelMove() {
+  moves += 1;
+  isMoving = false;
+}
+
+/**
+ * Waits for entries before a move. Returns false if the user has gone elsewhere in the meantime.
+ *
+ * @param {Promise<unknown>} loading
+ */
+async function awaitEntries(loading) {
+  const move = (moves += 1);
+  isMoving = true;
+  await loading;
+  if (move === moves) isMoving = false;
+  return move === moves;
+}
+
+/**
+ * Draws the rows around an entry, and scrolls to its message.
+ *
+ * @param {ChatModel} model
+ * @param {string} id
+ * @param {(view: MessageView) => number} wantedOffset
+ */
+function moveTo(model, id, wantedOffset) {
+  model.viewport.anchor = id;
+  drawRows(model);
+  const view = viewOf(id);
+  if (view) scrollTo(root.scrollTop + offsetOf(view) - wantedOffset(view));
+  inspect(model);
+  return view;
+}
+
+/**
+ * Scrolls to the first message that arrived while the user was not looking.
+ *
+ * @param {ChatModel} model
+ */
+async function goToUnread(model) {
+  const { conversation, history } = model;
+  const { reading, timeline } = conversation;
+  const isBeyondMemory = timeline.entries[reading.firstUnreadIndex].isDetached;
+  if (isBeyondMemory && !(await awaitEntries(history.reachUnread()))) return;
+  const { first } = reading.unread;
+  if (first === undefined) return inspect(model);
+  moveTo(model, first.id, ({ element }) => {
+    // The line, and the notices directly above it, become visible too.
+    let top = element;
+    while (top.previousElementSibling?.matches('.line, .day, .gap')) {
+      top = /** @type {HTMLElement} */ (top.previousElementSibling);
+    }
+    return element.offsetTop - top.offsetTop;
+  });
+}
+
+/**
+ * Returns to the message that was at the top when the user left the channel or reloaded the page.
+ *
+ * @param {ChatModel} model
+ * @param {import('../model/viewport.js').Place} place
+ */
+async function goToPlace(model, { id, offset }) {
+  const { conversation, history, viewport } = model;
+  const find = async () => {
+    await model.restored;
+    if (conversation.timeline.last === undefined) await model.firstSettled;
+    await history.reach(id);
+  };
+  if (!conversation.timeline.get(id) && !(await awaitEntries(find()))) return;
+  if (conversation.timeline.get(id)) return moveTo(model, id, () => Number(offset) || 0);
+  [viewport.anchor, viewport.place] = [null, null];
+  draw();
+}
+
+/**
+ * Scrolls to a message of the visible channel, which gets the focus and a ring.
+ *
+ * @param {string} id
+ * @param {import('../model/entry.js').Entry} [found] The entry, if a search has returned it.
+ * @param {import('../model/entry.js').Entry} [standIn] An edit, in case the message is gone.
+ * @returns {Promise<void>}
+ */
+export async function goTo(id, found, standIn) {
+  if (channel === null) return;
+  const { model } = channel;
+  const { timeline } = model.conversation;
+  cancelMove();
+  if (!timeline.get(id) && !(await awaitEntries(model.history.reach(id, found)))) return;
+  const entry = timeline.get(id);
+  if (entry === undefined && standIn !== undefined) return goTo(standIn.id, standIn);
+  if (entry && model.conversation.messages.resolve(entry) === null) {
+    // An edit has no row of its own.
+    if (timeline.get(entry.target)) return goTo(entry.target ?? '');
+  }
+  const centre = (/** @type {MessageView} */ { element }) =>
+    Math.max(0, root.clientHeight - element.offsetHeight) / 2;
+  const view = entry && moveTo(model, entry.id, centre);
+  if (!view) return toast(t('messageUnavailable'));
+  view.element.classList.add('found');
+  view.element.focus({ preventScroll: true });
+}
+
+/** Shows the end of the conversation, and marks everything as read. */
+function goToEnd() {
+  if (channel === null) return;
+  const { viewport, conversation } = channel.model;
+  cancelMove();
+  [viewport.anchor, viewport.place, knownTop] = [null, null, 0];
+  conversation.markRead(conversation.timeline.last);
+  draw();
+}
+
+/** @param {Channel | null} shown */
+export function showConversation(shown) {
+  if (channel !== null) {
+    const { conversation } = channel.model;
+    conversation.isWatched = () => false;
+    if (isFollowing()) conversation.visible = null;
+    if (conversation.reading.unread.count === 0) conversation.reading.line = null;
+    conversation.reading.pause();
+  }
+  cancelMove();
+  payloadObserver.disconnect();
+  list.clear();
+  [channel, knownTop] = [shown, 0];
+  if (shown === null) return;
+  const { model } = shown;
+  model.conversation.isWatched = () => isFollowing() && !isMoving && !document.hidden;
+  if (model.viewport.place !== null) goToPlace(model, model.viewport.place);
+  draw();
+}
+
+/** @param {number} pages Negative for upwards. */
+export function scrollConversation(pages) {
+  root.scrollBy(0, pages * root.clientHeight * 0.9);
+}
+
+for (const type of ['change', 'status']) {
+  on(type, (/** @type {Channel} */ changed) => changed === channel && draw());
+}
+on('sent', (/** @type {Channel} */ to, /** @type {boolean} */ isAmendment) => {
+  if (to !== channel) return;
+  if (isAmendment) return draw(); // the reader stays at the message that changes
+  to.model.conversation.reading.isLineDue = false;
+  goToEnd();
+});
+root.addEventListener('scroll', () => {
+  if (channel === null || root.scrollTop === knownTop) return;
+  noteScrolling(channel.model);
+  inspect(channel.model);
+});
+root.addEventListener('copy', (event) => {
+  const selected = list.messages.filter(({ element }) =>
+    getSelection()?.containsNode(element.querySelector('.bubble') ?? element, true),
+  );
+  if (selected.length < 2) return;
+  event.preventDefault();
+  event.clipboardData?.setData('text/plain', selected.map((view) => view.plainText).join('\n'));
+});
+byId('jump').addEventListener('click', () => {
+  goToEnd();
+  emit('write', channel);
+});
+new ResizeObserver(() => {
+  if (isFollowing()) scrollTo(root.scrollHeight);
+  channel?.model.conversation.changed();
+}).observe(root);
+document.addEventListener('visibilitychange', draw);

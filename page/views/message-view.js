@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Draws one message. Each part is drawn again only if it has changed, so a player keeps playing.
+
+import { button, element, face, hueOf, isTouch, label, make, nameElement } from '../dom.js';
+import { stateOf } from '../model/outbox.js';
+import { parts, t } from '../strings.js';
+import { bytesText } from '../text.js';
+import { changeDetector, quoteParts } from './elements.js';
+import { MessageContent } from './message-content.js';
+
+/**
+ * @typedef {import('../model/viewport.js').MessageRow} MessageRow
+ * @typedef {import('../model/messages.js').Message} Message
+ *
+ * @typedef {object} Actions
+ * @property {(message: Message, button: HTMLElement) => void} openMenu
+ * @property {(picture: import('./message-content.js').Picture) => void} openImage
+ * @property {(id: string) => void} goTo
+ * @property {(message: Message) => void} load
+ * @property {(view: MessageView) => void} loadWhenVisible
+ * @property {(row: MessageRow) => void} resend
+ * @property {(row: MessageRow) => void} cancel
+ * @property {(outgoing: import('../model/entry.js').Outgoing) => number} progressOf
+ */
+
+const PROGRESS_MS = 250;
+const CLOCK = /** @type {const} */ ({ hour: 'numeric', minute: '2-digit' });
+const FORMATS = {
+  plain: new Intl.DateTimeFormat(undefined, CLOCK),
+  dated: new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', ...CLOCK }),
+  full: new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
+};
+
+export class MessageView {
+  /** @type {HTMLElement} */
+  element = element('article', 'message');
+
+  #actions;
+  #name = element('span', 'name');
+  #body = element('div', 'content');
+  #footer = element('footer');
+  #sending = element('p', 'sending');
+  /** @type {MessageContent | null} */
+  #content = null;
+  #progressTimer = 0;
+  #hasChanged = {
+    name: changeDetector(),
+    quote: changeDetector(),
+    content: changeDetector(),
+    footer: changeDetector(),
+    sending: changeDetector(),
+  };
+
+  /**
+   * @param {MessageRow} row
+   * @param {Actions} actions
+   */
+  constructor(row, actions) {
+    this.row = row;
+    this.#actions = actions;
+    const bubble = element(
+      'div',
+      'bubble',
+      this.#name,
+      element('div', 'body', this.#body, this.#footer),
+    );
+    const openMenu = () => actions.openMenu(this.row.message, more);
+    /** @type {HTMLElement} */
+    const more = label(button('do round plain', openMenu), t('actions'));
+    more.setAttribute('aria-live', 'off');
+    more.tabIndex = this.element.tabIndex = -1; // the arrow keys lead here
+    bubble.addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
+      const isControl = /** @type {Element} */ (target).closest('a, button, audio, video');
+      if (isTouch() && !isControl && getSelection()?.isCollapsed) openMenu();
+    });
+    this.element.append(element('span'), bubble, more); // the span becomes the avatar
+  }
+
+  /** The message as it is copied together with others. */
+  get plainText() {
+    const text = this.#body.querySelector('img')?.alt ?? this.row.message.summary;
+    return `${this.#name.textContent}: ${text}`;
+  }
+
+  /** @param {MessageRow} row */
+  update(row) {
+    this.row = row;
+    const { message, item, continues } = row;
+    const { classList } = this.element;
+    classList.toggle('own', message.isOwn);
+    classList.toggle('past', !message.entry.isLive);
+    classList.toggle('more', continues);
+    classList.toggle('taken-back', message.state !== 'shown');
+    classList.toggle('gone', message.versions.length === 0 && item === undefined);
+    this.#drawName(message);
+    this.#drawQuote(message);
+    this.#drawContent(message);
+    this.#drawFooter(row);
+    this.#drawSending(row);
+  }
+
+  release() {
+    clearInterval(this.#progressTimer);
+    this.#content?.release();
+  }
+
+  /** @param {Message} message */
+  #drawName({ name, via, author }) {
+    if (!this.#hasChanged.name(name, via)) return;
+    this.element.dataset.hue = String(hueOf(author));
+    this.element.firstChild?.replaceWith(face('avatar', author));
+    this.#name.replaceChildren(name === null ? t('unknownSender') : nameElement(name));
+    if (via !== null) this.#name.append(element('span', 'via', ...parts('via', nameElement(via))));
+  }
+
+  /** @param {Message} message */
+  #drawQuote({ quote }) {
+    if (!this.#hasChanged.quote(quote?.author, quote?.text, quote?.isReachable)) return;
+    this.element.querySelector('.quote')?.remove();
+    if (quote === null) return;
+    const goTo = () => this.#actions.goTo(quote.id);
+    const made = button('quote', goTo, ...quoteParts(quote.author, quote.text));
+    made.disabled = !quote.isReachable;
+    this.#name.after(made);
+  }
+
+  /** @param {Message} message */
+  #drawContent(message) {
+    const { state, text, source } = message;
+    const isStub = state === 'shown' && source.data === null;
+    const stub = isStub ? [source.payloadState, source.fileName] : [];
+    if (!this.#hasChanged.content(state, text ?? source.data, ...stub)) return;
+    const hadFocus = this.#body.contains(document.activeElement);
+    this.#content?.release();
+    this.#content = new MessageContent(message, {
+      openImage: this.#actions.openImage,
+      load: () => this.#actions.load(this.row.message),
+    });
+    this.#body.replaceChildren(...this.#content.elements);
+    for (const style of ['emoji', 'media', 'saved']) {
+      this.element.classList.toggle(style, style === this.#content.style);
+    }
+    if (hadFocus) this.element.focus({ preventScroll: true });
+    if (isStub && source.payloadState === undefined) this.#actions.loadWhenVisible(this);
+  }
+
+  /** @param {MessageRow} row */
+  #drawFooter({ message: { entry, isOwn, isEdited }, item, isDated }) {
+    const hasArrived = entry.server !== '' || entry.outgoing?.accepted;
+    const mark = !isOwn ? null : item ? 'waits' : hasArrived ? 'arrived' : '';
+    if (!this.#hasChanged.footer(entry.time, isDated, isEdited, mark)) return;
+    this.#footer.replaceChildren(
+      ...(isEdited ? [element('span', 'corrected', t('corrected'))] : []),
+    );
+    if (entry.time !== null) {
+      const date = new Date(entry.time);
+      const members = { dateTime: date.toISOString(), title: FORMATS.full.format(date) };
+      const time = make('time', members, FORMATS[isDated ? 'dated' : 'plain'].format(date));
+      time.classList.toggle('dated', isDated);
+      time.setAttribute('aria-live', 'off');
+      this.#footer.append(time);
+    }
+    if (mark === null) return;
+    const tick = label(
+      make('span', { className: 'tick', hidden: mark === '' }),
+      t(mark || 'waits'),
+    );
+    tick.setAttribute('role', 'img');
+    tick.dataset.mark = mark;
+    this.#footer.append(tick);
+  }
+
+  /** @param {MessageRow} row */
+  #drawSending({ message: { entry }, item }) {
+    const state = item === undefined ? entry.outgoing?.state : stateOf(item);
+    const isAtRisk = item?.isStored === false;
+    if (!this.#hasChanged.sending(state, isAtRisk, item === undefined) || state === undefined)
+      return;
+    const line = this.#sending;
+    const action = (/** @type {'resend' | 'cancel'} */ name, /** @type {string} */ key) =>
+      line.append(
+        ' ',
+        button('link', () => this.#actions[name](this.row), t(key)),
+      );
+    clearInterval(this.#progressTimer);
+    this.element.dataset.sending = state;
+    this.element.append(line);
+    const key = state === 'pending' && isAtRisk ? 'notStored' : state;
+    line.textContent = state === 'sent' ? '' : t(key, bytesText(entry.size));
+    if (state === 'doubt') action('resend', 'sendAgain');
+    if (item === undefined) return;
+    if (state === 'pending') action('cancel', 'cancel');
+    if (state === 'doubt' || state === 'large') action('cancel', 'discard');
+    if (state === 'sent' && entry.kind === 'binary' && item.outgoing)
+      this.#drawProgress(item.outgoing);
+  }
+
+  /** @param {import('../model/entry.js').Outgoing} outgoing */
+  #drawProgress(outgoing) {
+    const [bar, words] = [make('progress', { max: outgoing.size }), element('span')];
+    words.setAttribute('aria-hidden', 'true');
+    this.#sending.append(label(bar, t('waits')), words);
+    this.#progressTimer = setInterval(() => {
+      const bytes = this.#actions.progressOf(outgoing);
+      if (bytes === 0) return;
+      bar.value = bytes;
+      words.textContent = t('progress', bytesText(bytes), bytesText(outgoing.size));
+    }, PROGRESS_MS);
+  }
+}

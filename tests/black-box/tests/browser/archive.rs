@@ -1,0 +1,208 @@
+//! The whole history on the page: scrolling, photos on demand, search, and long absences.
+
+use black_box::{Binary, Browser, Client, Message, Server, Tab, TempDir};
+
+use super::device_copy::wait_for_database;
+use super::private::{SECRET, command, enter_as, follow_link};
+use super::replies::{DOWN, ENTER, UP, press};
+use super::user::{IMAGE, JOINED, ROWS, add, assert_clean, has, join, next_day, pick};
+
+const TEXTS: &str = "[...document.querySelectorAll('.text')].map((it) => it.textContent)";
+const PAYLOAD_REQUESTS: &str = "performance.getEntriesByType('resource')
+    .filter(({ name }) => name.includes('/messages/')).length";
+
+/// A server that keeps every channel for a year, and only five messages in memory.
+pub(super) fn with_archive(binary: &Binary, folder: &TempDir) -> Server {
+    let history = folder.path().join("history.db");
+    let line = format!("--limit 5 --keep 1y --history-file {}", history.display());
+    Server::start(binary, &line)
+}
+
+pub(super) fn send_numbers(bob: &mut Client, numbers: std::ops::Range<u32>) {
+    bob.send_all(numbers.map(|number| format!("bob: {number}")));
+    bob.settle();
+}
+
+/// A photo that is too large for a replay.
+pub(super) fn large_photo() -> Message {
+    Message::binary([IMAGE, &[0; 5000]].concat())
+}
+
+/// The ID of the last message that contains a word.
+fn id_of(server: &Server, word: &str) -> String {
+    let page = server.request(format!(
+        "GET /mles/example/messages?before=now&search={word} HTTP/1.1\r\nHost: localhost\r\n\
+         Connection: close\r\n\r\n"
+    ));
+    let text = String::from_utf8_lossy(&page.body).into_owned();
+    let line = text.lines().rev().nth(1).expect("a match");
+    let message: serde_json::Value = serde_json::from_str(line).unwrap();
+    message["id"].as_str().unwrap().to_owned()
+}
+
+/// Scrolls to one end of the rows again and again, until a condition holds. `data-seen` of the body
+/// then counts the different texts that were in the document, and `data-most` the most at one time.
+pub(super) fn scroll_until(tab: &Tab, top: &str, condition: &str) {
+    tab.run(&format!(
+        "const log = document.getElementById('log');
+         const seen = new Set();
+         let most = 0;
+         delete document.body.dataset.seen;
+         const step = () => {{
+           const texts = {TEXTS};
+           for (const text of texts) seen.add(text);
+           most = Math.max(most, texts.length);
+           if ({condition}) return Object.assign(document.body.dataset, {{ most, seen: seen.size }});
+           log.scrollTop = {top};
+           requestAnimationFrame(step);
+         }};
+         step()"
+    ));
+    tab.wait_for("document.body.dataset.seen");
+}
+
+/// V6.1, V6.4: the page starts with the newest messages, and loads the others as the user scrolls.
+pub(super) fn scrolling_through_the_archive(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = with_archive(binary, &folder);
+    let mut bob = server.join("bob", "example");
+    bob.send(large_photo());
+    send_numbers(&mut bob, 0..700);
+    let tab = Browser::start().open();
+    join(&tab, &server, "alice", "");
+    tab.expect(&format!("[{TEXTS}[0], {TEXTS}.at(-1)]"), ["650", "699"]);
+    tab.expect(PAYLOAD_REQUESTS, 0);
+
+    scroll_until(&tab, "0", "document.querySelector('.picture img')");
+    let counts = "[document.body.dataset.seen, document.body.dataset.most <= 131].join()";
+    tab.expect(counts, "700,true");
+    let start = "document.querySelector('.above').textContent";
+    tab.expect(start, "The server keeps messages for 1 year.");
+    tab.expect(PAYLOAD_REQUESTS, 1);
+
+    scroll_until(&tab, "1e9", "document.getElementById('jump').hidden");
+    tab.expect(counts, "700,true");
+    tab.expect("document.querySelectorAll('.gap, .line').length", 0);
+    assert_clean(&tab, &[]);
+}
+
+/// V6.2: the server finds what the page has never loaded. Edits and retractions apply to results.
+pub(super) fn searching_the_archive(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = with_archive(binary, &folder);
+    let mut bob = server.join("bob", "example");
+    send_numbers(&mut bob, 0..150);
+    bob.send_all(["bob: The plumber is Mr Okafor", "bob: plumber PIN 4711"]);
+    send_numbers(&mut bob, 150..500);
+    let (name, pin) = (id_of(&server, "Okafor"), id_of(&server, "4711"));
+    bob.send(format!("bob: (takes back {pin})"));
+    bob.send(format!("bob: The plumber is Mrs Okafor (corrects {name})"));
+    send_numbers(&mut bob, 500..800);
+    let tab = Browser::start().open();
+    join(&tab, &server, "alice", "");
+
+    press(&tab, &["\u{e009}k\u{e000}", "PLUMBER"]);
+    tab.wait_for("document.getElementById('found-count').textContent === 'Found: 1'");
+    let found = "document.querySelector('#found .preview').textContent";
+    tab.expect(found, "bob: The plumber is Mrs Okafor");
+    press(&tab, &[DOWN, ENTER]);
+    tab.wait_for("document.querySelector('.found')");
+    let focused = "document.activeElement.querySelector('.text').textContent";
+    tab.expect(focused, "The plumber is Mrs Okafor");
+    for (keys, text) in [
+        (&[UP][..], "149"),
+        (&[DOWN, DOWN], "Retracted"),
+        (&[DOWN], "150"),
+    ] {
+        press(&tab, keys);
+        tab.expect(focused, text);
+    }
+    scroll_until(&tab, "1e9", "document.getElementById('jump').hidden");
+    tab.expect("document.body.dataset.seen >= 652", true);
+
+    // A quotation leads to its message, too.
+    bob.send(format!("bob: > bob: The plumber\nYes (replies to {name})"));
+    tab.wait_for(&has("bob", "Yes"));
+    tab.click(".message:last-child .quote");
+    tab.wait_for(&has("bob", "The plumber is Mrs Okafor"));
+    assert_clean(&tab, &[]);
+}
+
+/// The count is exact up to 999, and the line stands above the first unread message in any case.
+pub(super) fn a_long_absence(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = with_archive(binary, &folder);
+    let mut bob = server.join("bob", "example");
+    send_numbers(&mut bob, 0..3);
+    let tab = Browser::start().open();
+    join(&tab, &server, "alice", "");
+    add(&tab, "shed");
+    for (numbers, count) in [(3..303, "300"), (303..1603, "999+")] {
+        let (first, last) = (numbers.start, numbers.end - 1);
+        next_day(&tab, &server, "", || send_numbers(&mut bob, numbers));
+        tab.wait_for(&format!("{ROWS}.includes('example|bob: {last}|{count}')"));
+        pick(&tab, "example");
+        tab.wait_for(&format!(
+            "document.querySelector('.line + .message .text')?.textContent === '{first}'"
+        ));
+        let top =
+            "document.querySelector('.line').offsetTop - document.getElementById('log').scrollTop";
+        tab.expect(&format!("Math.abs({top}) < 2"), true);
+        tab.expect("document.querySelectorAll('.gap').length", 0);
+        tab.click("#jump");
+        tab.wait_for("document.title === 'example – Mles'");
+        pick(&tab, "shed");
+    }
+    assert_clean(&tab, &[]);
+}
+
+/// V2.2: without an archive, the page says that it has missed more than the server still has.
+pub(super) fn a_long_absence_without_an_archive(binary: &Binary) {
+    let rows = "[...document.querySelectorAll('.text, .gap, .line')].slice(0, 4).map((it) => it.textContent)";
+    let tab = Browser::start().open();
+    // The first window fits into one replay, and the second one needs a page.
+    for limit in [5, 80] {
+        let server = Server::start(binary, &format!("--limit {limit}"));
+        let mut bob = server.join("bob", "example");
+        send_numbers(&mut bob, 0..1);
+        join(&tab, &server, "alice", "");
+        wait_for_database(&tab, "stored.includes('bob: 0')");
+        next_day(&tab, &server, "", || send_numbers(&mut bob, 1..200));
+        tab.wait_for(JOINED);
+        let first = (200 - limit).to_string();
+        tab.expect(rows, ["0", "Messages may be missing here.", "New", &first]);
+        assert_clean(&tab, &[]);
+        tab.go("about:blank");
+    }
+}
+
+/// D4.2: the page decrypts older pages of a private channel, and sends the server no search words.
+pub(super) fn the_archive_of_a_private_channel(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = with_archive(binary, &folder);
+    let mut publisher = command(binary, &server, SECRET, "pub --name bob --lines");
+    let lines: Vec<_> = (0..90).map(|number| format!("word{number}\n")).collect();
+    publisher.write(&lines.concat());
+    publisher.wait().assert_code(0);
+    let tab = Browser::start().open();
+    follow_link(&tab, &server, "");
+    enter_as(&tab, "alice");
+    scroll_until(&tab, "0", "document.querySelector('.above')");
+    tab.expect("document.body.dataset.seen", "90");
+    wait_for_database(
+        &tab,
+        "stored.includes('word0') && stored.includes('\"start\":{')",
+    );
+
+    next_day(&tab, &server, "", || {});
+    tab.wait_for(JOINED);
+    tab.run("document.getElementById('say').focus()");
+    press(&tab, &["\u{e009}k\u{e000}", "word0"]);
+    tab.wait_for("document.getElementById('found-count').textContent.startsWith('Found: 1')");
+    press(&tab, &[ENTER]);
+    tab.wait_for("document.querySelector('.found .text')?.textContent === 'word0'");
+    let asked =
+        "performance.getEntriesByType('resource').some(({ name }) => /messages[/?]/.test(name))";
+    tab.expect(asked, false);
+    assert_clean(&tab, &[]);
+}

@@ -275,7 +275,7 @@ visualViewport.addEventListener('resize', () => {
 // --- Offline use and upgrades ---
 
 const version = watchVersion({
-  mayReload: () => (document.hidden || current?.canWrite === false) && !isRecording() && save(),
+  mayReload: () => (document.hidden || current?.canWrite === false) && !isRecording() && !document.querySelector('dialog[open]') && save(),
   offerReload(reload) {
     $('update').hidden = false;
     $('reload').onclick = reload;

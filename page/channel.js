@@ -50,7 +50,7 @@ export function saveSoon() {
 
 /** Deletes the copies of channels that the user has left, in case a window was closed before it could do so. */
 export function removeUnwantedCopies() {
-  const isWanted = (name) => channels.get(name)?.keepsCopy ?? saved.lasting.some(({ channel }) => channel === name);
+  const isWanted = (name) => channels.has(name) || saved.lasting.some(({ channel }) => channel === name);
   if (load('localStorage', COPIES) === true) device.removeUnwanted(isWanted).catch(() => {});
 }
 
@@ -174,7 +174,13 @@ export class Channel {
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */
   updateCopy() {
     if (this.keepsCopy) this.model.startCopy(this.#openCopy());
-    else this.model.deleteCopy();
+    else this.#deleteCopy();
+  }
+
+  /** An earlier page may have kept a copy that this page has not opened. */
+  #deleteCopy() {
+    this.model.stopCopy();
+    if (load('localStorage', COPIES) === true) device.copyOf(this.name).clear().catch(() => {}); // the next page tries again
   }
 
   #openCopy() {
@@ -231,7 +237,7 @@ export class Channel {
   /** Takes the channel out of this window. */
   remove() {
     this.disconnect();
-    this.model.deleteCopy();
+    this.#deleteCopy();
     this.attachments.empty();
     channels.delete(this.name);
     emit('removed', this);

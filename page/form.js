@@ -83,6 +83,7 @@ export function showRefusal(channel) {
   if (target !== channel) {
     [fields.name.value, fields.channel.value] = [client.name, channel.name];
     if (channel.hasTypedKey) [fields.key.value, $('remember').checked] = [client.key, channel.remembersKey];
+    $('remember-me').checked = channel.isLasting;
     $('channel-field').hidden = true;
   }
   setTarget(channel);

@@ -60,6 +60,8 @@ export class Archive {
   #key;
   #decrypt;
   #fetch;
+  /** @type {Map<string, string>} Where a call that has found only unreadable messages ended. */
+  #skipped = new Map();
 
   /**
    * @param {object} options
@@ -88,9 +90,12 @@ export class Archive {
    */
   async before(position) {
     /** @type {Page} */
-    let page = { entries: [], next: position };
+    let page = { entries: [], next: this.#skipped.get(position) ?? position };
     for (let count = 0; page.entries.length === 0 && page.next !== null; count += 1) {
-      if (count === EMPTY_PAGES_MAX) throw new ArchiveError(0);
+      if (count === EMPTY_PAGES_MAX) {
+        if (position !== 'now') this.#skipped.set(position, page.next);
+        throw new ArchiveError(0);
+      }
       page = await this.#page({ before: page.next });
     }
     return page;

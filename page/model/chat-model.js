@@ -104,13 +104,10 @@ export class ChatModel {
     this.outbox.setCopy(copy);
   }
 
-  /** Deletes the device's copy. */
-  async deleteCopy() {
-    const copy = this.#copy;
-    if (copy === null) return;
+  /** Stops using the copy, so that it can be deleted. */
+  stopCopy() {
     this.#copy = this.conversation.copy = null;
     this.outbox.setCopy(null);
-    await copy.clear().catch(() => {}); // the next page tries again
   }
 
   /**

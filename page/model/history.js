@@ -309,7 +309,11 @@ export class History {
   #take({ entries, next }, successor) {
     const conversation = this.#conversation;
     const timeline = this.#timeline;
-    const page = successor === undefined ? entries : [...entries, successor];
+    // Any member can repeat a private message. The repetition says nothing about the original's place.
+    const originals = entries.filter(
+      (it) => serverIdOf(timeline.get(it.id) ?? it) === serverIdOf(it),
+    );
+    const page = successor === undefined ? originals : [...originals, successor];
     conversation.merge(page);
     const first = timeline.get(page[0]?.id);
     if (next !== null || first === undefined || !first.isDetached) return;

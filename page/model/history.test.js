@@ -78,6 +78,14 @@ test('a failed request is shown, and is repeated only on request', async () => {
   assert.deepEqual(await page.scrollAll('older'), numbers(0, 200));
 });
 
+test('a page that adds nothing counts as a failure', async () => {
+  const server = serverWith(200);
+  const page = await Page.open(server);
+  page.model.history.archive.beforeEntry = async () => ({ entries: [], next: 'somewhere' });
+  await page.scroll('older');
+  assert.equal(page.rows[0], '<failed>');
+});
+
 test('a long text is loaded on demand, and only once', async () => {
   const server = new FakeServer();
   const [long, gone] = ['x', 'y'].map((letter) => server.publish(letter.repeat(5000)));

@@ -70,11 +70,19 @@ export class Viewport {
     const [first, last] = visible;
     const edge = side === 'older' ? first : timeline.entries[timeline.indexOf(last) + 1];
     if (!edge?.isDetached || edge.isBridged) return;
+    const progress = () =>
+      [timeline.entries[timeline.indexOf(edge) - 1]?.id, edge.hole, edge.isDetached].join();
+    const before = progress();
     this.#loading.add(side);
     const hasWorked = await (side === 'older' ? history.loadOlder(first) : history.loadNewer(last));
     this.#loading.delete(side);
-    if (hasWorked || edge.isBridged) this.#failed.delete(side);
-    else this.#failed.add(side);
+    // Without progress, the view would repeat the same request for ever.
+    if (edge.isBridged || (hasWorked && progress() !== before)) {
+      this.#failed.delete(side);
+    } else {
+      this.#failed.add(side);
+      history.hasFailed = true;
+    }
     conversation.changed();
   }
 

@@ -24,6 +24,8 @@ const root = byId('log');
 let channel = null;
 /** The scroll position after the last drawing. A different position means that the user scrolled. */
 let knownTop = 0;
+/** The size of the conversation after the last drawing. */
+let knownSize = '';
 /** Counts the moves to another place. A move that has waited too long is dropped. */
 let moves = 0;
 /** A move is waiting for entries, so the visible messages say nothing about what was read. */
@@ -42,7 +44,11 @@ const payloadObserver = new IntersectionObserver(
   { root, rootMargin: '200px 0px' },
 );
 
-const list = new RowList(root, {
+const sizeObserver = new ResizeObserver(() => {
+  if (channel !== null && keepPlace(channel.model)) channel.model.conversation.changed();
+});
+
+const list = new RowList(root, sizeObserver, {
   openMenu: (message, button) => emit('menu', channel, message, button),
   openImage: (picture) => emit('image', channel, picture),
   goTo: (id) => goTo(id),
@@ -64,6 +70,7 @@ const list = new RowList(root, {
 });
 
 const isFollowing = () => channel?.model.viewport.anchor === null;
+const currentSize = () => [root.clientWidth, root.clientHeight, root.scrollHeight].join();
 const isAtBottom = () => root.scrollHeight - root.scrollTop - root.clientHeight < END;
 
 /** @param {number} top */
@@ -91,6 +98,7 @@ const viewOf = (id) => list.messages.find(({ row }) => row.message.entry.id === 
 /** @param {ChatModel} model */
 function drawRows({ viewport, conversation, history }) {
   list.draw(viewport.rows(), { keep: conversation.keep, retry: () => history.retry() });
+  knownSize = currentSize();
 }
 
 /**
@@ -106,12 +114,31 @@ function noteScrolling({ viewport }) {
   knownTop = root.scrollTop;
 }
 
+/**
+ * Returns to the user's place if the window or a message has changed its size since the last drawing.
+ *
+ * @param {ChatModel} model
+ */
+function keepPlace(model) {
+  const size = currentSize();
+  if (size === knownSize) return false;
+  knownSize = size;
+  const { place } = model.viewport;
+  const view = viewOf(place?.id);
+  if (place !== null && view !== undefined)
+    scrollTo(root.scrollTop + offsetOf(view) - place.offset);
+  noteScrolling(model);
+  if (isFollowing()) scrollTo(root.scrollHeight);
+  return true;
+}
+
 /** Draws the rows. The messages that the user is reading stay where they are. */
 function draw() {
   if (channel === null) return;
   const { model } = channel;
   // The end must not flash up before the page has returned to the user's place.
   if (isMoving && list.messages.length + model.outbox.items.length === 0) return;
+  keepPlace(model);
   noteScrolling(model);
   const before = isFollowing()
     ? []
@@ -137,7 +164,10 @@ function inspect(model) {
     const [first] = visible;
     if (canRead) conversation.markRead(visible.at(-1)?.row.message.entry);
     if (first) viewport.place = { id: first.row.message.entry.id, offset: offsetOf(first) };
-    if (isAtBottom() && !viewport.hasNewer) [viewport.anchor, viewport.place] = [null, null];
+    if (isAtBottom() && !viewport.hasNewer) {
+      [viewport.anchor, viewport.place] = [null, null];
+      if (canRead) conversation.markRead(conversation.timeline.last); // the outbox may cover it
+    }
   }
   if (isFollowing() && canRead) {
     if (conversation.reading.unread.count > 0) goToUnread(model);
@@ -320,6 +350,7 @@ on('sent', (/** @type {Channel} */ to, /** @type {boolean} */ isAmendment) => {
 });
 root.addEventListener('scroll', () => {
   if (channel === null || root.scrollTop === knownTop) return;
+  keepPlace(channel.model);
   noteScrolling(channel.model);
   inspect(channel.model);
 });
@@ -335,8 +366,5 @@ byId('jump').addEventListener('click', () => {
   goToEnd();
   emit('write', channel);
 });
-new ResizeObserver(() => {
-  if (isFollowing()) scrollTo(root.scrollHeight);
-  channel?.model.conversation.changed();
-}).observe(root);
+sizeObserver.observe(root);
 document.addEventListener('visibilitychange', draw);

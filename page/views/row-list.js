@@ -12,6 +12,7 @@ export class RowList {
   messages = [];
 
   #root;
+  #sizeObserver;
   #actions;
   /** @type {Map<string, MessageView | NoticeView>} */
   #views = new Map();
@@ -21,9 +22,11 @@ export class RowList {
 
   /**
    * @param {HTMLElement} root
+   * @param {ResizeObserver} sizeObserver Observes each message, because a player may change its size.
    * @param {import('./message-view.js').Actions} actions
    */
-  constructor(root, actions) {
+  constructor(root, sizeObserver, actions) {
+    this.#sizeObserver = sizeObserver;
     this.#root = root;
     this.#actions = actions;
   }
@@ -90,6 +93,7 @@ export class RowList {
     const known = this.#views.get(row.key);
     if (row.type === 'message') {
       const view = known instanceof MessageView ? known : new MessageView(row, this.#actions);
+      if (view !== known) this.#sizeObserver.observe(view.element);
       view.update(row);
       this.#views.set(row.key, view);
       this.#newest = Math.max(this.#newest, row.message.entry.order);
@@ -107,6 +111,7 @@ export class RowList {
    */
   #remove(key, view) {
     view.release();
+    this.#sizeObserver.unobserve(view.element);
     view.element.remove();
     this.#views.delete(key);
   }

@@ -202,8 +202,8 @@ pub(super) fn a_reload_in_the_middle(binary: &Binary) {
 pub(super) fn reading_in_the_middle(binary: &Binary) {
     let (server, tab) = alice_alone(binary);
     let mut bob = server.join("bob", "example");
-    bob.send_all((0..150).map(|number| format!("bob: old {number}")));
-    tab.wait_for(&has("bob", "old 149"));
+    bob.send_all((0..150).map(|number| format!("bob: old {number}{}", " word".repeat(9))));
+    tab.wait_for(&format!("{ROWS}.includes('old 149')"));
     scroll_to(&tab, 60);
     let top = "(() => {
         const { top } = document.getElementById('log').getBoundingClientRect();
@@ -213,12 +213,19 @@ pub(super) fn reading_in_the_middle(binary: &Binary) {
     let seen = tab.value(top);
     bob.send_all((0..2100).map(|number| format!("bob: new {number}")));
     tab.wait_for(&format!("{ROWS}.includes('new 2099')"));
-    tab.expect(top, seen);
+    tab.expect(top, seen.clone());
     tab.expect("document.querySelectorAll('.message').length <= 131", true);
     tab.expect(
         "document.getElementById('jump').innerText.trim()",
         "999+ new messages",
     );
+    // In a narrow window, each message needs more lines.
+    tab.run(
+        "document.body.style.width = '300px';
+         requestAnimationFrame(() => requestAnimationFrame(() => { document.body.dataset.drawn = true; }))",
+    );
+    tab.wait_for("document.body.dataset.drawn");
+    tab.expect(&format!("{top}[0]"), seen[0].clone());
     tab.click("#jump");
     tab.wait_for(&has("bob", "new 2099"));
     assert_clean(&tab, &[]);

@@ -177,6 +177,10 @@ export interface Options {
   name?: string;
   /** Default: that of the link. */
   channel?: string;
+  /** Lets the user's devices share the name. 1 to 64 bytes, different on each device. The name must be bound, or `person` equal. */
+  device?: string;
+  /** A secret of 16 to 64 bytes that all devices of the user have. On a private channel, the default comes from its secret. */
+  person?: string;
   /** The key, if the server wants one. Only delete() sends the key itself; a join sends a hash. Default: that of the link. */
   key?: string;
   /**
@@ -231,6 +235,13 @@ export class Client extends EventTarget {
   readonly channel: string;
   /** May be changed before connect(). */
   key: string;
+  /** The options of the same names. A change counts from the next connect() on. */
+  device?: string;
+  person?: string;
+  /** Tells the server that the user has read everything so far, which delays notifications to the user's other devices by 30 s. */
+  reportSeen(): Promise<void>;
+  /** The bound name that each of at most 50 names belongs to. Free names are left out. */
+  ownersOf(names: string[]): Promise<Map<string, string>>;
   /** The member `push` of the header, for Web Push. It counts from the next connect() on. */
   push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none' };
   /** False if the header has no room for `push`, and lacks it. */
@@ -305,6 +316,7 @@ export function repairLink(text: string): string;
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
   last?: number; start?: number; stubs?: number; notices?: string;
+  device?: string; person?: string; watch?: number; seen?: string; owners?: string[];
 }): string;
 /** The HTTP address of a channel's messages, from `client.url`. Null if no address can contain the channel's name. */
 export function messagesUrl(url: string, channel: string): string | null;

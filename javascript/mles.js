@@ -2,7 +2,7 @@
 //
 // A client for Mles servers, for browsers and Node.js. README.md beside this file has an example, mles.d.ts the types.
 // Ids such as J2.7 are clauses of spec/client.md, those with E of spec/entries.md, and A4 to A7 of spec/access.md.
-// Those with V are clauses of spec/history.md.
+// Those with V are clauses of spec/history.md, and those with Y of spec/devices.md.
 //
 // The file has five parts: the protocol, entries, the history, the client, and guessing. Only servers without entries need the last one.
 
@@ -26,6 +26,7 @@ const CLOSES_MAX = 3; // close frames without an answer
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
 const NAMES_MAX = 5000;
+const OWNERS_MAX = 50; // names in one report (Y1.1)
 const UNCONFIRMED = 'The server does not confirm the last messages.';
 
 /** When the history is taken to be over without a mark (J2.7): after a pause, at most so long after the opening. */
@@ -74,9 +75,12 @@ export function authOf(name, channel, key = '') {
 }
 
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
-export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push }) {
+export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  return JSON.stringify({ uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push });
+  const { device, person, watch, seen, owners } = more;
+  return JSON.stringify({
+    uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners,
+  });
 }
 
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
@@ -236,6 +240,7 @@ const REFUSALS = new Set([4000, 4001, 4002, 4003, 4011]);
 /** What a close code means: { retry, text }. `opened`: whether the WebSocket was ever open. */
 export function explainClose(code, opened = true, reason = '') {
   if (code === 4001 && /^this (key|name)/.test(reason)) return { retry: false, text: `T${reason.slice(1)}.` }; // A7.1
+  if (code === 4004 && reason.startsWith('the operator has blocked')) return { retry: true, text: 'The operator has blocked this client for a while.' };
   if (code === 1006 && !opened) return { retry: true, text: 'The server cannot be reached.' };
   const [retry, text] = CLOSES[code] ?? [true, 'The server ended the connection.'];
   return { retry, text };
@@ -511,6 +516,8 @@ export class Client extends EventTarget {
   names = new Set(); // announced on the channel or named by an envelope, and the own one
   maxBytes = MESSAGE_MAX; // of a message, as far as is known
   push; // the member `push` of the next header, if any
+  device; // with `person`, the fields of the next header that let the user's devices share the name (Y1.2)
+  person;
   keep; // the channel's retention; undefined if the last server does not support spec/history.md (V1.4)
   moderate = false; // the key may delete the messages of others
 
@@ -548,6 +555,7 @@ export class Client extends EventTarget {
   #taken = 0; // tries after 4002
   #ownNames; // those that the key is bound to, if the link has told
   #renames = 0; // since the server last let this client in
+  #hasNewDevice = false; // since then
   #link = null; // the present connection
   #probe = null; // a second connection, which tests the present one
   #silence = SILENCE_MS;
@@ -567,6 +575,11 @@ export class Client extends EventTarget {
     if (fault !== '') throw new TypeError(fault);
     if (typeof WebSocket !== 'function') {
       throw new TypeError("There is no WebSocket here: give a class as the option `WebSocket`, such as that of the package 'ws'.");
+    }
+    for (const [option, least] of [['device', 1], ['person', 16]]) { // Y1.1
+      const size = typeof given[option] === 'string' ? utf8(given[option]).length : 0;
+      if (given[option] !== undefined && (size < least || size > 64)) throw new TypeError(`The option \`${option}\` must be a text of ${least} to 64 bytes.`);
+      this[option] = given[option];
     }
     this.url = addressOf(found.address);
     this.name = name;
@@ -626,7 +639,53 @@ export class Client extends EventTarget {
     const { name, channel, key, push } = this;
     const [live, sent] = ['0'.repeat(32), Number.MAX_SAFE_INTEGER];
     const history = { last: this.#receives ? this.#last ?? this.#replayLimit : 0, start: sent, stubs: this.#stubs, notices: '0'.repeat(16) };
-    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history })).length <= HEADER_MAX;
+    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history, ...this.#deviceFields })).length <= HEADER_MAX;
+  }
+
+  /** Nothing if the names leave no room for the fields. */
+  get #deviceFields() {
+    const { name, channel, key, device, person } = this;
+    return utf8(headerOf({ name, channel, key, live: '0'.repeat(32), device, person })).length <= HEADER_MAX ? { device, person } : {};
+  }
+
+  // Reports (Y2)
+
+  /** Tells the server that the user has read everything that this client has received, so that other devices do not ring. */
+  async reportSeen() {
+    await this.#report({ person: this.person, seen: this.#received?.resumption(POSITION_IDS_MAX).since ?? '' });
+  }
+
+  /** Returns a Map from each of at most 50 names to the bound name that it belongs to. Free names are left out. */
+  async ownersOf(names) {
+    const { owners } = await this.#report({ owners: names });
+    return new Map(Object.entries(owners ?? {}).filter(([, owner]) => typeof owner === 'string'));
+  }
+
+  /** Opens a watcher with these fields, and returns the server's answer. */
+  #report(fields) {
+    const { name, channel, key } = this;
+    const header = headerOf({ name, channel, key, watch: 0, entries: newSecret(), sent: 0, ...fields });
+    return new Promise((resolve, reject) => {
+      // A server without watchers would take the header for a second join.
+      if (this.status !== 'joined' || this.keep === undefined) throw new Error('The client has not joined a server that supports reports.');
+      if (utf8(header).length > HEADER_MAX || fields.owners?.length > OWNERS_MAX) throw new Error('The report is too long.');
+      const socket = new this.#WebSocket(this.url, 'mles-websocket');
+      const settle = (answer) => {
+        cancel();
+        socket.onmessage = socket.onclose = null;
+        socket.close(1000);
+        if (answer === undefined) reject(new Error('The server has not answered the report.'));
+        else resolve(answer);
+      };
+      const cancel = this.#clock.after(CONNECT_MS, () => settle());
+      socket.onopen = () => socket.send(header);
+      socket.onmessage = ({ data }) => {
+        const [answer] = typeof data === 'string' ? splitFrame(data) : [{}];
+        if (answer.accepted !== undefined) settle(answer);
+      };
+      socket.onclose = () => settle();
+      socket.onerror = () => {}; // a close follows
+    });
   }
 
   // Connecting
@@ -775,7 +834,7 @@ export class Client extends EventTarget {
     link.timers.connect();
     link.opened = link.heard = this.#clock.now();
     const { name, channel, key } = this;
-    const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined };
+    const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined, ...this.#deviceFields };
     const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
     link.token = members.entries ?? null;
     link.hasStart = members.last !== undefined || members.start !== undefined;
@@ -907,6 +966,9 @@ export class Client extends EventTarget {
       this.#taken += 1;
       retry = true;
       text = 'The server still has the connection that was lost.';
+    } else if (code === 4002 && this.device !== undefined && !this.#hasNewDevice && (this.person !== undefined || this.#ownNames.length > 0)) {
+      [this.device, this.#hasNewDevice] = [newSecret(), true]; // another client may have a copy of the value
+      return this.connect();
     } else if (code === 4002 && this.#ownNames.length > 0) {
       this.name = this.#ownNames[(this.#ownNames.indexOf(this.name) + 1) % this.#ownNames.length];
       this.names.add(this.name);
@@ -948,7 +1010,7 @@ export class Client extends EventTarget {
     if (this.#link !== link) return; // a listener has closed it
     link.heard = this.#clock.now();
     this.#member = link.isAnswered = true;
-    this.#renames = 0;
+    [this.#renames, this.#hasNewDevice] = [0, false];
     this.#endTest(link);
     if (this.#link !== link) return;
     const { token } = link;
@@ -1127,6 +1189,8 @@ export class Client extends EventTarget {
     const isNew = this.#received.add(entry);
     if (entry.accepted !== undefined) {
       this.#confirm(link, entry.accepted, entry);
+      link.timers.receipts?.(); // a server that slows this client is still reading (A8.5)
+      delete link.timers.receipts;
       this.#leave();
     } else if (isNew && (this.live || entry.ts >= link.floor)) { // an older server ignores `start`
       this.#take(entry);

@@ -28,9 +28,11 @@ export interface PrivateEvents extends Omit<Events, 'message' | 'gap' | 'stub'> 
 export interface PrivateOptions extends Omit<Options, 'channel' | 'stubs'> {
   /** A subclass of Client for the connection. It sees only what the server sees. */
   Client?: typeof Client;
+  /** The secret is a personal secret, and the client joins the personal channel (spec/devices.md). */
+  isPersonal?: boolean;
 }
 
-export interface PrivateClient extends Omit<Client, keyof EventTarget | 'channel' | 'send' | 'recover'> {}
+export interface PrivateClient extends Omit<Client, keyof EventTarget | 'channel' | 'send' | 'recover' | 'ownersOf'> {}
 
 /** A Client on a private channel. */
 export class PrivateClient extends EventTarget {
@@ -55,8 +57,14 @@ export class PrivateClient extends EventTarget {
   removeEventListener(type: string, listener: any, options?: any): void;
 }
 
-/** The secret of a new channel, as it stands in a link. */
+/** The secret of a new channel, as it stands in a link. Personal keys can create such a channel. It takes up to a second. */
+export function newChannelSecret(): Promise<string>;
+/** Any secret. On a server with a key file, its channel needs a line there. */
 export function newSecret(): string;
+/** Whether a link pairs the devices of a person. PrivateClient refuses such a link. */
+export function isPairingLink(link: string): boolean;
+/** Like parsePrivateLink(), but also accepts a pairing link. */
+export function parseSecretLink(link: string): ReturnType<typeof parsePrivateLink>;
 /** What the link lacks is ''. @throws TypeError unless it is an undamaged link to a private channel. */
 export function parsePrivateLink(link: string): { address: string; secret: string; title: string; key: string; name: string; isReadOnly: boolean };
 
@@ -69,6 +77,8 @@ export interface Inside { session: string; number: number; clock: number; name: 
 export class Keys {
   static of(secret: string): Promise<Keys>;
   readonly channel: string;
+  /** The header field `person` of the channel's members. */
+  readonly person: string;
   sealName(name: string): Promise<string>;
   openName(uid: string): Promise<string | null>;
   seal(message: Inside): Promise<Uint8Array>;

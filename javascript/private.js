@@ -106,8 +106,30 @@ const DAMAGED = "The secret is damaged: copy the whole link. A server's key does
 
 export const newSecret = () => toBase64(crypto.getRandomValues(new Uint8Array(32)));
 
-/** The parts of a link to a private channel. Throws a TypeError for any other link (D2.1 to D2.3). */
+/** The secret of a new channel whose name begins with `_0`, so that a server can let personal keys create it (Y3.6). */
+export async function newChannelSecret() {
+  needCrypto();
+  const draw = async () => {
+    const secret = newSecret();
+    return toBase64(await hkdf(fromBase64(secret), new Uint8Array(), 'mles 1 channel', 3)).startsWith('_0') ? secret : undefined;
+  };
+  for (;;) {
+    const found = (await Promise.all(Array.from({ length: 128 }, draw))).find(Boolean);
+    if (found !== undefined) return found;
+  }
+}
+
+/** Whether a link pairs the devices of a person (Y4.2). */
+export const isPairingLink = (link) => new URLSearchParams(repairLink(link).replace(/^[^#]*#/, '')).has('person');
+
+/** The parts of a link to a private channel. Throws a TypeError for any other link (D2.1 to D2.3, Y4.2). */
 export function parsePrivateLink(link) {
+  if (isPairingLink(link)) throw new TypeError("The link pairs a device with a person's other devices: open it in a browser.");
+  return parseSecretLink(link);
+}
+
+/** The same for a pairing link, or the link to a private channel. */
+export function parseSecretLink(link) {
   const { channel, ...parts } = parseLink(link);
   if (isPrivateLink(parts.address)) {
     throw new TypeError('The link was changed on its way, and others may have seen its secret: ask for a new private channel.');
@@ -127,6 +149,7 @@ function needCrypto() {
 /** What a secret opens. */
 export class Keys {
   channel; // as the server knows it
+  person; // the header field of the channel's members (Y1.8)
   #name;
   #message;
 
@@ -138,6 +161,7 @@ export class Keys {
     const derive = (what) => hkdf(bytes, new Uint8Array(), `mles 1 ${what}`, 32);
     const keys = new Keys();
     keys.channel = toBase64((await derive('channel')).subarray(0, 16));
+    keys.person = toBase64((await derive('person')).subarray(0, 16));
     keys.#name = await derive('name');
     keys.#message = await derive('message');
     return keys;
@@ -216,8 +240,8 @@ export class Order {
 
 // --- The client ---
 
-/** The close reasons of A4.4 and A6.1. Of what a server says, only these words are passed on (D4.1). */
-const REASON = /^this (name belongs to another key|key (is for another name|is not for this channel|has expired|was withdrawn|may only (read|write)))/;
+/** The close reasons of A4.4, A6.1, A9.2 and Y3.3. Of what a server says, only these words are passed on (D4.1). */
+const REASON = /^the operator has blocked|^this (name belongs to another key|key (is for another name|is not for this channel|has expired|was withdrawn|has too many private channels|may only (read|write)))/;
 
 /** A Client for a link with a secret. It has another one inside, which sees only what the server sees. */
 export class PrivateClient extends EventTarget {
@@ -253,7 +277,7 @@ export class PrivateClient extends EventTarget {
   #backlog = 0; // bytes of the messages in #events
   #isPaused = false; // the inner client was interrupted until #events is empty
 
-  constructor(link, { Client: Inner = Client, ...options } = {}) {
+  constructor(link, { Client: Inner = Client, isPersonal = false, ...options } = {}) {
     super();
     const { address, secret, title, key, name, isReadOnly } = parsePrivateLink(String(link));
     needCrypto();
@@ -270,8 +294,9 @@ export class PrivateClient extends EventTarget {
     this.#now = options.clock?.date ?? Date.now;
     this.#sealing = this.ready = Keys.of(secret).then(async (keys) => {
       if (!isBound) inner.name = this.#pseudonym = await keys.sealName(this.name);
-      this.#isMisplaced = this.#position !== undefined && channel !== keys.channel;
-      inner.channel = keys.channel;
+      inner.channel = `${isPersonal ? '~' : ''}${keys.channel}`; // Y5.1
+      this.#isMisplaced = this.#position !== undefined && channel !== inner.channel;
+      if (inner.device !== undefined) inner.person ??= keys.person;
       this.#keys = keys;
     });
     for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'gap', 'deleted']) {
@@ -289,13 +314,15 @@ export class PrivateClient extends EventTarget {
     }
   }
 
-  get channel() { return this.#keys?.channel; }
+  get channel() { return this.#keys === null ? undefined : this.#inner.channel; }
   get uid() { return this.#keys === null ? undefined : this.#inner.name; }
   get url() { return this.#inner.url; }
   get key() { return this.#inner.key; }
   set key(key) { this.#inner.key = key; }
   get push() { return this.#inner.push; }
   set push(push) { this.#inner.push = push; }
+  get device() { return this.#inner.device; }
+  get person() { return this.#inner.person; }
   get fitsPush() { return this.#inner.fitsPush; }
   get rights() { return this.#inner.rights; }
   get hasEntries() { return this.#inner.hasEntries; }
@@ -354,6 +381,7 @@ export class PrivateClient extends EventTarget {
 
   interrupt() { this.#inner.interrupt(); }
   check() { this.#inner.check(); }
+  reportSeen() { return this.#inner.reportSeen(); }
 
   /** After 4002, tries the next uid (D1.6). Returns whether it does. */
   #rename({ status, code }) {
@@ -498,7 +526,7 @@ export class PrivateClient extends EventTarget {
       if (opened !== null && (this.#addName(opened) || when !== 'missed')) this.#emit(type, { name: opened, when, envelope });
     } else if (type === 'status') {
       if (status === 'connecting') this.#isLive = false;
-      const reason = code === undefined ? undefined : (code === 4001 && REASON.exec(event.reason)?.[0]) || '';
+      const reason = code === undefined ? undefined : ([4001, 4004].includes(code) && REASON.exec(event.reason)?.[0]) || '';
       this.#emit(type, { status, code, reason, text: code === 4001 ? explainClose(code, true, reason).text : event.text, opened: event.wasOpen, retryIn });
     } else if (type === 'live') {
       this.#isLive = true;

@@ -8,13 +8,15 @@ import { edit, goOnWriting } from './composer.js';
 import { $, isTouch, isWebKit, make, on, setText, showStrings } from './dom.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
-import { isPrivateLink } from './mles.js';
+import { isPrivateLink, repairLink } from './mles.js';
 import { countText } from './model/channel-list.js';
 import { storedMark } from './model/reading.js';
 import { closeNotifications, isAway } from './notifications.js';
+import { PAIRING_ITEM, loadPairing } from './person.js';
 import { registerWorker } from './push.js';
+import './reports.js';
 import { server } from './server.js';
-import { hashOf, parseHash, shortName } from './text.js';
+import { hashOf, moreOf, parseHash, shortName } from './text.js';
 import { watchVersion } from './version.js';
 import { focusList, showList } from './views/channel-list-view.js';
 import { showConversation } from './views/conversation-view.js';
@@ -28,6 +30,7 @@ const { body } = document;
 let current = null; // the channel beside or behind the list; null while the form is there
 let visible = null; // the same, unless the list covers it
 let isListOpen = false;
+let isAwaitingChannels = false; // the browser has just been paired, and the first channel that joins replaces the form
 let missed = 0; // messages of the visible channel since the window had the focus
 
 if (fragmentIn(location) === EXPOSED) history.replaceState(null, '', location.pathname + EXPOSED);
@@ -101,7 +104,22 @@ function routePrivate() {
   setHash(secrets.hide(location.hash));
   const [, id] = location.hash.split('&id=');
   if (channels.has(id)) open(channels.get(id));
+  else if (id === undefined && /[#&]person(=|&|$)/.test(repairLink(secrets.link ?? ''))) routePairing(secrets.link);
   else openPrivate((page) => page.showLink((id === undefined && secrets.link) || ''));
+}
+
+/** Loads the modules for pairing, which need those for private channels. */
+const loadPairingView = () => secrets.load().then(() => import('./views/pairing-view.js'));
+
+async function routePairing(link) {
+  secrets.offer(null);
+  setHash('');
+  route(true);
+  if (globalThis.crypto?.subtle === undefined) return openPrivate((page) => page.showLink(link)); // it says why that cannot work
+  (await loadPairingView()).offerPairing(link, () => {
+    isAwaitingChannels = channels.size === 0;
+    if (isAwaitingChannels) route(true);
+  });
 }
 
 function openRefusal(channel) {
@@ -123,12 +141,16 @@ function route(isStart) {
   if (isPrivateLink(location.hash)) return routePrivate();
   const link = parseHash(location.hash);
   const known = channels.get(link.channel);
-  if (known !== undefined && (link.key === '' || link.key === known.client.key)) return open(known);
+  const more = link.key === '' ? [] : moreOf(location.hash);
+  if (known !== undefined && (link.key === '' || link.key === known.client.key)) {
+    known.openMore(more);
+    return open(known);
+  }
   if (link.channel + link.key === '' && channels.size > 0) {
     return NARROW.matches && (channels.size > 1 || !isStart) ? openList() : open(lastShown());
   }
   if (link.key !== '') {
-    invitations.offer(link);
+    invitations.offer(more.length > 0 ? { ...link, more } : link);
     setHash(hashOf(link.channel));
   }
   show(null);
@@ -186,6 +208,10 @@ function followStorage() {
   refresh();
 }
 
+function startPairing() {
+  if (loadPairing() !== null) secrets.load().then(() => import('./pairing.js')).catch(() => {}); // the next page tries again
+}
+
 function seen() {
   if (document.hidden) return;
   missed = 0;
@@ -204,6 +230,10 @@ on('leave', (channel) => {
   remove(channel);
 });
 on('status', (channel) => {
+  if (isAwaitingChannels && channel.state.status === 'joined') {
+    isAwaitingChannels = false;
+    if (current === null) route(true);
+  }
   if (channel === visible && channel.hasEnded && !channel.hasHistory) return openRefusal(channel);
   refresh();
   if (channel !== current) return;
@@ -213,6 +243,10 @@ on('status', (channel) => {
 on('change', () => {
   refresh();
   saveSoon();
+});
+on('readElsewhere', (channel) => {
+  if (channel === visible) missed = 0;
+  closeNotifications(channel);
 });
 on('message', (channel) => {
   if (channel === visible && isAway() && channel.model.conversation.reading.unread.count === 0) missed += 1;
@@ -227,6 +261,11 @@ for (const id of ['add', 'join-more']) {
   });
 }
 $('new-private').addEventListener('click', () => openPrivate((page) => page.showLink()));
+$('add-device').addEventListener('click', async () => {
+  const channel = current;
+  $('people').close();
+  (await loadPairingView()).addDevice(channel);
+});
 $('change').addEventListener('click', () => openRefusal(current));
 addEventListener('click', (event) => { // links to channels of this server stay in this window
   const link = event.target.closest?.('a');
@@ -244,6 +283,7 @@ addEventListener('keydown', (event) => {
 addEventListener('hashchange', () => route());
 NARROW.addEventListener('change', () => current !== null && show(current, isListOpen)); // a form stays as it is
 addEventListener('storage', ({ key }) => key?.startsWith(saved.prefix) && followStorage());
+addEventListener('storage', ({ key }) => key === PAIRING_ITEM && startPairing());
 addEventListener('focus', seen);
 document.addEventListener('visibilitychange', () => {
   if (document.hidden) save(); // a phone may drop the page without another event
@@ -305,3 +345,4 @@ const restored = restore();
 route(true);
 removeUnwantedCopies();
 for (const channel of restored) channel.connect(claims(channel));
+startPairing();

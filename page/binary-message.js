@@ -85,3 +85,18 @@ export function guessText(bytes) {
   // eslint-disable-next-line no-control-regex -- logs contain escape sequences for colours
   return text === '' || /[^\P{Cc}\t\n\f\r\x1b]/u.test(text) ? null : text;
 }
+
+/**
+ * Whether a channel's name could have been derived from a secret (D1.1).
+ *
+ * @param {string} name
+ */
+export const isDerivedName = (name) => /^~?[\w-]{21}[AQgw]$/.test(name);
+
+/**
+ * Whether a payload has the form of an encrypted message (D1.2).
+ *
+ * @param {string | Uint8Array | null} data
+ */
+export const looksSealed = (data) =>
+  data instanceof Uint8Array && data.length >= 38 && data.subarray(16, 21).join() === '64,0,0,0,0';

@@ -3,6 +3,7 @@
 // The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
+import { isDerivedName, looksSealed } from './binary-message.js';
 import { emitSoon } from './changes.js';
 import { readReference, readText, writeReference, writeText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
@@ -13,10 +14,12 @@ import { ChannelList, latestOf } from './model/channel-list.js';
 import { ChatModel } from './model/chat-model.js';
 import { Device } from './model/device-copy.js';
 import { isAmendment } from './model/entry.js';
-import { stateOf } from './model/outbox.js';
+import { stateOf, storedItems } from './model/outbox.js';
+import { Owners } from './model/owners.js';
+import { DEVICE, loadPairing } from './person.js';
 import { closeProblem } from './problems.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';
-import { Invitations, Saved, fragmentOf, load, store } from './storage.js';
+import { CHANNELS_MAX, Invitations, Saved, fragmentOf, load, store } from './storage.js';
 import { t } from './strings.js';
 import { People, hashOf, shortName } from './text.js';
 
@@ -30,6 +33,7 @@ export const saved = new Saved(PATH);
 /** Name -> Channel. A channel is here from its first join until the user leaves it. */
 /** @type {ChannelList<Channel>} */
 export const channels = new ChannelList();
+export const owners = new Owners();
 const device = new Device(`mles${PATH}`);
 
 let saving = 0;
@@ -90,6 +94,8 @@ export class Channel {
       amended: () => this.#forgetAmended(),
       settled: () => emit('status', this),
     });
+    this.model.conversation.messages.ownerOf = (uid) => this.#ownerOf(uid);
+    this.model.conversation.messages.hasBadge = (uid) => this.private === null && Boolean(owners.get(uid));
   }
 
   /** Adds a channel from a record of Saved, unless that is damaged. It is not connected yet. */
@@ -100,12 +106,25 @@ export class Channel {
       Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
       channel.context = typeof record.context?.summary === 'string' ? record.context : null;
       channel.#latestAt = Number(record.latestAt) || 0;
-      channel.#begin(record, true);
+      // A device that had to be `Bob-2` tries `Bob` again, unless its waiting texts begin with the old name.
+      const name = (storedItems(record).length === 0 && record.invitation?.name) || record.name;
+      channel.#begin({ ...record, name }, true);
       channel.isLasting &&= record.isLasting !== false;
       channel.model.restore(record, channel.keepsCopy ? channel.#openCopy() : null);
       channel.#restoreRefusal(record);
       channels.set(channel.name, channel);
     } catch { /* the user can join it again */ }
+  }
+
+  /** Adds and joins a channel that an invitation or another device names. Returns it, unless it cannot be added. */
+  static add({ isLasting = true, remembersKey = false, ...record }) {
+    if (channels.has(record.channel) || channels.size >= CHANNELS_MAX) return undefined;
+    Channel.restore(record);
+    const channel = channels.get(record.channel);
+    if (channel === undefined) return undefined;
+    Object.assign(channel, { isLasting, remembersKey });
+    channel.connect(false);
+    return channel;
   }
 
   /** The Unix time in ms by which the list is ordered. */
@@ -133,8 +152,24 @@ export class Channel {
     return this.client.name;
   }
 
+  /** The name that the key is bound to, or ''. */
+  get boundName() {
+    return this.invitation?.name ?? '';
+  }
+
   get canWrite() {
-    return this.client.rights !== 'read';
+    return this.client.rights !== 'read' && !this.lacksSecret;
+  }
+
+  /** Whether this is a private channel that was joined by its name (Y4.3). */
+  get lacksSecret() {
+    return this.private === null && isDerivedName(this.name) && this.model.conversation.timeline.entries.some(({ data }) => looksSealed(data));
+  }
+
+  /** Until the server has told, and on a private channel, only the user's own name has a known owner. */
+  #ownerOf(uid) {
+    const known = this.private === null ? owners.get(uid) : undefined;
+    return known !== undefined ? known ?? uid : belongsTo(uid, this.boundName) ? this.boundName : uid;
   }
 
   /** Whether the device keeps the messages. It does not if the user has to type the key for each visit. */
@@ -147,6 +182,7 @@ export class Channel {
     const { attachments, model: { conversation, outbox }, draft, invitation } = this;
     const hasUnsent = draft.trim() !== '' || !attachments.isEmpty || outbox.items.length > 0;
     return [
+      this.isKept && loadPairing() !== null && t('leavesEverywhere'),
       this.private !== null && t('losesSecret'),
       invitation !== null && !invitations.outlasts(invitation, this.name) && t('losesInvitation'),
       hasUnsent && t('losesUnsent'),
@@ -201,6 +237,12 @@ export class Channel {
       this.#begin({ name, key, invitation }, false);
     }
     this.retry();
+  }
+
+  /** Opens the further channels of an invitation (Y4.1). */
+  openMore(names) {
+    const { client: { name, key }, invitation, isLasting } = this;
+    for (const channel of names) Channel.add({ channel, name, key, invitation: invitation && { ...invitation, channel }, isLasting });
   }
 
   /** Connects because the user asks for it, even with a key that the server has refused. */
@@ -288,7 +330,7 @@ export class Channel {
   // What a PrivateChannel does in another way
 
   newClient(link, options) {
-    return new Connection(link, { ...options, channel: this.name });
+    return new Connection(link, { ...options, channel: this.name, person: loadPairing()?.person });
   }
 
   // The client
@@ -296,7 +338,7 @@ export class Channel {
   /** Until #dial() has the position from the device's copy, the client only holds the name and the key. */
   #begin({ name, key, invitation = null }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, ...options });
+    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, device: DEVICE, ...options });
     const client = this.#makeClient({ name, key });
     this.disconnect();
     this.model.release(true);
@@ -335,6 +377,8 @@ export class Channel {
 
   /** The server has let the client in. */
   #remember() {
+    const { more = [], ...rest } = this.invitation ?? {};
+    if (more.length > 0) this.invitation = rest; // a channel that the user leaves later must not return
     const { client, invitation } = this;
     const isNew = this.#isChosen || !this.isKept;
     if (isNew && invitation !== null && this.private === null && this.isLasting) invitations.keep(invitation, client);
@@ -347,6 +391,7 @@ export class Channel {
     this.#retriedAt = 0;
     invitations.resume(client.key);
     saveSoon();
+    this.openMore(more);
     const opensAll = server.needsKey && invitation === null; // the key of a server opens all its channels
     for (const other of channels.values()) {
       const isRefused = other.refusal !== null;
@@ -424,7 +469,7 @@ export class Channel {
     if (code === undefined) return { text: said };
     if (code === 4000) return { text: t('nameRefused'), field: 'name' };
     if (code === 4001) return explainKey({ reason, said, key, isInvited: invitation !== null, hasKeys: server.hasKeys });
-    if (code !== 4002 || invitation?.name) return { text: t(closeProblem({ status, code, opened })) };
+    if (code !== 4002 || invitation?.name) return { text: t(closeProblem({ status, code, reason, opened })) };
     return { text: t('nameTaken', shortName(name)), field: 'name' };
   }
 

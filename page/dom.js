@@ -111,6 +111,8 @@ export function showStrings() {
 // write     the user goes on writing              link      the user follows a fragment; the Channel is null
 // amended   messages were edited or deleted       removed   it has left this window
 // blank     the user wants the form for open channels; the Channel is null
+// readElsewhere   the user has read all of it on another device
+// unpair    this device stops sharing its channels; the Channel is null
 
 const listeners = {};
 

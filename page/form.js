@@ -7,6 +7,7 @@ import { Channel, channels, invitations } from './channel.js';
 import { confirmStep } from './confirm.js';
 import { $, emit, isWebKit, make, nameElement, on, onSubmit } from './dom.js';
 import { isPrivateLink, repairLink } from './mles.js';
+import { loadPairing } from './person.js';
 import { joinProblem } from './problems.js';
 import { server } from './server.js';
 import { CHANNELS_MAX, load, store } from './storage.js';
@@ -153,10 +154,12 @@ $('forget').addEventListener('click', () => {
   const invited = invitations.find(chosenChannel());
   if (invited === null) return show('', fields.name); // another tab has done it
   const opened = [...channels.values()].filter(({ client }) => client.key === invited.key);
-  const warnings = [...new Set([t('losesInvitation'), ...(opened.length > 0 ? [t('leavesChannels', opened.length)] : []), ...opened.flatMap(({ losses }) => losses)])];
+  const warnings = [...new Set([t('losesInvitation'), ...(opened.length > 0 ? [t('leavesChannels', opened.length)] : []), ...opened.flatMap(({ losses }) => losses)])]
+    .filter((text) => text !== t('leavesEverywhere') || loadPairing()?.invitation?.key !== invited.key);
   const links = opened.flatMap(({ secretLink }) => secretLink ?? []);
   confirmStep({ title: t('forgetQuestion'), warnings, links, action: t('forget') }, () => {
     invitations.forget(invited);
+    if (loadPairing()?.invitation?.key === invited.key) emit('unpair', null); // the other devices keep their channels
     for (const channel of opened) emit('leave', channel);
     show('', fields.name);
   });

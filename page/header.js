@@ -20,7 +20,13 @@ const TICK_MS = 250;
 let channel = null;
 let ticking = 0; // the timer of the countdown
 
-const others = () => channel.people.list().filter(({ name }) => name !== channel.client.name);
+/** Each person once, under the owner of the name. */
+function others() {
+  const { ownerOf } = channel.model.conversation.messages;
+  const people = channel.people.list().map((person) => ({ ...person, name: ownerOf(person.name) }));
+  const known = new Set([ownerOf(channel.client.name)]);
+  return people.filter(({ name }) => !known.has(name) && known.add(name));
+}
 
 /** Shows the title, the people and what is new. */
 export function showHeader(shown) {
@@ -44,7 +50,7 @@ export function showStatus(isSwitch) {
   const { state: { status, code, reason, text, field, isUnknown, retryAt }, client, invitation, hasEnded } = channel;
   const banner = $('banner');
   document.body.dataset.status = status;
-  document.body.dataset.rights = client.rights;
+  document.body.dataset.rights = channel.lacksSecret ? 'read' : client.rights;
   document.body.dataset.moderate = client.moderate;
   if (isSwitch) {
     $('offer').hidden = true;
@@ -61,7 +67,7 @@ export function showStatus(isSwitch) {
   $('retry').hidden = code === 4001 && (isUnknown ? client.key === '' : Boolean(field)); // the same would be refused again
   setText($('retry'), t(status === 'elsewhere' ? 'useHere' : code === 4001 ? 'joinAgain' : hasEnded ? 'tryAgain' : 'tryNow'));
   $('change').hidden = !(hasEnded || status === 'elsewhere') || (invitation !== null && field === undefined && !isUnknown);
-  setText($('rights'), hasEnded || client.rights === 'read+write' ? '' : t(client.rights === 'read' ? 'onlyRead' : 'onlyWrite'));
+  setText($('rights'), channel.lacksSecret ? t('lacksSecret') : hasEnded || client.rights === 'read+write' ? '' : t(client.rights === 'read' ? 'onlyRead' : 'onlyWrite'));
   if (status === 'waiting') {
     const tick = () => setText($('countdown'), t('countdown', Math.max(0, Math.ceil((retryAt - performance.now()) / 1000))));
     tick();
@@ -79,6 +85,7 @@ function showPeople() {
   const items = list.slice(0, PEOPLE_SHOWN).map(({ name, did, at }) => item(name, t(did, at === null ? t('earlier') : timeText(at, Date.now()))));
   if (list.length > PEOPLE_SHOWN) items.push(element('li', '', element('small', '', t('andMore', list.length - PEOPLE_SHOWN))));
   $('people-list').replaceChildren(item(channel.client.name, t('you')), ...items);
+  $('add-device').hidden = channel.client.rights !== 'read+write' || globalThis.crypto?.subtle === undefined;
   $('people').showModal();
 }
 

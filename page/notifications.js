@@ -121,10 +121,10 @@ function suspendIfHidden(channel) {
 }
 
 /** Ends the subscription on a channel that the user has left. If the server can't be told, the device gets another address. */
-function unsubscribe({ client: { url, name, uid = name, channel, key, status } }) {
+function unsubscribe({ client: { url, name, uid = name, channel, key, status, device, person } }) {
   const replace = () => push.end().then(renewSubscription);
   if (status !== 'joined') return replace();
-  const client = new Client(url, { name: uid, channel, key, marked: true, retryFirst: false });
+  const client = new Client(url, { name: uid, channel, key, device, person, marked: true, retryFirst: false });
   client.push = { endpoint: push.subscription.endpoint, for: 'none' };
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;

@@ -7,7 +7,7 @@ import { EXPOSED, secrets } from './address.js';
 import { channels, invitations, saved } from './channel.js';
 import { $, button, element, emit, icon, isWebKit, label, make, nameElement, on, onSubmit } from './dom.js';
 import { PrivateChannel } from './private-channel.js';
-import { Keys, newSecret, parsePrivateLink } from './private.js';
+import { Keys, newChannelSecret, parsePrivateLink } from './private.js';
 import { joinProblem } from './problems.js';
 import { qrCode } from './qr.js';
 import { server } from './server.js';
@@ -106,7 +106,7 @@ export async function showLink(hash) {
   const [mine, isNew] = [turn, hash === undefined];
   let link;
   try {
-    link = parsePrivateLink(hash ?? `#secret=${newSecret()}`);
+    link = parsePrivateLink(hash ?? `#secret=${await newChannelSecret()}`);
   } catch {
     secrets.offer(null);
     return show(null, t(hash === EXPOSED ? 'exposedLink' : 'damagedLink'));
@@ -184,7 +184,7 @@ on('status', (channel) => {
 
 // --- Letting others in ---
 
-function qrElement(text) {
+export function qrElement(text) {
   const rows = qrCode(text);
   if (rows === null) return '';
   const scale = 8;

@@ -26,9 +26,10 @@ const CLOSES = {
 /**
  * Returns the code of the text for a closed connection.
  *
- * @param {{ status: string, code: number, opened?: boolean }} event The client's event `status`.
+ * @param {{ status: string, code: number, reason?: string, opened?: boolean }} event The client's event `status`.
  */
-export function closeProblem({ status, code, opened }) {
+export function closeProblem({ status, code, reason = '', opened }) {
+  if (code === 4004 && reason.startsWith('the operator has blocked')) return 'blocked';
   if (code === 1006 && opened === false) return 'unreachable';
   if (code === 4002) return status === 'waiting' ? 'stale' : 'allDevicesInUse';
   return CLOSES[code] ?? 'ended';

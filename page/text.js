@@ -2,7 +2,7 @@
 //
 // What is shown as text: messages, names, people, times, sizes and addresses. Needs no document.
 
-import { parseLink } from './mles.js';
+import { parseLink, repairLink } from './mles.js';
 import { revealInvisible } from './names.js';
 
 const NAME_MAX = 64; // characters of a name that are shown
@@ -72,6 +72,13 @@ export function parseHash(hash) {
   // A server redirects /mles/TEXT to the channel TEXT, which may be the fragment of a link whose # was encoded.
   if (key === '' && /^#(channel|key)=/.test(channel)) return parseHash(channel);
   return { channel: tidy(channel), key, name: key === '' ? tidy(name) : name, isReadOnly };
+}
+
+/** The further channels of an invitation (Y4.1). */
+export function moreOf(hash) {
+  const [, list = ''] = /[#&]more=([^&]*)/.exec(repairLink(hash)) ?? [];
+  const decode = (text) => new URLSearchParams(`name=${text.replaceAll('+', '%2B')}`).get('name');
+  return list.split(',').map((text) => tidy(decode(text))).filter((name) => name !== '');
 }
 
 /** Whether a text contains the fragment of a link to a channel, even an encoded one. */

@@ -309,4 +309,40 @@ export default {
   share: 'Link teilen',
   oneUnreadable: '1 Nachricht konnte nicht gelesen werden.',
   manyUnreadable: '{0} Nachrichten konnten nicht gelesen werden.',
+
+  // Several devices
+  blocked: 'Der Betreiber hat dieses Gerät für eine Weile gesperrt.',
+  reservedName: 'Vom Betreiber reservierter Name',
+  lacksSecret:
+    'Dies ist ein privater Kanal. Öffne den Link mit seinem Geheimnis, um hier zu lesen und zu schreiben.',
+  tooManyPrivate:
+    'Du hast so viele private Kanäle erstellt, wie der Server erlaubt. Bitte den Betreiber, die Grenze zu erhöhen.',
+  addDevice: 'Gerät hinzufügen',
+  pairingLead:
+    'Scanne diesen Code mit deinem anderen Gerät oder öffne dort den Link. Deine Geräte teilen dann ihre Kanäle und was du gelesen hast.',
+  pairingSave:
+    'Bewahre den Link sicher auf: Er stellt einen Browser wieder her, der seine Daten verloren hat. Gib ihn niemandem. Er öffnet alle deine Kanäle, auch die privaten.',
+  pairQuestion: 'Dieses Gerät koppeln?',
+  pairWarning:
+    'Fahre nur fort, wenn dieser Link von deinem eigenen Gerät stammt. Wer den Link erstellt hat, sieht die Kanäle, denen du hier beitrittst, und kann die privaten lesen.',
+  pairChoose: 'Auch diese privaten Kanäle mit deinen anderen Geräten teilen:',
+  pair: 'Koppeln',
+  alreadyPaired: 'Dieses Gerät ist schon gekoppelt.',
+  pairOtherName:
+    'Dieser Link gehört zu einer anderen Person als die Einladung auf diesem Gerät. Es wurde nichts geändert.',
+  pairingDisabled:
+    'Der Server erlaubt deinem Schlüssel nicht, Geräte zu koppeln. Bitte den Betreiber, private-channels einzustellen.',
+  pairingNotStored:
+    'Dieser Browser kann keine Daten speichern und deshalb keine Kanäle mit deinen anderen Geräten teilen.',
+  pairingFailed: 'Deine Geräte können ihre Kanäle gerade nicht teilen. {0}',
+  snapshotIgnored:
+    'Eine Aktualisierung für deine Geräte war beschädigt oder kam von Fremden. Die Seite hat sie ignoriert.',
+  leavesEverywhere: 'Du verlässt diesen Kanal auf allen deinen gekoppelten Geräten.',
+  unpair: 'Entkoppeln',
+  unpairOthers: 'Andere Geräte entkoppeln',
+  unpairOthersWarning:
+    'Deine anderen Geräte erhalten keine Änderungen mehr, und du bekommst einen neuen Link. Sie behalten die Kanäle und Geheimnisse, die sie haben.',
+  unpairThis: 'Dieses Gerät entkoppeln',
+  unpairThisWarning:
+    'Dieses Gerät behält seine Kanäle, teilt sie aber nicht mehr. Um es wieder zu koppeln, brauchst du den Link.',
 };

@@ -301,4 +301,40 @@ export default {
   share: 'Share link',
   oneUnreadable: '1 message could not be read.',
   manyUnreadable: '{0} messages could not be read.',
+
+  // Several devices
+  blocked: 'The operator has blocked this device for a while.',
+  reservedName: 'Name reserved by the operator',
+  lacksSecret:
+    'This is a private channel. To read and write here, open the link that contains its secret.',
+  tooManyPrivate:
+    'You have created as many private channels as the server allows. Ask the operator to raise the limit.',
+  addDevice: 'Add a device',
+  pairingLead:
+    'Scan this code with your other device, or open the link there. Your devices then share their channels and what you have read.',
+  pairingSave:
+    'Save the link in a safe place: it restores a browser that has lost its data. Never give it to anyone else. It opens all your channels, including the private ones.',
+  pairQuestion: 'Pair this device?',
+  pairWarning:
+    'Continue only if this link comes from your own device. Whoever made the link can see the channels that you join here, and can read the private ones.',
+  pairChoose: 'Also share these private channels with your other devices:',
+  pair: 'Pair',
+  alreadyPaired: 'This device is already paired.',
+  pairOtherName:
+    'This link belongs to another person than the invitation on this device. Nothing was changed.',
+  pairingDisabled:
+    'The server does not let your key pair devices. Ask the operator to set private-channels.',
+  pairingNotStored:
+    'This browser cannot store data, so it cannot share channels with your other devices.',
+  pairingFailed: 'Your devices cannot share their channels at the moment. {0}',
+  snapshotIgnored:
+    'An update for your devices was damaged or came from a stranger. The page has ignored it.',
+  leavesEverywhere: 'You will leave this channel on all your paired devices.',
+  unpair: 'Unpair',
+  unpairOthers: 'Unpair other devices',
+  unpairOthersWarning:
+    'Your other devices will get no further changes, and you will get a new link. They keep the channels and secrets that they have.',
+  unpairThis: 'Unpair this device',
+  unpairThisWarning:
+    'This device will keep its channels, but will no longer share them. To pair it again, you need the link.',
 };

@@ -305,4 +305,40 @@ export default {
   share: 'Compartir enlace',
   oneUnreadable: 'No se ha podido leer 1 mensaje.',
   manyUnreadable: 'No se han podido leer {0} mensajes.',
+
+  // Several devices
+  blocked: 'El operador ha bloqueado este dispositivo durante un tiempo.',
+  reservedName: 'Nombre reservado por el operador',
+  lacksSecret:
+    'Este canal es privado. Para leer y escribir aquí, abre el enlace que contiene su secreto.',
+  tooManyPrivate:
+    'Has creado tantos canales privados como permite el servidor. Pide al operador que aumente el límite.',
+  addDevice: 'Añadir un dispositivo',
+  pairingLead:
+    'Escanea este código con tu otro dispositivo o abre allí el enlace. Tus dispositivos compartirán sus canales y lo que has leído.',
+  pairingSave:
+    'Guarda el enlace en un lugar seguro: restaura un navegador que ha perdido sus datos. No se lo des a nadie. Abre todos tus canales, incluidos los privados.',
+  pairQuestion: '¿Vincular este dispositivo?',
+  pairWarning:
+    'Continúa solo si este enlace viene de tu propio dispositivo. Quien creó el enlace puede ver los canales a los que te unas aquí y leer los privados.',
+  pairChoose: 'Compartir también estos canales privados con tus otros dispositivos:',
+  pair: 'Vincular',
+  alreadyPaired: 'Este dispositivo ya está vinculado.',
+  pairOtherName:
+    'Este enlace pertenece a una persona distinta de la de la invitación de este dispositivo. No se ha cambiado nada.',
+  pairingDisabled:
+    'El servidor no permite que tu clave vincule dispositivos. Pide al operador que configure private-channels.',
+  pairingNotStored:
+    'Este navegador no puede guardar datos, así que no puede compartir canales con tus otros dispositivos.',
+  pairingFailed: 'Tus dispositivos no pueden compartir sus canales en este momento. {0}',
+  snapshotIgnored:
+    'Una actualización para tus dispositivos estaba dañada o venía de un desconocido. La página la ha ignorado.',
+  leavesEverywhere: 'Saldrás de este canal en todos tus dispositivos vinculados.',
+  unpair: 'Desvincular',
+  unpairOthers: 'Desvincular otros dispositivos',
+  unpairOthersWarning:
+    'Tus otros dispositivos no recibirán más cambios y tendrás un enlace nuevo. Conservan los canales y secretos que ya tienen.',
+  unpairThis: 'Desvincular este dispositivo',
+  unpairThisWarning:
+    'Este dispositivo conservará sus canales, pero ya no los compartirá. Para volver a vincularlo necesitas el enlace.',
 };

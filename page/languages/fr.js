@@ -314,4 +314,40 @@ export default {
   share: 'Partager le lien',
   oneUnreadable: '1 message n’a pas pu être lu.',
   manyUnreadable: '{0} messages n’ont pas pu être lus.',
+
+  // Several devices
+  blocked: 'L’opérateur a bloqué cet appareil pour un moment.',
+  reservedName: 'Nom réservé par l’opérateur',
+  lacksSecret:
+    'Ce canal est privé. Pour y lire et y écrire, ouvrez le lien qui contient son secret.',
+  tooManyPrivate:
+    'Vous avez créé autant de canaux privés que le serveur le permet. Demandez à l’opérateur d’augmenter la limite.',
+  addDevice: 'Ajouter un appareil',
+  pairingLead:
+    'Scannez ce code avec votre autre appareil, ou ouvrez-y le lien. Vos appareils partageront alors leurs canaux et ce que vous avez lu.',
+  pairingSave:
+    'Conservez le lien en lieu sûr\u00a0: il restaure un navigateur qui a perdu ses données. Ne le donnez à personne. Il ouvre tous vos canaux, y compris les canaux privés.',
+  pairQuestion: 'Associer cet appareil\u00a0?',
+  pairWarning:
+    'Continuez seulement si ce lien vient de votre propre appareil. La personne qui a créé le lien voit les canaux que vous rejoignez ici et peut lire les canaux privés.',
+  pairChoose: 'Partager aussi ces canaux privés avec vos autres appareils\u00a0:',
+  pair: 'Associer',
+  alreadyPaired: 'Cet appareil est déjà associé.',
+  pairOtherName:
+    'Ce lien appartient à une autre personne que l’invitation de cet appareil. Rien n’a été modifié.',
+  pairingDisabled:
+    'Le serveur ne permet pas à votre clé d’associer des appareils. Demandez à l’opérateur de régler private-channels.',
+  pairingNotStored:
+    'Ce navigateur ne peut pas enregistrer de données et ne peut donc pas partager de canaux avec vos autres appareils.',
+  pairingFailed: 'Vos appareils ne peuvent pas partager leurs canaux pour le moment. {0}',
+  snapshotIgnored:
+    'Une mise à jour pour vos appareils était endommagée ou venait d’un inconnu. La page l’a ignorée.',
+  leavesEverywhere: 'Vous quitterez ce canal sur tous vos appareils associés.',
+  unpair: 'Dissocier',
+  unpairOthers: 'Dissocier les autres appareils',
+  unpairOthersWarning:
+    'Vos autres appareils ne recevront plus de modifications, et vous aurez un nouveau lien. Ils conservent les canaux et les secrets qu’ils ont.',
+  unpairThis: 'Dissocier cet appareil',
+  unpairThisWarning:
+    'Cet appareil conservera ses canaux, mais ne les partagera plus. Pour l’associer de nouveau, il vous faut le lien.',
 };

@@ -28,6 +28,8 @@ export class Message {
   /** @type {'shown' | 'retracted' | 'deleted'} */
   state = 'shown';
   isEdited = false;
+  /** The operator has bound the sender's name to a key. */
+  hasBadge = false;
   /** The entry is an edit or a retraction whose original is missing. */
   isStandIn = false;
   /** @type {Quote | null} */
@@ -101,6 +103,10 @@ export class Message {
 export class Messages {
   /** @type {Member} */
   member = { name: '', names: new Set() };
+  /** The name under which a uid is shown: `Bob` for `Bob-2`, if that belongs to Bob's key. */
+  ownerOf = (/** @type {string} */ uid) => uid;
+  /** @type {(uid: string) => boolean} */
+  hasBadge = () => false;
 
   #timeline;
   #deletions;
@@ -140,7 +146,7 @@ export class Messages {
 
   /** @param {Entry} entry */
   isOwn(entry) {
-    if (entry.uid !== undefined) return entry.uid === this.member.name;
+    if (entry.uid !== undefined) return this.#isOnePerson(entry.uid, this.member.name);
     return !entry.isLive && contentOf(entry, this.member.names).name === this.member.name;
   }
 
@@ -165,7 +171,8 @@ export class Messages {
     const original = this.#timeline.get(entry.target);
     if (original !== undefined) {
       const isValid =
-        original.uid === entry.uid && (entry.role === 'takeBack' || original.kind === 'text');
+        this.#isOnePerson(original.uid, entry.uid) &&
+        (entry.role === 'takeBack' || original.kind === 'text');
       return isValid ? null : this.#asPlainText(entry);
     }
     const first = this.#amendmentsBy(entry.uid, entry.target).find(({ isDeleted }) => !isDeleted);
@@ -187,6 +194,9 @@ export class Messages {
   /** @param {Entry} entry */
   #plain(entry) {
     const message = new Message(entry, contentOf(entry, this.member.names), this.isOwn(entry));
+    if (entry.uid !== undefined && message.name === entry.uid) {
+      [message.name, message.hasBadge] = [this.ownerOf(entry.uid), this.hasBadge(entry.uid)];
+    }
     if (entry.isDeleted) [message.state, message.text] = ['deleted', null];
     else message.versions = [entry];
     return message;
@@ -251,6 +261,16 @@ export class Messages {
    * @param {string | undefined} id
    */
   #amendmentsBy(uid, id) {
-    return this.#amendments.get(id ?? '')?.filter((entry) => entry.uid === uid) ?? [];
+    return (
+      this.#amendments.get(id ?? '')?.filter((entry) => this.#isOnePerson(entry.uid, uid)) ?? []
+    );
+  }
+
+  /**
+   * @param {string | undefined} a
+   * @param {string | undefined} b
+   */
+  #isOnePerson(a, b) {
+    return a === b || (a !== undefined && b !== undefined && this.ownerOf(a) === this.ownerOf(b));
   }
 }

@@ -2,7 +2,7 @@
 //
 // Draws one message. Each part is drawn again only if it has changed, so a player keeps playing.
 
-import { button, element, face, hueOf, isTouch, label, make, nameElement } from '../dom.js';
+import { button, element, face, hueOf, icon, isTouch, label, make, nameElement } from '../dom.js';
 import { stateOf } from '../model/outbox.js';
 import { parts, t } from '../strings.js';
 import { bytesText } from '../text.js';
@@ -106,11 +106,12 @@ export class MessageView {
   }
 
   /** @param {Message} message */
-  #drawName({ name, via, author }) {
-    if (!this.#hasChanged.name(name, via)) return;
+  #drawName({ name, via, author, hasBadge }) {
+    if (!this.#hasChanged.name(name, via, hasBadge)) return;
     this.element.dataset.hue = String(hueOf(author));
     this.element.firstChild?.replaceWith(face('avatar', author));
     this.#name.replaceChildren(name === null ? t('unknownSender') : nameElement(name));
+    if (hasBadge) this.#name.append(icon('badge', t('reservedName')));
     if (via !== null) this.#name.append(element('span', 'via', ...parts('via', nameElement(via))));
   }
 

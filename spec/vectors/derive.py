@@ -24,13 +24,14 @@ from models.headers import expect_announcement, expect_auth, expect_header, siph
 from models.history import expect_history  # noqa: E402
 from models.private import expect_private  # noqa: E402
 from models.schema import faults  # noqa: E402
+from models.snapshots import expect_snapshot  # noqa: E402
 from models.traces import expect_trace  # noqa: E402
 
 HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
              chat=expect_chat, links=expect_link, entries=expect_entries, access=expect_access,
-             private=expect_private)
+             private=expect_private, snapshots=expect_snapshot)
 
 
 def lines(values):
@@ -45,7 +46,7 @@ def written(trace):
 
 class Check:
     def __init__(self):
-        pages = ("client.md", "peering.md", "entries.md", "access.md", "private.md")
+        pages = ("client.md", "peering.md", "entries.md", "access.md", "private.md", "devices.md")
         text = "".join((HERE.parent / name).read_text() for name in pages)
         self.clauses = set(re.findall(r"^\*\*([A-Z]\d+\.\d+)\*\*", text, re.M))
         self.schema = json.loads((HERE / "schema.json").read_text())

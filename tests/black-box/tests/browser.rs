@@ -6,6 +6,7 @@ mod channels;
 mod conversation;
 mod deletion;
 mod device_copy;
+mod devices;
 mod images;
 mod invitations;
 mod joining;
@@ -22,7 +23,7 @@ mod replies;
 mod user;
 
 use self::{
-    archive::*, channels::*, conversation::*, deletion::*, device_copy::*, images::*,
+    archive::*, channels::*, conversation::*, deletion::*, device_copy::*, devices::*, images::*,
     invitations::*, joining::*, media::*, offline_start::*, outages::*, phone::*, pictures::*,
     private::*, reading::*, released::*, replies::*,
 };
@@ -47,7 +48,11 @@ black_box::suite! {
     an_invited_friend,
     an_invited_display,
     an_invited_guest_is_put_out,
-    an_invited_name_on_two_devices,
+    one_person_on_three_devices,
+    a_free_name_on_paired_devices,
+    a_second_name_becomes_the_first,
+    pairing_that_is_refused,
+    a_private_channel_without_its_secret,
     an_invited_owner,
     an_invitation_outlasts_a_refusal,
     links_that_were_changed,

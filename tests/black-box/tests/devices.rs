@@ -49,7 +49,7 @@ fn a_personal_key_creates_private_channels_up_to_the_limit(binary: &Binary) {
         "keys",
         "bob key-of-bob-0123456789 read+write family,club name=Bob\n",
     );
-    server.log().wait_for("changed");
+    server.log().wait_for("keys reloaded");
     let create = || {
         let made = run(binary, &["secret", "--url", "example.org"]);
         let secret = made.stdout[0].split_once('#').unwrap().1;

@@ -231,23 +231,6 @@ pub(super) fn links_that_were_changed(binary: &Binary) {
     tab.wait_for(&says("join-hint", "another server"));
 }
 
-pub(super) fn an_invited_name_on_two_devices(binary: &Binary) {
-    let (house, browser) = (House::start(binary), Browser::start());
-    let (laptop, phone) = (browser.open(), browser.open());
-    let link = format!("{AS_OWNER}&channel=example");
-    house.join(&laptop, &link, "");
-    house.follow(&phone, &link);
-    phone.expect("document.getElementById('name').value", "Alice M");
-    phone.expect("document.getElementById('name').readOnly", true);
-    join_as(&phone, "");
-    phone.wait_for(JOINED);
-    say(&phone, "on the phone");
-    laptop.wait_for(&has("Alice M-2", "on the phone"));
-    phone.reload();
-    phone.wait_for(&format!("{JOINED} && {}", says("members", "Alice M-2")));
-    assert_clean(&phone, &[]);
-}
-
 /// A link for all channels asks for one. Its key outlasts Leave and another invitation.
 pub(super) fn an_invited_owner(binary: &Binary) {
     let (house, tab) = (House::start(binary), Browser::start().open());

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Compares this device's channels with the state that the person's devices share.
+
+import { serverIdOf, splitId } from './entry.js';
+import { EMPTY, keyOf, merge, mergeJoins, nextCounter, parseSnapshot } from './snapshot.js';
+
+/**
+ * @typedef {import('./snapshot.js').Join} Join
+ * @typedef {import('./snapshot.js').ReadMark} ReadMark
+ * @typedef {{ name?: string, title?: string }} Settings
+ *
+ * @typedef {object} Local A channel of this device.
+ * @property {string} [channel] The name of an open channel.
+ * @property {string} [secret] The secret of a private channel.
+ * @property {Settings} settings
+ * @property {boolean} mayShare The device may add the channel to the state.
+ * @property {string} [readId] The server's ID of the last entry that the user has read.
+ */
+
+const SETTINGS = /** @type {const} */ (['name', 'title']);
+
+const newId = () => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(9))));
+
+/**
+ * The value of a setting, unless it is missing or not a text.
+ *
+ * @param {Join} join
+ * @param {keyof Settings} field
+ * @returns {string | undefined}
+ */
+export const settingOf = (join, field) =>
+  typeof join[field]?.[1] === 'string' ? join[field][1] : undefined;
+
+export class Sharing {
+  state;
+  /** @type {Map<string, Settings>} The channels that were both here and in the state, as they were then. */
+  #synced;
+  /** @type {Set<string>} Private channels that the user has chosen not to share. */
+  #withheld;
+
+  /** @param {{ state?: unknown, synced?: unknown, withheld?: unknown }} [stored] From `toJSON()`. */
+  constructor({ state, synced, withheld } = {}) {
+    const parsed = parseSnapshot(JSON.stringify(state));
+    this.state = parsed ?? EMPTY;
+    // Without the state, each synced channel would look as if it had been left.
+    this.#synced = new Map(parsed === null ? [] : Object.entries(synced ?? {}));
+    this.#withheld = new Set(Array.isArray(withheld) ? withheld : []);
+  }
+
+  toJSON() {
+    return {
+      state: this.state,
+      synced: Object.fromEntries(this.#synced),
+      withheld: [...this.#withheld],
+    };
+  }
+
+  /** @param {import('./snapshot.js').State} snapshot */
+  merge(snapshot) {
+    this.state = merge(this.state, snapshot);
+  }
+
+  /**
+   * The user leaves a channel on all devices (Y5.2).
+   *
+   * @param {{ channel?: string, secret?: string }} channel
+   */
+  leave(channel) {
+    const [key, counter] = [keyOf(channel), nextCounter(this.state)];
+    const ids = this.#channels().get(key)?.ids ?? [];
+    this.merge({ joins: {}, left: Object.fromEntries(ids.map((id) => [id, counter])) });
+    this.#synced.delete(key);
+    this.#withheld.delete(key);
+  }
+
+  /**
+   * Adds this device's changes to the state, and returns what the device has to change.
+   *
+   * @template {Local} L
+   * @param {L[]} locals
+   */
+  reconcile(locals) {
+    const channels = this.#channels();
+    /** @type {{ removed: L[], kept: { local: L, settings: Settings, read: ReadMark }[] }} */
+    const result = { removed: [], kept: [] };
+    for (const local of locals) {
+      const key = keyOf(local);
+      const shared = channels.get(key);
+      channels.delete(key);
+      if (shared === undefined && this.#synced.delete(key)) {
+        result.removed.push(local);
+      } else if (shared !== undefined || (local.mayShare && !this.#withheld.has(key))) {
+        const bare =
+          local.secret === undefined ? { channel: local.channel } : { secret: local.secret };
+        const {
+          ids: [id],
+          join,
+        } = shared ?? { ids: [newId()], join: bare };
+        const changes = this.#changesOf(local, join);
+        if (shared === undefined || changes !== null)
+          this.merge({ joins: { [id]: { ...bare, ...changes } }, left: {} });
+        const now = mergeJoins(join, { ...bare, ...changes });
+        const settings = Object.fromEntries(
+          SETTINGS.filter((field) => field in local.settings).map((field) => [
+            field,
+            settingOf(now, field),
+          ]),
+        );
+        this.#synced.set(key, settings);
+        result.kept.push({ local, settings, read: now.read ?? {} });
+      }
+    }
+    return { ...result, added: [...channels.values()].map(({ join }) => join) };
+  }
+
+  /**
+   * The fields of a join that this device has changed, or null.
+   *
+   * @param {Local} local
+   * @param {Join} join
+   */
+  #changesOf(local, join) {
+    const synced = this.#synced.get(keyOf(local));
+    /** @type {Join} */
+    const changes = {};
+    for (const field of SETTINGS) {
+      const [value, shared] = [local.settings[field], settingOf(join, field)];
+      const isChanged =
+        shared === undefined || (synced?.[field] !== undefined && synced[field] !== value);
+      if (value !== undefined && value !== shared && isChanged)
+        changes[field] = [nextCounter(this.state), value];
+    }
+    const { server, number } = splitId(local.readId ?? '');
+    if (server !== '' && number > (join.read?.[server]?.[0] ?? 0))
+      changes.read = { [server]: [number, nextCounter(this.state)] };
+    return Object.keys(changes).length === 0 ? null : changes;
+  }
+
+  /** Two devices may have joined a channel independently, so it can have several ids. */
+  #channels() {
+    /** @type {Map<string, { ids: string[], join: Join }>} */
+    const channels = new Map();
+    for (const [id, join] of Object.entries(this.state.joins)) {
+      const known = channels.get(keyOf(join));
+      channels.set(keyOf(join), {
+        ids: [...(known?.ids ?? []), id],
+        join: mergeJoins(known?.join ?? join, join),
+      });
+    }
+    return channels;
+  }
+}
+
+/**
+ * Marks as read what the user has read on another device. No clock is involved.
+ *
+ * @param {import('./conversation.js').Conversation} conversation
+ * @param {ReadMark} read
+ * @param {boolean} isNew The channel has just come from another device, so the device's own mark means nothing.
+ * @returns {boolean} Whether the mark has changed.
+ */
+export function adoptRead({ timeline: { entries }, reading }, read, isNew) {
+  let at = entries.length - 1;
+  while (at >= 0 && !(entries[at].number <= read[entries[at].server]?.[0])) at -= 1;
+  if (isNew && Object.keys(read).length > 0 && entries.length > 0) {
+    reading.mark =
+      at < 0
+        ? { order: entries[0].order - 1 }
+        : { id: serverIdOf(entries[at]), order: entries[at].order };
+    reading.updateLine();
+    return true;
+  }
+  if (reading.mark === null || !reading.readThrough(entries[at])) return false;
+  reading.pause();
+  return true;
+}

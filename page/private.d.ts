@@ -1,0 +1,1 @@
+../javascript/private.d.ts

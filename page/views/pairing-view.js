@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// The dialogs that show a pairing link, and that ask before the page follows one.
+
+import { HERE } from '../address.js';
+import { channels } from '../channel.js';
+import { confirmStep } from '../confirm.js';
+import { button, element, icon, label, make, nameElement, toast } from '../dom.js';
+import { keyOf } from '../model/snapshot.js';
+import { credentialsOf, identityOf, pair, pairingProblem, unpair } from '../pairing.js';
+import { loadPairing } from '../person.js';
+import { newSecret, parseSecretLink } from '../private.js';
+import { qrElement } from '../private-page.js';
+import { server } from '../server.js';
+import { t } from '../strings.js';
+
+/** @typedef {import('../pairing.js').AnyChannel} AnyChannel */
+
+/**
+ * Opens the dialog, which is in the document only while it is open, because it contains a secret.
+ *
+ * @param {string} title
+ * @param {(Node | string)[]} content
+ */
+function openDialog(title, ...content) {
+  document.getElementById('pairing')?.remove();
+  const close = label(element('button', 'round plain', icon('close')), t('close'));
+  const header = element('header', '', make('h2', { id: 'pairing-title' }, title), close);
+  /** @type {HTMLDialogElement} */
+  const dialog = make(
+    'dialog',
+    { id: 'pairing' },
+    make('form', { method: 'dialog' }, header, ...content),
+  );
+  dialog.setAttribute('aria-labelledby', 'pairing-title');
+  dialog.addEventListener('close', () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/** @param {string} text */
+function hintElement(text) {
+  const hint = make('p', { id: 'pairing-hint', className: 'hint' }, text);
+  hint.setAttribute('role', 'alert');
+  return hint;
+}
+
+/**
+ * The link has the key of an invitation, but never a key that the user has typed (Y4.2).
+ *
+ * @param {import('../person.js').PairingRecord} record
+ */
+function linkOf(record) {
+  const { invitation } = credentialsOf(record);
+  const fields = Object.entries({ key: invitation?.key, name: invitation?.name });
+  const rest = fields.map(([field, value]) =>
+    value ? `&${field}=${encodeURIComponent(value)}` : '',
+  );
+  return `${HERE.href}#secret=${record.secret}${rest.join('')}&person=1`;
+}
+
+/**
+ * Moves this device's state to a new personal secret, and shows its link.
+ *
+ * @param {Omit<import('../person.js').PairingRecord, 'person' | 'secret'>} record
+ */
+async function startAnew(record) {
+  const dialog = openDialog(t('addDevice'), element('p', '', t('connecting')));
+  try {
+    await pair({ ...record, secret: newSecret() });
+    if (dialog.open) showLink();
+  } catch (error) {
+    if (dialog.open) openDialog(t('addDevice'), hintElement(/** @type {Error} */ (error).message));
+  }
+}
+
+function showLink() {
+  const record = loadPairing();
+  if (record === null) return;
+  const link = linkOf(record);
+  const field = label(
+    make('input', { id: 'pairing-link', readOnly: true, dir: 'ltr', value: link }),
+    t('theLink'),
+  );
+  field.addEventListener('focus', () => field.select());
+  const said = element('small');
+  said.setAttribute('role', 'status');
+  const copy = async () => {
+    const copied = navigator.clipboard.writeText(link);
+    said.textContent = await copied.then(
+      () => t('copied'),
+      () => t('copyRefused'),
+    );
+  };
+  /** @type {(id: string, warning: string, run: () => void) => HTMLElement} */
+  const step = (id, warning, run) => {
+    const ask = () => {
+      dialog.close();
+      confirmStep({ title: t(id), warnings: [warning], action: t('unpair') }, run);
+    };
+    return Object.assign(button('quiet danger', ask, t(id)), { id });
+  };
+  const dialog = openDialog(
+    t('addDevice'),
+    hintElement(pairingProblem() && t('pairingFailed', pairingProblem())),
+    element('p', '', t('pairingLead')),
+    qrElement(link),
+    field,
+    button('', copy, t('copyLink')),
+    said,
+    element('small', '', t('pairingSave')),
+    step('unpairOthers', t('unpairOthersWarning'), () => startAnew(loadPairing() ?? record)),
+    step('unpairThis', t('unpairThisWarning'), unpair),
+  );
+}
+
+/**
+ * Shows the pairing link. The first use creates the personal secret.
+ *
+ * @param {AnyChannel} channel The channel that the user has open.
+ */
+export function addDevice({ invitation }) {
+  if (loadPairing() !== null) return showLink();
+  startAnew({
+    invitation: invitation && {
+      channel: '',
+      key: invitation.key,
+      name: invitation.name,
+      isReadOnly: false,
+    },
+    sharing: {},
+  });
+}
+
+/**
+ * Asks whether to pair with the devices that a link belongs to.
+ *
+ * @param {string} hash
+ * @param {() => void} paired
+ */
+export async function offerPairing(hash, paired) {
+  const refuse = (/** @type {string} */ text) =>
+    void openDialog(t('pairQuestion'), hintElement(text));
+  let link;
+  try {
+    link = parseSecretLink(hash);
+  } catch {
+    return refuse(t('damagedLink'));
+  }
+  const { secret, key, name } = link;
+  /** @type {AnyChannel[]} */
+  const own = [...channels.values()];
+  if (loadPairing()?.secret === secret) return toast(t('alreadyPaired'));
+  if (key !== '' && own.some(({ boundName }) => boundName !== '' && boundName !== name))
+    return refuse(t('pairOtherName'));
+  await server.asked;
+  const choices = own
+    .filter((channel) => channel.private !== null)
+    .map((channel) => ({ channel, box: make('input', { type: 'checkbox' }) }));
+  const typed = make('input', { id: 'pairing-key', type: 'password', maxLength: 4096 });
+  const asksKey =
+    key === '' &&
+    (server.needsKey || server.hasKeys) &&
+    credentialsOf({ invitation: null }).key === '';
+  const hint = hintElement('');
+  const accept = async () => {
+    const withheld = choices
+      .filter(({ box }) => !box.checked)
+      .map(({ channel }) => keyOf(identityOf(channel)));
+    const invitation = key === '' ? null : { channel: '', key, name, isReadOnly: false };
+    yes.disabled = true;
+    try {
+      await pair({ secret, invitation, typedKey: typed.value || undefined, sharing: { withheld } });
+      dialog.close();
+      paired();
+    } catch (error) {
+      [hint.textContent, yes.disabled] = [/** @type {Error} */ (error).message, false];
+    }
+  };
+  const yes = Object.assign(button('', accept, t('pair')), { id: 'pair' });
+  typed.addEventListener('keydown', (/** @type {KeyboardEvent} */ event) => {
+    if (event.key !== 'Enter') return;
+    event.preventDefault(); // it would close the dialog
+    yes.click();
+  });
+  const dialog = openDialog(
+    t('pairQuestion'),
+    element('p', 'fact', icon('eye'), t('pairWarning')),
+    ...(choices.length === 0 ? [] : [element('p', '', t('pairChoose'))]),
+    ...choices.map(({ channel, box }) =>
+      element('div', 'field', element('label', 'choice', box, nameElement(channel.title))),
+    ),
+    asksKey
+      ? element('div', 'field', make('label', { htmlFor: typed.id }, t('keyOfServer')), typed)
+      : '',
+    hint,
+    yes,
+    element('button', 'quiet', t('cancel')),
+  );
+}

@@ -1,62 +1,31 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// The channels of this window. Each has a connection, a conversation and a draft, whether it is shown or not.
+// One channel of this window. It has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
 import { isDerivedName, looksSealed } from './binary-message.js';
 import { emitSoon } from './changes.js';
+import { channels, deleteCopy, invitations, openCopy, owners, save, saveSoon, saved } from './channel-store.js';
 import { readReference, readText, writeReference, writeText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { belongsTo, deleteOnServer } from './deletion.js';
 import { emit, toast } from './dom.js';
 import { Attachments } from './files.js';
-import { ChannelList, latestOf } from './model/channel-list.js';
+import { latestOf } from './model/channel-list.js';
 import { ChatModel } from './model/chat-model.js';
-import { Device } from './model/device-copy.js';
 import { isAmendment } from './model/entry.js';
 import { stateOf, storedItems } from './model/outbox.js';
-import { Owners } from './model/owners.js';
 import { DEVICE, loadPairing } from './person.js';
 import { closeProblem } from './problems.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';
-import { CHANNELS_MAX, Invitations, Saved, fragmentOf, load, store } from './storage.js';
+import { CHANNELS_MAX, fragmentOf, load } from './storage.js';
 import { t } from './strings.js';
 import { People, hashOf, shortName } from './text.js';
 
-const SAVE_MS = 1000; // after a change, it is stored for a browser that crashes
 const RETRY_PAUSE_MS = 10 * 60_000; // between two reloads that try a refused invitation: the operator may ban repeated tries
-const COPIES = 'mles.copies'; // in localStorage: this browser has kept a copy, so its database exists
 const IS_RELOAD = performance.getEntriesByType('navigation')[0]?.type === 'reload';
 
-export const invitations = new Invitations(PATH);
-export const saved = new Saved(PATH);
-/** Name -> Channel. A channel is here from its first join until the user leaves it. */
-/** @type {ChannelList<Channel>} */
-export const channels = new ChannelList();
-export const owners = new Owners();
-const device = new Device(`mles${PATH}`);
-
-let saving = 0;
-
-/** Stores what a reload would lose. Returns whether nothing is lost if the tab is closed now. */
-export function save() {
-  clearTimeout(saving);
-  saving = 0;
-  const all = [...channels.values()];
-  for (const channel of all) channel.keep();
-  const isStored = saved.keepSession(all.map((channel) => channel.session));
-  return all.every(({ attachments, model, draft }) => attachments.isEmpty && !model.outbox.isAtRisk && (isStored || draft === ''));
-}
-
-export function saveSoon() {
-  saving ||= setTimeout(save, SAVE_MS);
-}
-
-/** Deletes the copies of channels that the user has left, in case a window was closed before it could do so. */
-export function removeUnwantedCopies() {
-  const isWanted = (name) => channels.has(name) || saved.lasting.some(({ channel }) => channel === name);
-  if (load('localStorage', COPIES) === true) device.removeUnwanted(isWanted).catch(() => {});
-}
+export { channels, invitations, owners, removeUnwantedCopies, save, saveSoon, saved } from './channel-store.js';
 
 export class Channel {
   name; // as the server knows it
@@ -100,6 +69,7 @@ export class Channel {
 
   /** Adds a channel from a record of Saved, unless that is damaged. It is not connected yet. */
   static restore(record) {
+    if (record.wasKept && !record.isKept && loadPairing() !== null) return; // a tab that missed a leave would undo it on all devices
     try {
       const channel = record.private ? new secrets.page.PrivateChannel(record.channel, record) : new Channel(record.channel);
       const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
@@ -110,7 +80,7 @@ export class Channel {
       const name = (storedItems(record).length === 0 && record.invitation?.name) || record.name;
       channel.#begin({ ...record, name }, true);
       channel.isLasting &&= record.isLasting !== false;
-      channel.model.restore(record, channel.keepsCopy ? channel.#openCopy() : null);
+      channel.model.restore(record, channel.keepsCopy ? openCopy(channel.name) : null);
       channel.#restoreRefusal(record);
       channels.set(channel.name, channel);
     } catch { /* the user can join it again */ }
@@ -177,12 +147,15 @@ export class Channel {
     return this.isLasting && (!this.hasTypedKey || this.remembersKey) && !(this.needsKey && this.client.key === '');
   }
 
+  get hasUnsent() {
+    return this.draft.trim() !== '' || !this.attachments.isEmpty || this.model.outbox.items.length > 0;
+  }
+
   /** Sentences about what the user loses by leaving the channel. */
   get losses() {
-    const { attachments, model: { conversation, outbox }, draft, invitation } = this;
-    const hasUnsent = draft.trim() !== '' || !attachments.isEmpty || outbox.items.length > 0;
+    const { model: { conversation }, invitation, hasUnsent } = this;
     return [
-      this.isKept && loadPairing() !== null && t('leavesEverywhere'),
+      loadPairing() !== null && t('leavesEverywhere'),
       this.private !== null && t('losesSecret'),
       invitation !== null && !invitations.outlasts(invitation, this.name) && t('losesInvitation'),
       hasUnsent && t('losesUnsent'),
@@ -195,7 +168,7 @@ export class Channel {
     const { client: { name, key }, name: channel, invitation, needsKey, isLasting, draft, context, refusal } = this;
     const { conversation: { reading }, outbox: { storedTexts: outbox }, viewport: { place } } = this.model;
     const readMark = this.isKept ? undefined : reading.mark; // otherwise another window may have read further
-    return { name, channel, key, invitation, needsKey, isLasting, readMark, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
+    return { name, channel, key, invitation, needsKey, isLasting, wasKept: this.isKept, readMark, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
@@ -209,19 +182,13 @@ export class Channel {
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */
   updateCopy() {
-    if (this.keepsCopy) this.model.startCopy(this.#openCopy());
+    if (this.keepsCopy) this.model.startCopy(openCopy(this.name));
     else this.#deleteCopy();
   }
 
-  /** An earlier page may have kept a copy that this page has not opened. */
   #deleteCopy() {
     this.model.stopCopy();
-    if (load('localStorage', COPIES) === true) device.copyOf(this.name).clear().catch(() => {}); // the next page tries again
-  }
-
-  #openCopy() {
-    store('localStorage', COPIES, true);
-    return device.copyOf(this.name);
+    deleteCopy(this.name);
   }
 
   /** Joins as the user has asked. Under the same name, the conversation goes on. */
@@ -398,6 +365,10 @@ export class Channel {
       if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
         other.client.key = client.key;
         Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
+      } else if (isRefused && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
+        // The operator has revoked the person's key, and has sent a new invitation.
+        other.#begin({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name } }, true);
+        other.#isChosen = true;
       } else if (!isRefused || other.client.key !== client.key) {
         continue;
       }

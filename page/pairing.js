@@ -15,9 +15,10 @@ import { PAIRING_ITEM, loadPairing, storePairing } from './person.js';
 import { PersonalChannel } from './personal-channel.js';
 import { Keys } from './private.js';
 import { closeProblem, joinProblem } from './problems.js';
-import { explainKey } from './server.js';
+import { explainKey, server } from './server.js';
 import { CHANNELS_MAX } from './storage.js';
 import { t } from './strings.js';
+import { shortName } from './text.js';
 
 /**
  * @typedef {import('./person.js').PairingRecord} PairingRecord
@@ -27,8 +28,10 @@ import { t } from './strings.js';
 
 /** Changes within this time share one comparison. */
 const SYNC_MS = 300;
+/** The least time between a refusal of the personal channel and the next attempt. */
+const RETRY_MS = 60_000;
 
-/** @type {{ connection: PersonalChannel, secret: string } | null} */
+/** @type {{ connection: PersonalChannel, secret: string, refusedAt?: number } | null} */
 let current = null;
 /** Why the devices cannot exchange their state at present, or ''. */
 let problem = '';
@@ -86,9 +89,11 @@ function explain(event) {
  * Joins the personal channel of a secret. Only if that works, the secret replaces the stored one.
  *
  * @param {Omit<PairingRecord, 'person'>} record
+ * @param {(isEmpty: boolean) => void} [check] Can throw an error to stop the pairing. `isEmpty`: no
+ *   device has shared anything under the secret.
  * @returns {Promise<void>} Rejected with an error whose message is for the user.
  */
-export async function pair(record) {
+export async function pair(record, check = () => {}) {
   const { person } = await Keys.of(record.secret);
   let state = EMPTY;
   await new Promise((resolve, reject) => {
@@ -106,6 +111,7 @@ export async function pair(record) {
       },
     );
   });
+  check(state === EMPTY);
   const sharing = new Sharing(record.sharing);
   sharing.merge(state);
   if (!storePairing({ ...record, person, sharing })) throw new Error(t('pairingNotStored'));
@@ -129,12 +135,20 @@ function disconnect() {
 function connect(record) {
   const { secret } = record;
   const credentials = credentialsOf(record);
-  if (current?.secret === secret && current.connection.key === credentials.key) return;
+  // A key that the user has typed is gone after the last channel, but that leave must be shared.
+  credentials.key ||= current?.connection.key ?? '';
+  const mayRetry = performance.now() - (current?.refusedAt ?? Infinity) > RETRY_MS;
+  if (current?.secret === secret && current.connection.key === credentials.key && !mayRetry) return;
   // The channels try a key first, because the server may ban an address that repeats a wrong one.
   const isTried =
     channels.size === 0 || allChannels().some(({ state }) => state.status === 'joined');
   if (current?.secret !== secret) disconnect();
-  if (!isTried || invitations.isSuspended(credentials.key)) return;
+  if (
+    !isTried ||
+    (server.needsKey && credentials.key === '') ||
+    invitations.isSuspended(credentials.key)
+  )
+    return;
   disconnect();
   const connection = new PersonalChannel(
     { secret, ...credentials },
@@ -146,8 +160,11 @@ function connect(record) {
         sync();
       },
       failed(event) {
+        const isNews = problem !== explain(event);
         problem = explain(event);
-        if (event.status !== 'waiting') toast(t('pairingFailed', problem));
+        if (event.status === 'waiting' || current === null) return;
+        current.refusedAt = performance.now();
+        if (isNews) toast(t('pairingFailed', problem));
       },
     },
   );
@@ -191,9 +208,10 @@ function sync() {
   for (const channel of allChannels()) usePerson(channel, record.person);
   if (!lock.isHeld) return;
   const sharing = new Sharing(record.sharing);
-  const { removed, kept, added } = sharing.reconcile(allChannels().map(localOf));
+  const { removed, unshared, kept, added } = sharing.reconcile(allChannels().map(localOf));
   if (!store(record, sharing)) return;
   for (const { owner } of removed) emit('leave', owner);
+  for (const { owner } of unshared) toast(t('leftElsewhere', shortName(owner.title)));
   for (const { local, settings, read } of kept) update(local.owner, settings, read);
   for (const join of added) add(join, record);
   connect(record);
@@ -212,6 +230,7 @@ function localOf(channel) {
       ...(channel.private && { title: channel.private.title }),
     },
     mayShare: channel.isKept,
+    hasUnsent: channel.hasUnsent,
     readId: unloaded.has(channel) ? undefined : channel.model.conversation.reading.mark?.id,
   };
 }

@@ -6,6 +6,7 @@
 import { EXPOSED, secrets } from './address.js';
 import { channels, invitations, saved } from './channel.js';
 import { $, button, element, emit, icon, isWebKit, label, make, nameElement, on, onSubmit } from './dom.js';
+import { loadPairing } from './person.js';
 import { PrivateChannel } from './private-channel.js';
 import { Keys, newChannelSecret, parsePrivateLink } from './private.js';
 import { joinProblem } from './problems.js';
@@ -219,7 +220,8 @@ function choicesOf(channel, changed) {
     else saved.remove(channel.name);
     channel.updateCopy();
   });
-  return [field(title, t('about')), ...facts(), rememberField(remember)];
+  const isShared = channel.isKept && loadPairing() !== null; // the user's other devices have the secret already
+  return [field(title, t('about')), ...facts(), isShared ? '' : rememberField(remember)];
 }
 
 /** Shows the link of a channel, without a key. It is in the document only meanwhile. */

@@ -345,4 +345,12 @@ export default {
   unpairThis: 'Dieses Gerät entkoppeln',
   unpairThisWarning:
     'Dieses Gerät behält seine Kanäle, teilt sie aber nicht mehr. Um es wieder zu koppeln, brauchst du den Link.',
+  pairReplaces:
+    'Dieses Gerät ist schon gekoppelt. Es teilt dann nichts mehr mit seinen bisherigen Geräten. Verwende nie einen Link aus der Zeit, bevor du ein Gerät entkoppelt hast.',
+  pairingEmpty:
+    'Der Server hat für diesen Link keine Kanäle. Öffne die Seite auf deinem anderen Gerät und prüfe, ob der Link unverändert ist.',
+  leftElsewhere:
+    'Du hast {0} auf einem anderen Gerät verlassen. Der Kanal bleibt hier, weil er ungesendete Nachrichten hat.',
+  unpairFreeNames:
+    'Wenn der Betreiber deinen Namen nicht reserviert hat, behält ein Gerät, das online ist, diesen Namen. Du musst dann einen anderen wählen.',
 };

@@ -337,4 +337,12 @@ export default {
   unpairThis: 'Unpair this device',
   unpairThisWarning:
     'This device will keep its channels, but will no longer share them. To pair it again, you need the link.',
+  pairReplaces:
+    'This device is already paired. It will stop sharing with its present devices. Never use a link from before you unpaired a device.',
+  pairingEmpty:
+    'The server has no channels for this link. Open the page on your other device, and check that the link is unchanged.',
+  leftElsewhere:
+    'You have left {0} on another device. The channel stays here, because it has unsent messages.',
+  unpairFreeNames:
+    'If the operator has not reserved your name, a device that is online keeps that name. You must then choose another one.',
 };

@@ -341,4 +341,12 @@ export default {
   unpairThis: 'Desvincular este dispositivo',
   unpairThisWarning:
     'Este dispositivo conservará sus canales, pero ya no los compartirá. Para volver a vincularlo necesitas el enlace.',
+  pairReplaces:
+    'Este dispositivo ya está vinculado. Dejará de compartir con sus dispositivos actuales. Nunca uses un enlace anterior a la desvinculación de un dispositivo.',
+  pairingEmpty:
+    'El servidor no tiene canales para este enlace. Abre la página en tu otro dispositivo y comprueba que el enlace no ha cambiado.',
+  leftElsewhere:
+    'Has salido de {0} en otro dispositivo. El canal sigue aquí porque tiene mensajes sin enviar.',
+  unpairFreeNames:
+    'Si el operador no ha reservado tu nombre, un dispositivo conectado conserva ese nombre. Tendrás que elegir otro.',
 };

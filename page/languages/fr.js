@@ -350,4 +350,12 @@ export default {
   unpairThis: 'Dissocier cet appareil',
   unpairThisWarning:
     'Cet appareil conservera ses canaux, mais ne les partagera plus. Pour l’associer de nouveau, il vous faut le lien.',
+  pairReplaces:
+    'Cet appareil est déjà associé. Il ne partagera plus rien avec ses appareils actuels. N’utilisez jamais un lien antérieur à la dissociation d’un appareil.',
+  pairingEmpty:
+    'Le serveur n’a aucun canal pour ce lien. Ouvrez la page sur votre autre appareil, et vérifiez que le lien est inchangé.',
+  leftElsewhere:
+    'Vous avez quitté {0} sur un autre appareil. Le canal reste ici, car il contient des messages non envoyés.',
+  unpairFreeNames:
+    'Si l’opérateur n’a pas réservé votre nom, un appareil en ligne conserve ce nom. Vous devez alors en choisir un autre.',
 };

@@ -15,6 +15,7 @@ import { EMPTY, keyOf, merge, mergeJoins, nextCounter, parseSnapshot } from './s
  * @property {string} [secret] The secret of a private channel.
  * @property {Settings} settings
  * @property {boolean} mayShare The device may add the channel to the state.
+ * @property {boolean} [hasUnsent] A leave on another device must not delete the channel here.
  * @property {string} [readId] The server's ID of the last entry that the user has read.
  */
 
@@ -36,7 +37,7 @@ export class Sharing {
   state;
   /** @type {Map<string, Settings>} The channels that were both here and in the state, as they were then. */
   #synced;
-  /** @type {Set<string>} Private channels that the user has chosen not to share. */
+  /** @type {Set<string>} Channels that stay on this device alone. */
   #withheld;
 
   /** @param {{ state?: unknown, synced?: unknown, withheld?: unknown }} [stored] From `toJSON()`. */
@@ -82,14 +83,15 @@ export class Sharing {
    */
   reconcile(locals) {
     const channels = this.#channels();
-    /** @type {{ removed: L[], kept: { local: L, settings: Settings, read: ReadMark }[] }} */
-    const result = { removed: [], kept: [] };
+    /** @type {{ removed: L[], unshared: L[], kept: { local: L, settings: Settings, read: ReadMark }[] }} */
+    const result = { removed: [], unshared: [], kept: [] };
     for (const local of locals) {
       const key = keyOf(local);
       const shared = channels.get(key);
       channels.delete(key);
       if (shared === undefined && this.#synced.delete(key)) {
-        result.removed.push(local);
+        if (local.hasUnsent) this.#withheld.add(key);
+        result[local.hasUnsent ? 'unshared' : 'removed'].push(local);
       } else if (shared !== undefined || (local.mayShare && !this.#withheld.has(key))) {
         const bare =
           local.secret === undefined ? { channel: local.channel } : { secret: local.secret };
@@ -107,7 +109,7 @@ export class Sharing {
             settingOf(now, field),
           ]),
         );
-        this.#synced.set(key, settings);
+        this.#synced.set(key, { ...this.#synced.get(key), ...settings });
         result.kept.push({ local, settings, read: now.read ?? {} });
       }
     }

@@ -76,6 +76,26 @@ test('a withheld secret and a channel that is not remembered stay on the device'
   assert.deepEqual([sharing.state.joins, removed], [{}, []]);
 });
 
+test('a name that is chosen while the channel is not joined counts as a change', () => {
+  const device = new Device();
+  device.join('club');
+  device.join('club', {});
+  device.join('club', { name: 'Kim-2' });
+  assert.deepEqual(device.list, ['Kim-2@club']);
+});
+
+test('a leave on another device deletes no unsent text, and is not undone', () => {
+  const [laptop, phone] = [new Device(), new Device()];
+  laptop.join('club');
+  phone.receive(laptop);
+  phone.channels.get('club').hasUnsent = true;
+  laptop.leave('club');
+  phone.receive(laptop);
+  phone.sync();
+  laptop.receive(phone);
+  assert.deepEqual([phone.list, laptop.list], [['Kim@club'], []]);
+});
+
 test('a damaged stored state removes no channel', () => {
   const device = new Device();
   device.join('club');

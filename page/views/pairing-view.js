@@ -71,7 +71,7 @@ async function startAnew(record) {
     await pair({ ...record, secret: newSecret() });
     if (dialog.open) showLink();
   } catch (error) {
-    if (dialog.open) openDialog(t('addDevice'), hintElement(/** @type {Error} */ (error).message));
+    openDialog(t('addDevice'), hintElement(/** @type {Error} */ (error).message));
   }
 }
 
@@ -93,11 +93,11 @@ function showLink() {
       () => t('copyRefused'),
     );
   };
-  /** @type {(id: string, warning: string, run: () => void) => HTMLElement} */
-  const step = (id, warning, run) => {
+  /** @type {(id: string, warnings: string[], run: () => void) => HTMLElement} */
+  const step = (id, warnings, run) => {
     const ask = () => {
       dialog.close();
-      confirmStep({ title: t(id), warnings: [warning], action: t('unpair') }, run);
+      confirmStep({ title: t(id), warnings, action: t('unpair') }, run);
     };
     return Object.assign(button('quiet danger', ask, t(id)), { id });
   };
@@ -110,8 +110,10 @@ function showLink() {
     button('', copy, t('copyLink')),
     said,
     element('small', '', t('pairingSave')),
-    step('unpairOthers', t('unpairOthersWarning'), () => startAnew(loadPairing() ?? record)),
-    step('unpairThis', t('unpairThisWarning'), unpair),
+    step('unpairOthers', [t('unpairOthersWarning'), t('unpairFreeNames')], () =>
+      startAnew(loadPairing() ?? record),
+    ),
+    step('unpairThis', [t('unpairThisWarning')], unpair),
   );
 }
 
@@ -169,11 +171,22 @@ export async function offerPairing(hash, paired) {
       .filter(({ box }) => !box.checked)
       .map(({ channel }) => keyOf(identityOf(channel)));
     const invitation = key === '' ? null : { channel: '', key, name, isReadOnly: false };
+    let isAlone = false;
+    const check = (/** @type {boolean} */ isEmpty) => {
+      if (!dialog.open) throw new Error('The user has cancelled.');
+      // A mistyped secret must not replace a working one.
+      if (isEmpty && loadPairing() !== null) throw new Error(t('pairingEmpty'));
+      isAlone = isEmpty;
+    };
     yes.disabled = true;
     try {
-      await pair({ secret, invitation, typedKey: typed.value || undefined, sharing: { withheld } });
+      await pair(
+        { secret, invitation, typedKey: typed.value || undefined, sharing: { withheld } },
+        check,
+      );
       dialog.close();
       paired();
+      if (isAlone) openDialog(t('addDevice'), hintElement(t('pairingEmpty')));
     } catch (error) {
       [hint.textContent, yes.disabled] = [/** @type {Error} */ (error).message, false];
     }
@@ -187,6 +200,7 @@ export async function offerPairing(hash, paired) {
   const dialog = openDialog(
     t('pairQuestion'),
     element('p', 'fact', icon('eye'), t('pairWarning')),
+    loadPairing() === null ? '' : element('p', 'fact', icon('phone'), t('pairReplaces')),
     ...(choices.length === 0 ? [] : [element('p', '', t('pairChoose'))]),
     ...choices.map(({ channel, box }) =>
       element('div', 'field', element('label', 'choice', box, nameElement(channel.title))),

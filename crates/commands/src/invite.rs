@@ -97,7 +97,8 @@ fn private_note(rule: &Rule) -> Option<String> {
     let is_private = |it: &Channels| matches!(it, Channels::One(name) if could_be_private(name));
     rule.channels.iter().any(is_private).then(|| {
         "The link omits each channel whose name looks like that of a private channel, because it would open \
-         that channel without encryption. Also send the link that contains the channel's secret."
+         that channel without encryption. Also send the link that contains the channel's secret. Only keys \
+         whose line lists a private channel can join it, even with private-channels."
             .to_owned()
     })
 }

@@ -51,6 +51,7 @@ black_box::suite! {
     one_person_on_three_devices,
     a_free_name_on_paired_devices,
     a_second_name_becomes_the_first,
+    a_lost_phone,
     pairing_that_is_refused,
     a_private_channel_without_its_secret,
     an_invited_owner,

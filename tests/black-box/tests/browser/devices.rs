@@ -201,6 +201,48 @@ pub(super) fn a_second_name_becomes_the_first(binary: &Binary) {
     ));
 }
 
+/// The steps of the manual: revoke the key, invite again, and unpair.
+pub(super) fn a_lost_phone(binary: &Binary) {
+    let (folder, tab) = (TempDir::new(), Browser::start().open());
+    let server = start(binary, &folder, "--private-channels 5");
+    accept_invitation(&tab, &server, "&more=club");
+    let old_link = pairing_link(&tab);
+    tab.go(&format!(
+        "{}#secret={}&title=gifts",
+        page_of(&server),
+        mles_client::Secret::generate().unwrap().reveal()
+    ));
+    tab.wait_for(super::private::FORM);
+    tab.click("#private-enter");
+    tab.wait_for(&format!("{JOINED} && {TITLES} === 'club,family,gifts'"));
+    let refused = "document.querySelectorAll('#list .waiting').length";
+    folder.replace("keys", KEYS.replace("bobbobbob", "newnewnew"));
+    tab.wait_for(&format!("{refused} === 3"));
+
+    let new_key = BOB.replace("bobbobbob", "newnewnew");
+    tab.go(&format!(
+        "{}#channel=family&more=club&{new_key}",
+        page_of(&server)
+    ));
+    tab.wait_for(&is_shown("enter"));
+    tab.click("#enter");
+    tab.wait_for(&format!("{JOINED} && {refused} === 0"));
+    open_pairing_dialog(&tab);
+    tab.wait_for("document.getElementById('unpairOthers')");
+    tab.click("#unpairOthers");
+    tab.click("#confirm-yes");
+    tab.wait_for("document.getElementById('pairing-link')?.value.includes('newnewnew')");
+    let link = tab.value("document.getElementById('pairing-link').value");
+    assert_ne!(
+        link.as_str().unwrap().split('&').next(),
+        old_link.split('&').next()
+    );
+    tab.reload();
+    tab.wait_for(&format!(
+        "{JOINED} && {TITLES} === 'club,family,gifts' && {refused} === 0"
+    ));
+}
+
 /// Y4.2
 pub(super) fn pairing_that_is_refused(binary: &Binary) {
     let (folder, tab) = (TempDir::new(), Browser::start().open());

@@ -116,9 +116,10 @@ async function routePairing(link) {
   setHash('');
   route(true);
   if (globalThis.crypto?.subtle === undefined) return openPrivate((page) => page.showLink(link)); // it says why that cannot work
+  const isNew = channels.size === 0;
   (await loadPairingView()).offerPairing(link, () => {
-    isAwaitingChannels = channels.size === 0;
-    if (isAwaitingChannels) route(true);
+    isAwaitingChannels = isNew;
+    if (isNew) route(true);
   });
 }
 

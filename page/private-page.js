@@ -43,7 +43,7 @@ const instead = button('plain', () => {
   secrets.offer(null);
   emit('blank', null);
 }, t('openInstead'));
-const form = make('form', { id: 'private-form' }, heading, choices, hint, enter, instead);
+const form = make('form', { id: 'private-form', hidden: true }, heading, choices, hint, enter, instead);
 hint.setAttribute('role', 'alert');
 $('join-form').after(form);
 

@@ -131,6 +131,7 @@ pub(super) fn a_free_name_on_paired_devices(binary: &Binary) {
         "{JOINED} && !document.getElementById('members').textContent.startsWith('\u{2068}Kim-2')"
     ));
     say(&phone, "from the phone");
+    phone.wait_for(&has("Kim", "from the phone"));
     laptop.wait_for(&format!(
         "{} && document.querySelector('.message.own')",
         has("Kim", "from the phone")
@@ -178,11 +179,10 @@ pub(super) fn a_second_name_becomes_the_first(binary: &Binary) {
     );
     accept_invitation(&tab, &server, "");
     tab.go(&format!("{}healthz", page_of(&server)));
-    tab.run("sessionStorage.clear();
-        for (const key of Object.keys(localStorage)) localStorage[key] = localStorage[key].replace(/\"(name\":\"Bob(?=\".*\"needsKey)|joinedAs\":\"Bob)/, '$&-2')");
-    tab.expect(
-        "JSON.parse(localStorage['mles.channel#family']).name",
-        "Bob-2",
+    tab.run(
+        "sessionStorage.clear();
+         const item = 'mles.channel#family';
+         localStorage[item] = JSON.stringify({ ...JSON.parse(localStorage[item]), name: 'Bob-2' })",
     );
     tab.go(&page_of(&server));
     tab.wait_for(&format!(

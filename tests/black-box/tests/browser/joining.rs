@@ -75,10 +75,10 @@ pub(super) fn below_a_path(binary: &Binary) {
     tab.wait_for(JOINED);
     say(&tab, "one");
     tab.run(
-        "Object.defineProperty(navigator, 'clipboard', { value: { writeText: async (text) => { document.title = text; } } });
+        "Object.defineProperty(navigator, 'clipboard', { value: { writeText: async (text) => { document.body.dataset.copied = text; } } });
          document.getElementById('link').click()");
     let link = format!("{}#channel=example", proxy.url());
-    tab.wait_for(&format!("document.title === {link:?}"));
+    tab.wait_for(&format!("document.body.dataset.copied === {link:?}"));
     tab.reload();
     tab.wait_for(&has("alice", "one"));
     assert_clean(&tab, &[]);

@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -32,6 +32,7 @@ complete -c mles -n "__fish_mles_needs_command" -s d -l domains -d 'Get a Let\'s
 complete -c mles -n "__fish_mles_needs_command" -l tls-self-signed -d 'Serve your local network under this name' -r
 complete -c mles -n "__fish_mles_needs_command" -l key-file -d 'File whose first line is the shared key, which works like one password for all clients' -r
 complete -c mles -n "__fish_mles_needs_command" -l keys -d 'Require a personal key from this key file' -r
+complete -c mles -n "__fish_mles_needs_command" -l private-channels -d 'Number of private channels that each personal key may create' -r
 complete -c mles -n "__fish_mles_needs_command" -s e -l email -d 'Email address at which the certificate authority (CA) can contact you' -r
 complete -c mles -n "__fish_mles_needs_command" -s c -l cache -d 'Directory in which the server stores its ACME account and certificates' -r
 complete -c mles -n "__fish_mles_needs_command" -s s -l staging -d 'Use the staging environment of Let\'s Encrypt, for testing' -r
@@ -62,7 +63,7 @@ complete -c mles -n "__fish_mles_needs_command" -l handshake-timeout -d 'Time li
 complete -c mles -n "__fish_mles_needs_command" -l header-timeout -d 'Time limit for a client to send its header (the first message) after the WebSocket upgrade' -r
 complete -c mles -n "__fish_mles_needs_command" -l ping-interval -d 'Time after which the server pings a silent client' -r
 complete -c mles -n "__fish_mles_needs_command" -l probe-timeout -d 'Time limit for a member to answer a ping when another client wants to join with the same name' -r
-complete -c mles -n "__fish_mles_needs_command" -l stop-timeout -d 'Time limit for clients to read their queued messages, and for downloads to finish, when the server stops or restarts' -r
+complete -c mles -n "__fish_mles_needs_command" -l stop-timeout -d 'Time limit for clients to read their queued messages when the server stops or restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-sessions -d 'Maximum number of concurrent sessions' -r
 complete -c mles -n "__fish_mles_needs_command" -s f -l filelimit -d 'Maximum number of concurrent connections that have not joined a channel' -r
 complete -c mles -n "__fish_mles_needs_command" -l rate-limit -d 'Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network' -r
@@ -148,7 +149,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l json -d 'Print one JSO
 complete -c mles -n "__fish_mles_using_subcommand sub" -l names -d 'With --json: move the sender\'s name from the payload ("alice: hello") to "name"'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the history. If the server does not mark the end of the history, mles sub treats the first short pause as the end.'
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens the first channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens each named channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
@@ -159,6 +160,7 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of 
 complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand secret" -l title -d 'Title of the channel. The title is part of the link, and is never sent to the server' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Read the secret from this file instead of creating a new secret' -r

@@ -5,7 +5,7 @@
 import { HERE } from '../address.js';
 import { channels } from '../channel.js';
 import { confirmStep } from '../confirm.js';
-import { button, element, icon, label, make, nameElement, toast } from '../dom.js';
+import { button, element, emit, icon, label, make, nameElement, toast } from '../dom.js';
 import { keyOf } from '../model/snapshot.js';
 import { credentialsOf, identityOf, pair, pairingProblem, unpair } from '../pairing.js';
 import { loadPairing } from '../person.js';
@@ -33,7 +33,14 @@ function openDialog(title, ...content) {
     make('form', { method: 'dialog' }, header, ...content),
   );
   dialog.setAttribute('aria-labelledby', 'pairing-title');
-  dialog.addEventListener('close', () => dialog.remove());
+  dialog.addEventListener('close', () => {
+    dialog.remove();
+    if (document.activeElement?.id !== 'say') return;
+    // Chromium has given the message field its focus back, but not its cursor.
+    document.getElementById('say')?.blur();
+    getSelection()?.removeAllRanges();
+    emit('write', null);
+  });
   document.body.append(dialog);
   dialog.showModal();
   return dialog;

@@ -168,9 +168,9 @@ impl<'a> Driver<'a> {
                         // Programs that embed version 0.1 log refusals from this notice.
                         run_side_effect(SideEffect::Notice(Notice::Violated { conn, violation }));
                     }
-                    match why {
-                        CloseReason::Denied(Denial::Blocked) => meter.count_blocked(),
-                        _ => meter.count_close(why.closing()),
+                    match why == CloseReason::Denied(Denial::Blocked) {
+                        true => meter.count_blocked(),
+                        false => meter.count_close(why.closing()),
                     }
                     let why = why.closing();
                     execute(Action::Close { conn, why }.into());

@@ -1,5 +1,7 @@
 //! Blocks and lists (spec: A9).
 
+use std::time::Duration;
+
 use mles_sansio::ConnId;
 use mles_sansio::access::Denial;
 use mles_sansio::control::{BLOCKS_MAX, Filter, Input, Output, SendRate};
@@ -119,7 +121,7 @@ fn a_kick_without_room_for_its_block_does_nothing() {
     server.step(Input::Kick(guest(), SECOND));
     assert_eq!(server.reports.pop(), Some(Output::TooManyBlocks));
     assert!(server.closed.is_empty());
-    server.step(Input::Kick(guest(), 0 * SECOND));
+    server.step(Input::Kick(guest(), Duration::ZERO));
     assert_eq!(server.closed[&conn], 4004);
     assert_eq!(server.post("guest", HOME), Ok(()));
 }
@@ -149,7 +151,7 @@ fn the_lists_show_what_each_session_has_sent_and_can_be_continued() {
         (
             Some("guest".into()),
             source("2001:db8::7"),
-            0 * SECOND,
+            Duration::ZERO,
             2,
             8,
             true,

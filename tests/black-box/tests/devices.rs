@@ -51,7 +51,7 @@ fn a_personal_key_creates_private_channels_up_to_the_limit(binary: &Binary) {
     );
     server.log().wait_for("keys reloaded");
     let create = || {
-        let made = run(binary, &["secret", "--url", "example.org"]);
+        let made = run(binary, &["secret", "example.org"]);
         let secret = made.stdout[0].split_once('#').unwrap().1;
         let channel = made
             .stderr

@@ -126,7 +126,7 @@ fn five_people(binary: &Binary) {
     owner.screen().wait_for("You are Zoë on garden");
     host.talk(&links[0])
         .screen()
-        .wait_for("You are Zoë-2 on garden");
+        .wait_for("You are Zoë on garden");
     hall.screen().wait_for("This key may only read");
     guest.screen().wait_for_all(&["You are carla", "on garden"]);
     guest.type_in("hello\r");

@@ -36,6 +36,7 @@ pub(super) fn cases() -> Vec<Case> {
             let nine = Vec::from_iter((0..9).map(|number| device(&number.to_string())));
             refuses(test, &nine, &device("9"))
         })
+        .connections(10)
         .title("a tenth device gets 4002"),
         case("Y1.6/own-messages", own_messages)
             .title("a device receives the messages of the person's other device"),
@@ -122,7 +123,7 @@ fn gets_4002(test: &ServerTest, mut newcomer: Session, members: &mut [Session]) 
     holds(false, expected, "nothing")
 }
 
-fn refuses(test: &mut ServerTest, members: &[Value], newcomer: &Value) -> Judged {
+fn refuses(test: &ServerTest, members: &[Value], newcomer: &Value) -> Judged {
     has_devices(test)?;
     let members: Judged<Vec<_>> = members.iter().map(|it| join(test, it)).collect();
     let mut members = members.map_err(Stop::on_the_way)?;
@@ -152,7 +153,7 @@ fn waiting_stranger(test: &mut ServerTest) -> Judged {
     let _silent = join(test, &device("a")).map_err(Stop::on_the_way)?;
     let mut stranger = send_header(test, ("kim", &test.channel), &json!({"device": "x"}))?;
     // A newcomer gets nothing while it waits, so only time shows that the server has its header.
-    let pause = test.limits().probe_timeout / 8;
+    let pause = (test.limits().probe_timeout / 8).min(Duration::from_millis(500));
     stranger.hears_nothing(pause).map_err(Stop::on_the_way)?;
     let laptop = join(test, &device("b")).map_err(Stop::on_the_way)?;
     gets_4002(test, stranger, &mut [laptop])

@@ -47,6 +47,8 @@ export interface Envelope {
   readonly id: string;
   /** When the server accepted the entry, in microseconds of Unix time. */
   readonly ts: number;
+  /** Stays the same if the sender repeats the message under a new id, after a crash of the server. */
+  readonly sent?: string;
 }
 
 /** What a server with entries tells about a message or a join. All are undefined on other servers. */

@@ -1039,19 +1039,19 @@ export class Client extends EventTarget {
   }
 
   /** Takes a message or an announcement. An envelope allows only the announcement of its own uid (J3.8). */
-  #take({ data, uid, time, id, ts, stub }) {
+  #take({ data, uid, time, id, ts, sent, stub }) {
     const name = typeof data === 'string' ? parseAnnouncement(data, this.channel) : null;
     const joiner = uid === undefined || uid === name ? name : null;
-    this.#give(this.#guesser.filter({ data, uid, time, id, ts, stub, joiner }));
+    this.#give(this.#guesser.filter({ data, uid, time, id, ts, sent, stub, joiner }));
   }
 
   #give(entries) {
     const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
-    for (const { data, uid, time, id, ts, stub, joiner } of entries) {
+    for (const { data, uid, time, id, ts, sent, stub, joiner } of entries) {
       if (!this.#receives) continue; // the loop still drives the guesser
       if (joiner === null) {
         if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
-        const envelope = id === undefined ? undefined : { id, ts };
+        const envelope = id === undefined ? undefined : { id, ts, ...(typeof sent === 'string' && { sent }) };
         if (stub !== undefined && this.#stubs !== undefined) this.#emit('stub', { ...stub, when, uid, time, id, envelope });
         else this.#emit('message', { data, when, uid, time, id, envelope });
       } else if (this.#addName(joiner) || when !== 'missed') { // a known name that has joined meanwhile is not news

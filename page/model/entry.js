@@ -31,6 +31,7 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  *   numbers of a private sender skip some.
  * @property {'reply' | 'correction' | 'takeBack'} [role]
  * @property {string} [target] The ID that the role refers to.
+ * @property {string} [sent] The sender's number for the message (E3.3).
  * @property {string} [key] The key that an own message had in the outbox.
  * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
  * @property {boolean} [isDeleted]
@@ -112,6 +113,7 @@ export function newEntry({ id, envelope, uid, time = null, data = null, size, ki
     kind: kind ?? 'binary',
     hole: false,
   };
+  if (envelope?.sent !== undefined) entry.sent = envelope.sent;
   if (expired) entry.payloadState = 'gone';
   if (data !== null) setPayload(entry, data);
   return entry;

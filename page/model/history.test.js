@@ -86,6 +86,14 @@ test('a page that adds nothing counts as a failure', async () => {
   assert.equal(page.rows[0], '<failed>');
 });
 
+test('a message that its sender repeats after a crash is shown once (E4.1)', async () => {
+  const server = new FakeServer();
+  const publish = () => server.publish('one', { sent: '0123456789abcdef.1' });
+  publish();
+  const page = await (await Page.open(server, { copy: new FakeCopy() })).reopen(publish);
+  assert.deepEqual(page.texts, ['one']);
+});
+
 test('a long text is loaded on demand, and only once', async () => {
   const server = new FakeServer();
   const [long, gone] = ['x', 'y'].map((letter) => server.publish(letter.repeat(5000)));

@@ -183,6 +183,9 @@ export class Session {
     const { conversation, isPrivate } = this.#parts;
     const { when, arrived = when, isLate = false } = event;
     const entry = newEntry(event);
+    // The client drops a repeated message only if it has received the first one itself (E4.1).
+    const { sent } = entry;
+    if (sent && conversation.timeline.entries.some((it) => it.sent === sent)) return;
     entry.isLive = arrived === 'live';
     if (entry.isLive) entry.time ??= Date.now();
     // The server may be repeating an old private message (D4.5).

@@ -40,9 +40,9 @@ export class FakeServer {
     return this.messages.map(({ data }) => data);
   }
 
-  publish(data, { uid = 'bob', step = 1_000_000, from } = {}) {
+  publish(data, { uid = 'bob', step = 1_000_000, from, sent } = {}) {
     const number = (this.#number += 1);
-    const message = { id: `${SERVER}.${number}`, number, ts: (this.ts += step), uid, data };
+    const message = { id: `${SERVER}.${number}`, number, ts: (this.ts += step), uid, data, sent };
     this.messages.push(message);
     if (this.messages.length > this.limit) this.#lost = this.messages.shift().number;
     for (const socket of this.sockets) if (socket !== from) socket.deliver(this.#frame(message));
@@ -64,9 +64,9 @@ export class FakeServer {
     return `${JSON.stringify({ deleted, state: this.deleted.length.toString(16) })}\n`;
   }
 
-  #frame({ id, ts, uid, data }, stubs = Infinity) {
+  #frame({ id, ts, uid, data, sent }, stubs = Infinity) {
     const stub = data.length > stubs ? { size: data.length, kind: 'text' } : null;
-    return `${JSON.stringify({ uid, ts, at: id, ...stub })}\n${stub ? '' : data}`;
+    return `${JSON.stringify({ uid, ts, at: id, sent, ...stub })}\n${stub ? '' : data}`;
   }
 
   #join(socket, { uid, entries, live, since = '', sent, last, start, stubs, notices }) {

@@ -167,10 +167,13 @@ export class Device {
     await this.transact('readwrite', async (stores) => {
       await this.#trimEntries(stores);
       let bytes = 0;
+      /** @type {IDBValidKey[]} WebKit's cursor skips records if others are deleted meanwhile. */
+      const excess = [];
       await walk(stores.payloads.index('age').openKeyCursor(null, 'prev'), (cursor) => {
         bytes += /** @type {number[]} */ (cursor.key)[1];
-        if (bytes > this.#limits.payloadBytes) stores.payloads.delete(cursor.primaryKey);
+        if (bytes > this.#limits.payloadBytes) excess.push(cursor.primaryKey);
       });
+      for (const key of excess) stores.payloads.delete(key);
     });
   }
 

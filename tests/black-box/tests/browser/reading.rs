@@ -186,11 +186,13 @@ pub(super) fn a_reload_in_the_middle(binary: &Binary) {
     bob.send_all((0..30).map(|number| format!("bob: new {number}")));
     let new = "document.getElementById('jump').innerText.trim() === '30 new messages'";
     tab.wait_for(new);
-    tab.reload();
-    tab.wait_for(new);
     let top = "[...document.querySelectorAll('.message')].find((it) => it.getBoundingClientRect().bottom > \
                document.getElementById('log').getBoundingClientRect().top).querySelector('.text').textContent";
-    tab.expect(top, "old 20");
+    let seen = tab.value(top); // WebKit may have continued to scroll after Page Up
+    assert!(seen.as_str().unwrap().starts_with("old "), "{seen}");
+    tab.reload();
+    tab.wait_for(&format!("{} && {new}", has("bob", "new 29")));
+    tab.expect(top, seen);
     let line = "document.querySelector('.line + .message .text').textContent";
     tab.expect(line, "new 0");
     tab.run("document.getElementById('jump').click()");

@@ -74,12 +74,9 @@ impl Rules {
 
     /// Whether a rule is for a channel, by its own list or because the channel is private.
     pub(crate) fn covers(&self, rule: &Rule, channel: &str) -> bool {
-        rule.covers(channel)
-            || self.private_channels > 0 // Y3.2
-                && rule.key.is_some()
-                && rule.rights == Rights::ReadWrite
-                && ReservedName::of(channel).is_some()
-                && !self.listed.contains(channel)
+        let is_private = || ReservedName::of(channel).is_some() && !self.listed.contains(channel);
+        let has_extra = rule.key.is_some() && rule.rights == Rights::ReadWrite; // Y3.2
+        rule.covers(channel) || self.private_channels > 0 && has_extra && is_private()
     }
 
     /// The bound name that a uid belongs to (A4.3).
@@ -156,7 +153,7 @@ impl Rules {
                 Some(_) => own.iter().find_map(|rule| rule.rate),
                 None => all().find_map(|rule| rule.rate),
             };
-            // Y3.2, Y3.3: the extra permission is limited, and does not include moderation.
+            // The extra permission is limited, and does not include moderation (Y3.2, Y3.3).
             let lists_it = |rule: &Rule| self.private_channels == 0 || rule.covers(channel);
             let may_write_anyway = all().any(|rule| rule.rights.may_write() && lists_it(rule));
             let is_extra = !may_write_anyway && !all().all(lists_it);

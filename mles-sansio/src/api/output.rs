@@ -193,7 +193,7 @@ impl Denial {
     /// The nearest violation of the base protocol.
     pub(crate) const fn violation(self) -> Violation {
         if matches!(self, Self::Blocked | Self::RateExceeded) {
-            return Violation::NoRoom; // A9.2
+            return Violation::NoRoom; // It has the close code of A9.2.
         }
         match matches!(self, Self::NoKey) {
             true => Violation::AuthMissing,

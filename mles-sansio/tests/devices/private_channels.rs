@@ -106,6 +106,17 @@ fn sessions_and_requests_share_the_limit_until_a_channel_expires() {
     assert_eq!(server.post("bob", &shared(3), "a"), Ok(()));
 }
 
+/// Y3.3
+#[test]
+fn a_key_whose_own_rule_covers_a_channel_has_no_limit() {
+    let all = rule("guest", Rights::ReadWrite, Channels::Prefix("".into()));
+    let rules = Rules::new(vec![room("guest"), all]).with_private_channels(1);
+    let mut server = Server::new(Config::default(), rules);
+    for number in 0..3 {
+        assert_eq!(server.post("guest", &shared(number), "a"), Ok(()));
+    }
+}
+
 /// Y3.4
 #[test]
 fn a_personal_channel_is_small_and_lasts_long() {

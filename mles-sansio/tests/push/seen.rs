@@ -92,3 +92,13 @@ fn a_free_name_needs_the_person_of_the_subscription() {
         assert_eq!(host.take().is_empty(), is_bound);
     }
 }
+
+/// Y2.2
+#[test]
+fn without_a_person_nobody_can_silence_a_free_name() {
+    let mut host = host(false);
+    host.visit(json!({"push": member("phone")}));
+    host.visit(json!({"watch": 0, "seen": ""}));
+    host.say("bob", "bob", "hello");
+    assert_eq!(host.take(), ["phone room bob: hello (1)"]);
+}

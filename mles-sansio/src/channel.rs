@@ -46,6 +46,8 @@ pub(crate) struct Channel {
     pub(crate) members: BTreeMap<Name, ConnId>,
     /// How many of them get envelopes (E1.1).
     pub(crate) members_with_token: usize,
+    /// How many of them are devices (Y1.2).
+    pub(crate) devices: u32,
     pub(crate) history: History,
     /// The last sequence number that this node assigned on the channel.
     pub(crate) seq: u64,
@@ -133,12 +135,21 @@ impl Channel {
 
     /// The members with this uid, without watchers.
     pub(crate) fn sessions_of<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = ConnId> + 'a {
-        let from_uid = (Bound::Included(uid), Bound::Unbounded);
-        let members = self.members.range::<str, _>(from_uid);
-        members.map_while(move |(key, conn)| {
-            let suffix = key.strip_prefix(uid)?;
-            (suffix.is_empty() || suffix.starts_with("\0\0")).then_some(*conn)
-        })
+        // A range costs more than a lookup, and most channels have no devices.
+        let after_uid = (Bound::Excluded(uid), Bound::Unbounded);
+        let later = (self.devices > 0).then(|| self.members.range::<str, _>(after_uid));
+        let devices = later.into_iter().flatten().map_while(move |(key, conn)| {
+            let is_device = key.strip_prefix(uid)?.starts_with("\0\0");
+            is_device.then_some(*conn)
+        });
+        self.members.get(uid).copied().into_iter().chain(devices)
+    }
+
+    fn has_session_of(&self, uid: &str) -> bool {
+        match self.devices {
+            0 => self.members.contains_key(uid),
+            _ => self.sessions_of(uid).next().is_some(),
+        }
     }
 
     /// The time from which the expiry of an unused channel is counted (L1.3, Y3.4).
@@ -274,7 +285,7 @@ impl Channel {
         let evicted = self.evicted_meanwhile.values();
         let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
         let awaited = awaited.filter_map(|(_, entry)| entry.as_ref());
-        let may_be_member = |uid: &Name| self.bridges > 0 || self.sessions_of(uid).next().is_some();
+        let may_be_member = |uid: &Name| self.bridges > 0 || self.has_session_of(uid);
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
         for entry in awaited.clone() {
             obsolete.remove(&entry.uid);

@@ -74,6 +74,7 @@ impl Sessions {
         let numbering = extensions.entries.as_ref().map(Numbering::new);
         let seq_at_join = cx.channels.update(group, |channel| {
             channel.members.insert(key, conn);
+            channel.devices += u32::from(device.is_some());
             channel.members_with_token += usize::from(numbering.is_some());
             channel.hidden_before = channel.hidden_before.max(hidden_before);
             if waits {
@@ -152,6 +153,7 @@ impl Sessions {
         cx.out.stats.lagging -= u64::from(session.is_lagging());
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.member_key(conn));
+            channel.devices -= u32::from(session.device.is_some());
             channel.members_with_token -= usize::from(session.numbering.is_some());
             if channel.members.is_empty() {
                 channel.hidden_before = 0;

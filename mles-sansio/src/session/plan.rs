@@ -117,15 +117,20 @@ impl Plan {
     }
 
     /// Whether an entry is the announcement of this very join, or a message sent since (W1.4).
+    #[inline]
     pub(super) fn is_own(&self, record: &Record, session: &Session, node: NodeId) -> bool {
-        let is_of_this_device = |device: &Device| {
-            device.sent_early.binary_search(&record.seq).is_ok() // Y1.6
-                || announces(&record.frame, &record.uid, &self.channel)
-        };
+        let is_of = |device: &Device| self.is_of_device(record, device);
         record.origin == node
             && record.seq > self.seq_at_join
             && record.uid == session.uid
-            && session.device.as_deref().is_none_or(is_of_this_device)
+            && session.device.as_deref().is_none_or(is_of)
+    }
+
+    /// Whether an entry of the joiner's uid is not a message of the person's other devices (Y1.6).
+    #[cold]
+    fn is_of_device(&self, record: &Record, device: &Device) -> bool {
+        device.sent_early.binary_search(&record.seq).is_ok()
+            || announces(&record.frame, &record.uid, &self.channel)
     }
 
     /// Whether the replay is the window as it is, without the joiner's own entries.

@@ -58,6 +58,10 @@ impl Text {
 
 /// Appends a string without its quotes, and escapes exactly what J3.2 lists.
 pub(crate) fn escape(text: &str, out: &mut String) {
+    let is_plain = |byte: u8| byte >= b' ' && byte != b'"' && byte != b'\\';
+    if text.bytes().all(is_plain) {
+        return out.push_str(text);
+    }
     for letter in text.chars() {
         match letter {
             '"' | '\\' => out.extend(['\\', letter]),

@@ -114,7 +114,7 @@ test('a push for a channel that the device does not have shows nothing, and a cl
   }
 });
 
-test('a click opens the channel in the page, and not in a web site of the same server', async () => {
+test('a click opens the channel in the page, and not in a website of the same server', async () => {
   const click = (...urls) =>
     tell('notificationclick', { notification: { data: 'a&b', close() {} } }, urls);
   const site = [

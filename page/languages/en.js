@@ -316,7 +316,7 @@ export default {
     'Save the link in a safe place: it restores a browser that has lost its data. Never give it to anyone else. It opens all your channels, including the private ones.',
   pairQuestion: 'Pair this device?',
   pairWarning:
-    'Continue only if this link comes from your own device. Whoever made the link can see the channels that you join here, and can read the private ones.',
+    'Continue only if this link comes from your own device. The person who made the link can see the channels that you join here, and can read the private ones.',
   pairChoose: 'Also share these private channels with your other devices:',
   pair: 'Pair',
   alreadyPaired: 'This device is already paired.',

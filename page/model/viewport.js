@@ -76,7 +76,7 @@ export class Viewport {
     this.#loading.add(side);
     const hasWorked = await (side === 'older' ? history.loadOlder(first) : history.loadNewer(last));
     this.#loading.delete(side);
-    // Without progress, the view would repeat the same request for ever.
+    // Without progress, the view would repeat the same request forever.
     if (edge.isBridged || (hasWorked && progress() !== before)) {
       this.#failed.delete(side);
     } else {

@@ -15,6 +15,8 @@ import { UNREAD_MAX, covers } from './reading.js';
  */
 
 const COPY_PAGE_SIZE = 100;
+/** This many messages fill a tall screen. */
+const SCREEN_ROWS = 50;
 /** A larger file is downloaded only on request. */
 export const AUTOMATIC_BYTES_MAX = 2 * 2 ** 20;
 /** Searches that find all edits and retractions (spec/chat.md). */
@@ -132,10 +134,14 @@ export class History {
       const until = this.#timeline.entries[reading.firstUnreadIndex];
       if (mark === null || !until?.isDetached) return;
       const previous = this.#timeline.entries[reading.firstUnreadIndex - 1];
-      if (previous !== undefined && serverIdOf(previous) === mark.id) return this.#newer(previous);
-      const page = await this.#server().after({ ts: mark.order, id: mark.id }, until, HOUR);
-      await this.learnAmendments(mark.order);
-      this.#take(page, page.reachesEnd ? until : undefined);
+      if (previous !== undefined && serverIdOf(previous) === mark.id) {
+        await this.#newer(previous);
+      } else {
+        const page = await this.#server().after({ ts: mark.order, id: mark.id }, until, HOUR);
+        await this.learnAmendments(mark.order);
+        this.#take(page, page.reachesEnd ? until : undefined);
+      }
+      await this.#fillScreenFrom(this.#timeline.entries[reading.firstUnreadIndex]);
     });
   }
 
@@ -257,6 +263,24 @@ export class History {
       (later[0] ?? until).gap = 'lost';
     }
     this.#conversation.merge([entry, ...later, ...(page.reachesEnd ? [until] : [])]);
+  }
+
+  /**
+   * Loads newer entries until the view can scroll an entry to the top. A page of the server may end
+   * directly after that entry.
+   *
+   * @param {Entry | undefined} entry
+   */
+  async #fillScreenFrom(entry) {
+    const timeline = this.#timeline;
+    for (let loaded = 0; ; ) {
+      const index = timeline.indexOf(entry);
+      const following = index === -1 ? [] : timeline.entries.slice(index + 1, index + SCREEN_ROWS);
+      const count = following.findIndex(({ isDetached }) => isDetached) + 1;
+      if (count <= loaded) return;
+      loaded = count;
+      await this.#newer(timeline.entries[index + count - 1]);
+    }
   }
 
   /**

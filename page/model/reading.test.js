@@ -24,6 +24,21 @@ for (const hasCopy of [false, true]) {
     }
   });
 
+  test(`the first unread message is followed by a screen of others, ${suffix}`, async () => {
+    const server = new FakeServer();
+    server.publishNumbers(0, 3);
+    const page = await (await open(server)).reopen(() => {
+      server.publish('3');
+      server.publish('4', { step: 86_400e6 });
+      server.publishNumbers(5, 2000);
+    });
+    await page.model.history.reachUnread();
+    page.model.viewport.anchor = page.model.conversation.reading.unread.first.id;
+    const { rows } = page;
+    const texts = rows.slice(rows.indexOf('<line>')).filter((row) => !row.startsWith('<'));
+    assert.deepEqual(texts.slice(0, 50), numbers(3, 53));
+  });
+
   test(`messages that the server has dropped are a gap above the line, ${suffix}`, async () => {
     for (const limit of [5, 200]) {
       const server = new FakeServer({ limit });

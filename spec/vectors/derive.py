@@ -15,6 +15,7 @@ import sys
 sys.dont_write_bytecode = True
 
 from models.access import expect_access  # noqa: E402
+from models.alerts import expect_alert  # noqa: E402
 from models.cases import expect_handshake, expect_merging, expect_paths  # noqa: E402
 from models.chat import expect_chat  # noqa: E402
 from models.chat_links import expect_link  # noqa: E402
@@ -31,7 +32,7 @@ HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
              chat=expect_chat, links=expect_link, entries=expect_entries, access=expect_access,
-             private=expect_private, snapshots=expect_snapshot)
+             private=expect_private, snapshots=expect_snapshot, alerts=expect_alert)
 
 
 def lines(values):

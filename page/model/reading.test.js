@@ -27,7 +27,9 @@ for (const hasCopy of [false, true]) {
   test(`the first unread message is followed by a screen of others, ${suffix}`, async () => {
     const server = new FakeServer();
     server.publishNumbers(0, 3);
-    const page = await (await open(server)).reopen(() => {
+    const page = await (
+      await open(server)
+    ).reopen(() => {
       server.publish('3');
       server.publish('4', { step: 86_400e6 });
       server.publishNumbers(5, 2000);

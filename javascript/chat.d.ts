@@ -24,3 +24,8 @@ export function writeFile(name: string, fileName: string, file: Uint8Array): Uin
 export function readFile(frame: Uint8Array, uid?: string): { name: string | null; fileName: string; file: Uint8Array } | null;
 /** The media type of a PNG, JPEG, GIF or WebP file, or null. */
 export function imageType(bytes: Uint8Array): string | null;
+
+// For alerts.js. These functions are not part of the stable interface.
+export function withTrailer(file: Uint8Array, ...texts: string[]): Uint8Array;
+export function splitLast(bytes: Uint8Array, most: number): [Uint8Array, string] | null;
+export function plainFileName(name: string): string;

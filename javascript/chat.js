@@ -59,7 +59,7 @@ export function readReference(whole) {
 }
 
 /** A file, followed by texts with a zero byte before each. */
-function withTrailer(file, ...texts) {
+export function withTrailer(file, ...texts) {
   const trailer = new TextEncoder().encode(`\0${texts.join('\0')}`);
   const frame = new Uint8Array(file.length + trailer.length);
   frame.set(file);
@@ -68,7 +68,7 @@ function withTrailer(file, ...texts) {
 }
 
 /** Splits bytes at their last zero byte: [bytes, text]. Null if the text is not UTF-8, or has more than `most` code units. */
-function splitLast(bytes, most) {
+export function splitLast(bytes, most) {
   const at = bytes.lastIndexOf(0);
   if (at === -1 || bytes.length - at > 3 * most + 1) return null;
   try {
@@ -99,7 +99,7 @@ export function readImage(frame, uid) {
 }
 
 /** The name of a file without what could mislead: folders, control characters, and those that change the direction of text. */
-const plainFileName = (name) => name.replace(/[\p{Cc}/\\\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '_') || '_';
+export const plainFileName = (name) => name.replace(/[\p{Cc}/\\\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, '_') || '_';
 
 /** The binary frame in which somebody sends any other file. A long name of the file loses its beginning. */
 export function writeFile(name, fileName, file) {

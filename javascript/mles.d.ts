@@ -245,7 +245,7 @@ export class Client extends EventTarget {
   /** The bound name that each of at most 50 names belongs to. Free names are left out. */
   ownersOf(names: string[]): Promise<Map<string, string>>;
   /** The member `push` of the header, for Web Push. It counts from the next connect() on. */
-  push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none' };
+  push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none'; only?: 'mentions' };
   /** False if the header has no room for `push`, and lacks it. */
   readonly fitsPush: boolean;
   readonly status: Status;
@@ -344,3 +344,10 @@ export class ReplayMatcher<Item extends { key: number; own: unknown }> {
   constructor(items: Item[]);
   take(key: number): Item | null;
 }
+
+// For feed.js. These declarations are not part of the stable interface.
+export const CLOCK: { now(): number; after(ms: number, run: () => void): () => void; random(): number };
+export function addressOf(text: string): string;
+export function newToken(): string;
+export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];
+export function whyUnreachable(url: string, cause: string): string;

@@ -213,6 +213,8 @@ function newSecret() {
   return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
+export { newSecret as newToken };
+
 /** Close codes: whether to connect again, and the cause as a sentence (section 14). */
 const CLOSES = {
   1000: [false, 'The server ended the connection.'],
@@ -247,7 +249,7 @@ export function explainClose(code, opened = true, reason = '') {
 }
 
 /** Why a WebSocket did not open, as a sentence. Only the package 'ws' tells the cause; Node.js itself has one text for all. */
-function whyUnreachable(url, cause) {
+export function whyUnreachable(url, cause) {
   const { text } = explainClose(1006, false);
   const { location } = globalThis;
   const { host } = new URL(url, location?.href);
@@ -258,7 +260,7 @@ function whyUnreachable(url, cause) {
 }
 
 /** An address as people write it, such as `mles.example:8077`, with its scheme. Throws a TypeError if it is none. */
-function addressOf(text) {
+export function addressOf(text) {
   const given = text.replace(/^https:/i, 'wss:');
   const url = /^[^./?#][^/?#]*[.:]/.test(given) && !given.includes('://') ? `wss://${given}` : given;
   new URL(url, globalThis.location?.href);
@@ -281,7 +283,7 @@ const KEPT_COST = 100; // bytes that count for each of them beside its payload
 const isWhole = (value) => Number.isSafeInteger(value) && value >= 0;
 
 /** The envelope of a frame, and its payload (E1.3). The envelope is empty if the frame has none. */
-function splitFrame(frame) {
+export function splitFrame(frame) {
   const isText = typeof frame === 'string';
   const end = frame.indexOf(isText ? '\n' : 10);
   const line = frame.slice(0, Math.max(0, end));
@@ -477,7 +479,7 @@ export function authorizationOf(key) {
 
 // --- The client ---
 
-const CLOCK = {
+export const CLOCK = {
   now: () => performance.now(),
   date: () => Date.now(), // goes on while the device sleeps
   after(ms, run) {

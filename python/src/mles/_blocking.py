@@ -1,0 +1,183 @@
+"""The blocking client. It runs the asyncio client in a background thread, which also answers pings."""
+
+import asyncio
+import os
+import threading
+from collections.abc import Awaitable, Iterable
+from datetime import datetime
+from ssl import SSLContext
+from typing import Any, Generic, TypeVar
+
+from . import aio
+from ._message import Message
+
+_T = TypeVar("_T")
+_A = TypeVar("_A", aio.Client, aio.Feed)
+_R = TypeVar("_R", bound="_Reader[Any]")
+
+# One loop for each process, because a thread does not survive a fork.
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+_lock = threading.Lock()
+
+
+def _run(awaitable: Awaitable[_T]) -> _T:
+    async def wait() -> _T:
+        return await awaitable
+
+    with _lock:
+        loop = _loops.get(os.getpid())
+        if loop is None:
+            loop = _loops[os.getpid()] = asyncio.new_event_loop()
+            threading.Thread(target=loop.run_forever, name="mles", daemon=True).start()
+    future = asyncio.run_coroutine_threadsafe(wait(), loop)
+    try:
+        return future.result()
+    finally:
+        future.cancel()  # After Ctrl-C.
+
+
+class _Reader(Generic[_A]):
+    def __init__(self, inner: _A) -> None:
+        self._inner: _A = inner
+
+    def receive(self, timeout: float | None = None) -> Message:
+        """Returns the next message, across reconnects.
+
+        Raises TimeoutError after `timeout` seconds, Refused if the server has rejected the client,
+        and ConnectionError after `close`.
+        """
+        return _run(self._inner.receive(timeout))
+
+    def close(self) -> None:
+        """Disconnects. Calls that are waiting in other threads raise an error, and iteration ends."""
+        _run(self._inner.close())
+
+    def __iter__(self: _R) -> _R:
+        return self
+
+    def __next__(self) -> Message:
+        try:
+            return _run(anext(self._inner))
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    def __enter__(self: _R) -> _R:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return repr(self._inner).replace(".aio", "", 1)
+
+
+class Feed(_Reader[aio.Feed]):
+    """Reads many channels over one connection. `feed` creates it."""
+
+
+class Client(_Reader[aio.Client]):
+    """A member of one channel. `connect` creates it. Several threads may use one client."""
+
+    @property
+    def name(self) -> str:
+        """The name that other members see. It ends in a suffix such as -2 if the name was in use."""
+        return self._inner.name
+
+    @property
+    def unreadable(self) -> int:
+        """How many messages of a private channel the client has dropped because it could not decrypt them."""
+        return self._inner.unreadable
+
+    def send(self, data: str | bytes, timeout: float | None = None) -> str | None:
+        """Sends a message, and returns its id when the server has accepted it.
+
+        The id is None if the receipt was lost with a connection, and the server no longer has the
+        message.
+
+        Raises Unconfirmed if the message may have arrived. After Refused or ConnectionError, it has not.
+        """
+        return _run(self._inner.send(data, timeout))
+
+
+def connect(
+    link: str,
+    *,
+    channel: str | None = None,
+    name: str | None = None,
+    key: str | None = None,
+    secret: str | None = None,
+    last: int | None = None,
+    since: datetime | None = None,
+    live: bool = False,
+    ssl: SSLContext | None = None,
+    retry: bool = False,
+) -> Client:
+    """Joins a channel. From then on, the client reconnects by itself until it is closed or refused.
+
+    Args:
+        link: A server's address such as `wss://example.org`, or an invitation link.
+        channel, name, key: Override the link. The default name is `user@host`.
+        secret: The secret of a private channel, in place of `channel`.
+        last: Start with this many of the newest messages, instead of the history in the server's memory.
+        since: Start with the messages since this time. Like `last`, it reaches into the archive.
+        live: Skip the history, like `last=0`. Messages that the client misses later still arrive.
+        ssl: A TLS context, for example one that trusts a self-signed certificate.
+        retry: Keep trying if the first attempt fails, instead of raising ConnectionError.
+
+    Raises Refused if the server rejects the key or the name, and ValueError for an invalid argument.
+    """
+    connecting = aio.connect(
+        link,
+        channel=channel,
+        name=name,
+        key=key,
+        secret=secret,
+        last=last,
+        since=since,
+        live=live,
+        ssl=ssl,
+        retry=retry,
+    )
+    return Client(_run(connecting))
+
+
+def feed(
+    link: str,
+    channels: str | Iterable[str],
+    last: int | None = None,
+    *,
+    name: str | None = None,
+    key: str | None = None,
+    live: bool = False,
+    ssl: SSLContext | None = None,
+    retry: bool = False,
+) -> Feed:
+    """Reads up to 64 channels or prefixes such as `house.*`, written as in the key file.
+
+    A prefix requires a key with the permission `list`. `last` counts for each channel. The other
+    arguments are those of `connect`.
+    """
+    return Feed(_run(aio.feed(link, channels, last, name=name, key=key, live=live, ssl=ssl, retry=retry)))
+
+
+def publish(
+    link: str,
+    data: str | bytes,
+    *,
+    channel: str | None = None,
+    name: str | None = None,
+    key: str | None = None,
+    secret: str | None = None,
+    ssl: SSLContext | None = None,
+    retry: bool = False,
+    timeout: float | None = 30,
+) -> str | None:
+    """Connects without the history, sends one message, and disconnects.
+
+    `timeout` limits connecting and sending together. The other arguments are those of `connect`, and
+    the result and the errors are those of `Client.send`.
+    """
+    publishing = aio.publish(
+        link, data, channel=channel, name=name, key=key, secret=secret, ssl=ssl, retry=retry, timeout=timeout
+    )
+    return _run(publishing)

@@ -1,0 +1,245 @@
+"""Runs the protocol on asyncio: it connects, moves frames, and wakes the callers that wait."""
+
+import asyncio
+import contextlib
+import copy
+import logging
+import ssl
+from collections import deque
+from collections.abc import Callable
+from urllib.parse import urlsplit
+
+from websockets.exceptions import ConnectionClosed, WebSocketException
+from websockets.protocol import State
+
+from ._backoff import MAX_SECONDS
+from ._errors import Refused, Unconfirmed, Violation
+from ._message import Message
+from ._options import Options
+from ._outbox import Result
+from ._protocol import Protocol
+from ._socket import Socket, describe, open_socket, retry_after
+
+# The client reads no further messages while this much is unread.
+INBOX_MESSAGES = 10_000
+INBOX_SIZE = 32 * 2**20
+_JOIN_SECONDS = 90.0  # A server may wait 60 s for its archive (V4.3).
+_NORMAL_CLOSURE = 1000
+
+_log = logging.getLogger("mles")
+
+
+class Driver:
+    def __init__(self, options: Options, context: ssl.SSLContext | None, retry: bool) -> None:
+        self.protocol = Protocol(options)
+        self.is_closed = False
+        self._context = context or ssl.create_default_context()
+        self._retry = retry
+        self._host = urlsplit(options.url).netloc
+        self._task: asyncio.Task[None] | None = None
+        self._error: Exception | None = None
+        self._problem = "the server did not respond in time"
+        self._inbox: deque[Message] = deque()
+        self._inbox_size = 0
+        self._changed = asyncio.Event()
+
+    async def start(self, timeout: float | None = None) -> None:
+        """Returns when the client has joined."""
+        self._task = asyncio.create_task(self._run(), name="mles")
+        try:
+            await self._until(lambda: self.protocol.has_joined or self._error is not None, timeout)
+            if not self.protocol.has_joined:
+                self._raise_if_stopped()
+                raise self._cannot_connect()
+        except BaseException:
+            await self.close()
+            raise
+
+    async def close(self) -> None:
+        self.is_closed = True
+        self._stop(ConnectionError("the client is closed"))
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    async def send(self, data: str | bytes, timeout: float | None) -> str | None:
+        self._raise_if_stopped()
+        outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
+        message = self.protocol.send(data, outcome.set_result)
+        self._notify()
+        try:
+            await asyncio.wait([outcome], timeout=timeout)
+        finally:
+            self.protocol.outbox.withdraw(message)
+        if outcome.done():
+            result = outcome.result()
+            if isinstance(result, Exception):
+                raise copy.copy(result)
+            return result
+        if message.is_accepted:
+            return message.sealed_id
+        if message.is_written:
+            raise Unconfirmed("the server has not confirmed the message in time; it may have arrived, or still arrive")
+        cause = "earlier messages are still being sent" if self.protocol.is_joined else self._problem
+        raise ConnectionError(f"the message was not sent to {self._host}: {cause}")
+
+    async def receive(self, timeout: float | None) -> Message:
+        await self._until(lambda: bool(self._inbox or self._error) or not self.protocol.can_read, timeout)
+        if self._inbox and not self.is_closed:
+            message = self._inbox.popleft()
+            self._inbox_size -= len(message.data)
+            self._notify()
+            return message
+        self._raise_if_stopped()
+        if not self.protocol.can_read:
+            raise Refused("this key may only write")
+        raise TimeoutError("no message has arrived in time")
+
+    def _raise_if_stopped(self) -> None:
+        if self._error is not None:
+            raise copy.copy(self._error) from self._error.__cause__
+
+    def _cannot_connect(self) -> ConnectionError:
+        return ConnectionError(f"cannot connect to {self._host}: {self._problem}")
+
+    def _stop(self, error: Exception) -> None:
+        if self._error is None:
+            self._error = error
+            self.protocol.stop(error)
+        self._notify()
+
+    def _notify(self) -> None:
+        self._changed.set()
+        self._changed.clear()
+
+    async def _until(self, condition: Callable[[], bool], timeout: float | None = None) -> None:
+        """Returns when the condition holds, or when the time is over."""
+        loop = asyncio.get_running_loop()
+        is_over = False
+
+        def expire() -> None:
+            nonlocal is_over
+            is_over = True
+            self._notify()
+
+        timer = None if timeout is None else loop.call_later(timeout, expire)
+        try:
+            while not is_over and not condition():
+                await self._changed.wait()
+        finally:
+            if timer is not None:
+                timer.cancel()
+
+    async def _run(self) -> None:
+        try:
+            while True:
+                uid = self.protocol.uid
+                delay = await self._attempt()
+                if self.protocol.uid == uid:
+                    if not self.protocol.has_joined and not self._retry:
+                        return self._stop(self._cannot_connect())
+                    _log.info("%s: %s; next attempt in %.1f s", self._host, self._problem, delay)
+                await asyncio.sleep(delay)
+        except Refused as refusal:
+            self._stop(refusal)
+        except Exception as error:  # noqa: BLE001 - Callers must not wait for a task that has died.
+            failure = ConnectionError(f"the client has stopped after an unexpected {type(error).__name__}")
+            failure.__cause__ = error
+            self._stop(failure)
+
+    async def _attempt(self) -> float:
+        """Runs one connection, and returns the delay before the next one."""
+        try:
+            socket = await open_socket(self.protocol.options.url, self._context)
+        except (OSError, EOFError, asyncio.TimeoutError, WebSocketException) as error:
+            self._problem = describe(error)
+            return max(self.protocol.closed(None), min(retry_after(error), MAX_SECONDS))
+        self._problem = "the connection was lost"
+        try:
+            await self._exchange(socket)
+        except Violation as violation:
+            self._problem = f"the server has violated the protocol: {violation}"
+        finally:
+            # A close frame of the server that follows ours is only an answer.
+            close = socket.protocol.close_rcvd if socket.protocol.close_rcvd_then_sent else None
+            await self._hang_up(socket)
+        if close is not None:
+            self._problem = f"the server has closed the connection with code {close.code}"
+            return self.protocol.closed(close.code, close.reason)
+        if socket.protocol.close_sent is not None and socket.protocol.close_sent.code == 1009:
+            raise Refused("the channel contains a message above 16 MiB, which this client cannot receive")
+        return self.protocol.closed(_NORMAL_CLOSURE if socket.protocol.close_rcvd else None, "", socket.last_heard)
+
+    async def _exchange(self, socket: Socket) -> None:
+        """Returns when the connection has ended, or should end."""
+        header = self.protocol.opened(
+            has_entries=socket.supports("Mles-Entries"), has_live=socket.supports("Mles-Live")
+        )
+        with contextlib.suppress(ConnectionClosed):
+            await socket.send(header)
+        self._notify()
+        jobs = self._read(socket), self._write(socket), self._watch(socket), self._supervise()
+        tasks = [asyncio.create_task(job) for job in jobs]
+        try:
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in tasks:
+                task.cancel()
+            results = await asyncio.gather(*tasks, return_exceptions=True)
+        for result in results:
+            if isinstance(result, Exception):
+                raise result
+
+    @staticmethod
+    async def _hang_up(socket: Socket) -> None:
+        async def discard() -> None:  # The server's close frame may be behind unread messages.
+            with contextlib.suppress(ConnectionClosed):
+                while True:
+                    await socket.recv(decode=False)
+
+        tasks = [asyncio.create_task(socket.close()), asyncio.create_task(discard())]
+        try:
+            await asyncio.wait(tasks, timeout=socket.close_timeout)
+        finally:
+            socket.transport.abort()
+            for task in tasks:
+                task.cancel()
+
+    def _is_full(self) -> bool:
+        return len(self._inbox) >= INBOX_MESSAGES or self._inbox_size >= INBOX_SIZE
+
+    async def _read(self, socket: Socket) -> None:
+        protocol = self.protocol
+        with contextlib.suppress(ConnectionClosed):
+            while True:
+                if protocol.is_joined and not protocol.is_skipping and self._is_full():
+                    await self._until(lambda: not self._is_full() or protocol.outbox.is_waiting)
+                    if self._is_full():  # A receipt is behind messages for which there is no room.
+                        protocol.skip_messages()
+                if (message := protocol.received(await socket.recv())) is not None:
+                    self._inbox.append(message)
+                    self._inbox_size += len(message.data)
+                self._notify()
+
+    async def _write(self, socket: Socket) -> None:
+        with contextlib.suppress(ConnectionClosed):
+            while True:
+                # A message that is taken for a closing connection would count as "may have arrived".
+                frame = self.protocol.next_frame() if socket.state is State.OPEN else None
+                await (self._changed.wait() if frame is None else socket.send(frame))
+        await asyncio.Event().wait()  # The reader ends the connection, after it has read what has arrived.
+
+    async def _watch(self, socket: Socket) -> None:
+        with contextlib.suppress(ConnectionClosed):
+            await socket.wait_until_dead()
+            self._problem = "the server has stopped responding"
+            socket.transport.abort()
+        await asyncio.Event().wait()
+
+    async def _supervise(self) -> None:
+        await self._until(lambda: self.protocol.is_joined, _JOIN_SECONDS)
+        if not self.protocol.is_joined:
+            self._problem = "the server did not respond in time"
+            return
+        await self._until(lambda: self.protocol.is_skipping and not self._inbox)
+        self._problem = "the client fetches the messages for which it had no room"

@@ -1,0 +1,133 @@
+"""Numbers a client's own messages, and resends exactly those that the server lacks (E3, E4)."""
+
+import secrets
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from ._errors import Unconfirmed
+
+# A server that crashes can lose what it has accepted in this time.
+_CRASH_SECONDS = 10.0
+
+Result = str | Exception | None
+"""The id of an accepted message, None if the id is unknown, or the reason for a failure."""
+
+
+@dataclass(eq=False)
+class Outgoing:
+    frame: str | bytes = field(repr=False)
+    on_result: Callable[[Result], None]
+    is_written: bool = False
+    """Whether the message has ever left the client. If not, it has certainly not arrived."""
+    is_accepted: bool = False
+    is_settled: bool = False
+    sealed_id: str | None = None
+    """The id on a private channel, which replaces the server's id."""
+
+    @property
+    def size(self) -> int:
+        return len(self.frame.encode() if isinstance(self.frame, str) else self.frame)
+
+    def settle(self, result: Result) -> None:
+        if not self.is_settled:
+            self.is_settled = True
+            self.on_result(result if isinstance(result, Exception) else self.sealed_id or result)
+
+
+class Outbox:
+    def __init__(self) -> None:
+        self.token = secrets.token_hex(16)
+        self.sent = 0
+        self._unconfirmed: deque[Outgoing] = deque()  # The numbers sent + 1, sent + 2 and so on.
+        self._to_write: deque[Outgoing] = deque()  # On this connection. A receipt removes nothing here (E4.3).
+        self._recently_confirmed: deque[tuple[float, Outgoing]] = deque()  # The numbers up to `sent`.
+        self._without_id: dict[int, Outgoing] = {}  # Confirmed, but their receipts may still be in the replay.
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the client needs a receipt."""
+        return bool(self._unconfirmed or self._without_id)
+
+    def add(self, message: Outgoing) -> None:
+        self._unconfirmed.append(message)
+        self._to_write.append(message)
+
+    def withdraw(self, message: Outgoing) -> None:
+        """Removes a message that was never written. Other messages have a number, and must keep it."""
+        if not message.is_written and not message.is_settled:
+            self._unconfirmed.remove(message)
+            self._to_write.remove(message)
+
+    def next_to_write(self, has_receipts: bool) -> Outgoing | None:
+        if not self._to_write:
+            return None
+        message = self._to_write.popleft()
+        if not has_receipts:
+            self._unconfirmed.remove(message)
+            message.settle(Unconfirmed("the message was sent, but this server does not confirm messages"))
+        return message
+
+    def answered(self, accepted: int, now: float) -> None:
+        self._confirm(accepted, now)
+        if accepted > self.sent:
+            self._recently_confirmed.clear()
+            self.sent = accepted
+        self._to_write = self._unconfirmed.copy()
+
+    def receipt(self, accepted: int, entry_id: str, now: float) -> bool:
+        """Returns whether the receipt confirms a further message."""
+        before = self.sent
+        self._confirm(accepted, now)
+        if message := self._without_id.pop(accepted, None):
+            message.settle(entry_id)
+        return self.sent > before
+
+    def settle_without_ids(self) -> None:
+        """Reports the accepted messages whose receipts will not arrive."""
+        for message in self._without_id.values():
+            message.settle(None)
+        self._without_id.clear()
+
+    def distrust_recent(self, last_heard: float) -> None:
+        """Prepares for a server that has crashed. Its next answer shows which messages it still has."""
+        self._forget_stored(last_heard)
+        while self._recently_confirmed:
+            self._unconfirmed.appendleft(self._recently_confirmed.pop()[1])
+            self.sent -= 1
+
+    def lose_count(self) -> None:
+        """Starts with a new token (E4.4), and keeps only the messages that were never written."""
+        while self._unconfirmed and self._unconfirmed[0].is_written:
+            self._unconfirmed.popleft().settle(Unconfirmed("the connection was lost before the server's receipt"))
+        self._to_write = self._unconfirmed.copy()
+        self._recently_confirmed.clear()
+        self.token, self.sent = secrets.token_hex(16), 0
+
+    def fail(self, error: Exception, is_too_large: bool) -> None:
+        """Ends all messages. `error` is the result only of those that have certainly not arrived."""
+        self.settle_without_ids()
+        messages = list(self._unconfirmed)
+        written = [message for message in messages if message.is_written]
+        doubtful = len(written)
+        if is_too_large and written:
+            # The largest message is certainly too large, and the server has read nothing after it.
+            doubtful = written.index(max(written, key=lambda message: message.size))
+        for index, message in enumerate(messages):
+            message.settle(Unconfirmed(f"the message may have arrived, but {error}") if index < doubtful else error)
+        self._unconfirmed.clear()
+        self._to_write.clear()
+
+    def _confirm(self, accepted: int, now: float) -> None:
+        self._forget_stored(now)
+        while self.sent < accepted and self._unconfirmed and self._unconfirmed[0].is_written:
+            message = self._unconfirmed.popleft()
+            message.is_accepted = True
+            self.sent += 1
+            self._recently_confirmed.append((now, message))
+            if not message.is_settled:
+                self._without_id[self.sent] = message
+
+    def _forget_stored(self, now: float) -> None:
+        while self._recently_confirmed and self._recently_confirmed[0][0] < now - _CRASH_SECONDS:
+            self._recently_confirmed.popleft()

@@ -1,0 +1,117 @@
+"""Remembers what a client has received, so that it can resume and drop duplicates."""
+
+import hashlib
+from collections import Counter, deque
+from collections.abc import Iterator
+from typing import Any
+
+from ._envelope import Entry, whole_number
+from ._recent import Recent
+
+_MAX_SENT = 1000  # E4.1
+_MAX_FEED_REPLAY = 10_000  # Z2.3
+_MAX_PAYLOADS = 1000
+_MAX_SERVERS_IN_HEADER = 280  # More ids than this never fit.
+
+
+class ChannelPosition:
+    """The position on one channel (E4.1, E4.5 and V1.5)."""
+
+    def __init__(self, last: int | None, start: int | None) -> None:
+        self.start = start
+        self.notices = ""
+        self._last = last
+        self._is_answered = False
+        self._highest: dict[str, tuple[int, int]] = {}  # The number and time. The server heard last comes last.
+        self._sent = Recent(_MAX_SENT)
+
+    def header_fields(self) -> Iterator[dict[str, object]]:
+        """Yields the fields for the next header, and then shorter and shorter alternatives."""
+        fields: dict[str, object] = {"notices": self.notices}
+        if self.start is not None:
+            fields["start"] = self.start
+        if not self._is_answered:
+            yield fields if self._last is None else fields | {"last": self._last}
+            return
+        newest_first = sorted(self._highest.items(), key=lambda item: item[1][1])[::-1]
+        ids = [f"{server}.{number}" for server, (number, _) in newest_first]
+        for count in range(min(len(ids), _MAX_SERVERS_IN_HEADER), -1, -1):
+            if count < len(ids) and self.start is not None:
+                _, (_, newest_omitted) = newest_first[count]
+                fields["start"] = max(self.start, newest_omitted + 1)
+            yield fields | {"since": " ".join(ids[:count])}
+
+    def answered(self, answer: dict[str, Any]) -> None:
+        start = whole_number(answer.get("start"))
+        keeps_own_start = self.start is not None and (self._is_answered or self._last is None)
+        if start is not None and not keeps_own_start:
+            self.start = max(start, self.start or 0)
+        self._is_answered = True
+
+    def record(self, entry: Entry) -> bool:
+        """Returns whether the entry is new."""
+        if entry.number <= self._highest.get(entry.server, (0, 0))[0]:
+            return False
+        self._highest.pop(entry.server, None)
+        self._highest[entry.server] = entry.number, entry.ts
+        return entry.sent is None or self._sent.add(entry.sent)
+
+
+class FeedPosition:
+    """The position in a feed (Z3.3)."""
+
+    def __init__(self, last: int | None) -> None:
+        self._watch = _MAX_FEED_REPLAY if last is None else last
+        self._cursor: str | None = None
+        self._cursor_at_mark: str | None = None
+        self._ids = Recent(2 * _MAX_FEED_REPLAY)
+        self._sent = Recent(_MAX_FEED_REPLAY)
+
+    def header_fields(self) -> dict[str, object]:
+        if self._cursor is None:
+            return {"feed": True, "watch": self._watch}
+        return {"feed": True, "watch": _MAX_FEED_REPLAY, "cursor": self._cursor}
+
+    def confirmed(self, cursor: str | None) -> None:
+        self._cursor_at_mark = cursor
+        if self._watch == 0:  # The replay is empty, so the cursor is valid even if the mark never arrives.
+            self.caught_up()
+
+    def caught_up(self) -> None:
+        self._cursor = self._cursor_at_mark or self._cursor
+        self._watch = _MAX_FEED_REPLAY
+
+    def record(self, entry: Entry, channel: str, cursor: str) -> bool:
+        """Returns whether the entry is new."""
+        self._cursor = cursor
+        return self._ids.add((channel, entry.id)) and (entry.sent is None or self._sent.add((channel, entry.sent)))
+
+
+class Payloads:
+    """Recognizes replayed messages by their payloads, for servers without entries (J2.6)."""
+
+    def __init__(self) -> None:
+        self._known: deque[bytes] = deque(maxlen=_MAX_PAYLOADS)
+        self._expected: Counter[bytes] = Counter()
+
+    def begin_replay(self) -> None:
+        self._expected = Counter(self._known)
+
+    def end_replay(self) -> None:
+        self._expected.clear()
+
+    def record(self, payload: str | bytes) -> bool:
+        """Returns whether a received payload is new."""
+        digest = _digest(payload)
+        if self._expected[digest] > 0:
+            self._expected[digest] -= 1
+            return False
+        self._known.append(digest)
+        return True
+
+    def record_own(self, payload: str | bytes) -> None:
+        self._known.append(_digest(payload))
+
+
+def _digest(payload: str | bytes) -> bytes:
+    return hashlib.sha256(b"t" + payload.encode() if isinstance(payload, str) else b"b" + payload).digest()

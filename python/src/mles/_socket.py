@@ -1,0 +1,91 @@
+"""Opens a WebSocket, and notices when its other end has disappeared."""
+
+import asyncio
+import logging
+import socket
+import ssl
+import time
+from typing import cast
+
+from websockets.asyncio.client import ClientConnection, connect
+from websockets.exceptions import InvalidStatus
+from websockets.typing import Subprotocol
+
+PING_SECONDS = 20.0
+"""After this much silence the client sends a ping, and after twice as much it gives the connection up."""
+_MAX_FRAME_BYTES = 2**24 + 2**13
+_OPEN_SECONDS = 10.0
+_CLOSE_SECONDS = 2.0
+# The debug log of websockets would show the header, with `auth` and the token.
+_SILENT = logging.getLogger("mles.websockets")
+_SILENT.setLevel(logging.CRITICAL)
+
+
+class Socket(ClientConnection):
+    last_heard = 0.0
+
+    def data_received(self, data: bytes) -> None:
+        self.last_heard = time.monotonic()
+        super().data_received(data)
+
+    def supports(self, http_header: str) -> bool:
+        return self.response is not None and "1" in self.response.headers.get_all(http_header)
+
+    async def wait_until_dead(self) -> None:
+        """Returns when nothing has moved for too long.
+
+        The keepalive of websockets waits for a pong, which a large message on a slow link delays. Here
+        any received byte counts, and so does progress in sending.
+        """
+        if not self.supports("Mles-Live"):  # The original server would forward pings to the channel.
+            self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            await asyncio.Event().wait()
+        steps, quiet_steps, before = 4, 0, (0.0, 0)
+        while quiet_steps < 2 * steps:
+            await asyncio.sleep(PING_SECONDS / steps)
+            state = self.last_heard, self.transport.get_write_buffer_size()
+            is_waiting_for_program = not self.transport.is_reading()
+            quiet_steps = quiet_steps + 1 if state == before and not is_waiting_for_program else 0
+            before = state
+            if quiet_steps == steps and self.transport.get_write_buffer_size() == 0:
+                await self.ping()
+
+
+class _Connect(connect):
+    def process_redirect(self, exc: Exception) -> Exception | str:
+        return exc  # Another server must not receive `auth`.
+
+
+async def open_socket(url: str, context: ssl.SSLContext) -> Socket:
+    connection = await _Connect(
+        url,
+        ssl=context,
+        subprotocols=[Subprotocol("mles-websocket")],
+        compression=None,
+        open_timeout=_OPEN_SECONDS,
+        close_timeout=_CLOSE_SECONDS,
+        ping_interval=None,
+        max_size=_MAX_FRAME_BYTES,
+        logger=_SILENT,
+        create_connection=Socket,
+    )
+    return cast(Socket, connection)
+
+
+def describe(error: BaseException) -> str:
+    """Explains a failed attempt, without a text that the server has chosen."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"the certificate is not trusted ({error.verify_message}); pass ssl= for a self-signed certificate"
+    if isinstance(error, InvalidStatus):
+        return f"the server responded with HTTP status {error.response.status_code}"
+    if isinstance(error, asyncio.TimeoutError | TimeoutError):
+        return "the server did not respond in time"
+    if isinstance(error, OSError):
+        return str(error) or "the connection was reset"
+    return f"the WebSocket handshake failed ({type(error).__name__})"
+
+
+def retry_after(error: BaseException) -> float:
+    """Returns the delay that the server has suggested, or 0."""
+    values = error.response.headers.get_all("Retry-After") if isinstance(error, InvalidStatus) else []
+    return float(values[0]) if values and values[0].isdecimal() else 0.0

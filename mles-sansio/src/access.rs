@@ -24,6 +24,7 @@ use crate::api::{ConnId, Key, Name};
 use crate::control::SendRate;
 use crate::control::buckets::Terms;
 
+mod feeds;
 mod names;
 mod reserved;
 mod rules;
@@ -56,6 +57,9 @@ pub struct Rule {
     /// How much its key may send, or each address if the key is shared or missing. `None` selects
     /// the [default rate](crate::control::Input::SetDefaultRate) (A8.1).
     pub rate: Option<SendRate>,
+    /// Whether a [feed](crate::feed) may select its channels by a prefix, which reveals their names.
+    /// It is ignored without the permission to read (Z1.3).
+    pub may_list: bool,
 }
 
 impl Rule {
@@ -73,6 +77,7 @@ impl Rule {
             may_moderate: false,
             from: None,
             rate: None,
+            may_list: false,
         }
     }
 
@@ -93,7 +98,7 @@ impl Rule {
 }
 
 /// Channels of a rule.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Channels {
     /// The channel of this name.
     One(Name),
@@ -181,7 +186,7 @@ impl Refusal {
 }
 
 /// Why the rules keep a client out, or end its session. The close code is 4001, or 4004 for
-/// [`Blocked`](Self::Blocked).
+/// [`Blocked`](Self::Blocked) and [`TooManyFeeds`](Self::TooManyFeeds).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Denial {
@@ -209,6 +214,10 @@ pub enum Denial {
     RateExceeded,
     /// The key may create no further private channel (Y3.3).
     TooManyChannels,
+    /// A feed has a prefix for which no rule grants `list` (Z1.3).
+    NoList,
+    /// The node has no room for a feed with another list (Z1.5).
+    TooManyFeeds,
 }
 
 impl Denial {
@@ -228,6 +237,10 @@ impl Denial {
             Self::Blocked => "the operator has blocked this client: try again later",
             Self::RateExceeded => "this client has reached its send rate: try again later",
             Self::TooManyChannels => "this key has too many private channels: use an existing one",
+            Self::NoList => {
+                "this key may not list channels: name each channel, or ask for the permission list"
+            }
+            Self::TooManyFeeds => "the server has too many different feeds: try again later",
         }
     }
 
@@ -245,6 +258,8 @@ impl Denial {
             Withdrawn,
             Self::Blocked,
             Self::TooManyChannels,
+            Self::NoList,
+            Self::TooManyFeeds,
         ];
         all.iter().any(|denial| denial.reason() == reason)
     }

@@ -21,12 +21,13 @@ mod eviction;
 mod gaps;
 mod history;
 mod losses;
+pub(crate) mod observers;
 mod version_vector;
 
 pub use dates::DateCorrection;
 use eviction::{NameGroup, Weight};
 pub(crate) use gaps::Comparison;
-pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
+pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Place, Position};
 pub(crate) use losses::{Losses, Mark, Noticed};
 pub(crate) use version_vector::VersionVector;
 
@@ -36,7 +37,7 @@ const CHANNEL_COST: u64 = 1024;
 /// Additional overhead for each link on which it is joined, in bytes.
 const LINK_COST: u64 = 512;
 
-/// One channel. It exists while it has members, history, links, bridges or subscriptions.
+/// One channel. It exists while it has members, history, links, bridges, subscriptions or holds.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
@@ -63,6 +64,10 @@ pub(crate) struct Channel {
     pub(crate) bridges: u32,
     /// Whether a device gets notifications of it (N4.1).
     pub(crate) has_subscriptions: bool,
+    /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
+    holds: u32,
+    /// The feed groups and silence alarms that get its messages.
+    pub(crate) observers: Vec<observers::Observer>,
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
     /// Members that wait for the upstream's history (W1.1), each with the length of
@@ -168,8 +173,8 @@ impl Channel {
     }
 
     fn cost(&self) -> u64 {
-        // M3.5: the limit on subscriptions bounds such channels.
-        if self.has_subscriptions && self.history.is_empty() {
+        // M3.5: the limits on subscriptions, feeds and silence alarms bound such channels.
+        if self.history.is_empty() && self.is_held() {
             return self.evicted_meanwhile_cost + self.history.cost();
         }
         self.fixed_cost() + self.versions.cost() + self.evicted_meanwhile_cost + self.history.cost()
@@ -186,9 +191,13 @@ impl Channel {
         }
     }
 
-    /// Whether it has members or subscriptions on this node.
+    /// Whether it has members, subscriptions or holds on this node.
     pub(crate) fn is_used_here(&self) -> bool {
-        !self.members.is_empty() || self.has_subscriptions // N4.1
+        !self.members.is_empty() || self.is_held() // N4.1
+    }
+
+    fn is_held(&self) -> bool {
+        self.has_subscriptions || self.holds > 0
     }
 
     fn is_idle(&self) -> bool {

@@ -160,6 +160,19 @@ impl Filter {
             && self.channel.as_deref().is_none_or(|it| it == channel)
             && self.sources.is_none_or(is_within)
     }
+
+    /// The same for a feed, which is on each channel of its scope.
+    pub(crate) fn matches_feed(
+        &self,
+        who: Option<&str>,
+        uid: &str,
+        scope: &crate::feed::Scope,
+        source: Source,
+    ) -> bool {
+        let channel = self.channel.as_deref();
+        channel.is_none_or(|it| scope.hidden_before(it).is_some())
+            && self.matches(who, uid, channel.unwrap_or_default(), source)
+    }
 }
 
 /// An item of [`Node::sessions_after`](crate::Node::sessions_after).

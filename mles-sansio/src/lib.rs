@@ -147,8 +147,8 @@
 //!
 //! The node emits one [`Output::Broadcast`] for each message and group, however many members the
 //! group has. A channel has three groups: members that receive envelopes ([E1.3](clauses#e13)),
-//! members that may not read ([A5.2](clauses#a52)), and all others. A connection is in one group at
-//! most.
+//! members that may not read ([A5.2](clauses#a52)), and all others. [Feeds](feed) that read the same
+//! channels form a further group. A connection is in one group at most.
 //!
 //! ## Close
 //!
@@ -182,6 +182,7 @@
 //! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
 //! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
 //! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`] |
+//! | [silence alarms](silence) | [`silence::Input::Enable`] | [`Output::Silence`] |
 //! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
 //! | bridges to servers without peering | [`Config::bridges`] | [`Output::DialBridge`] |
 //!
@@ -255,6 +256,7 @@ use alloc::rc::Rc as Arc;
 use alloc::sync::Arc;
 
 pub mod access;
+pub mod alert;
 mod api;
 mod bridge;
 mod channel;
@@ -264,12 +266,14 @@ pub mod clauses {}
 pub mod client;
 mod context;
 pub mod control;
+pub mod feed;
 pub mod history;
 mod node;
 pub mod peering;
 pub mod publish;
 pub mod push;
 mod session;
+pub mod silence;
 mod wire;
 
 pub use api::limits::BATCH;

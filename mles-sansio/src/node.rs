@@ -1,7 +1,7 @@
 //! The node: passes each event to the part that handles it, and the effects of that to the others.
 //!
-//! The parts are [`Sessions`], [`Peering`], [`Bridges`] and [`Subscribers`]. Each owns its state, and
-//! gets the channels and the output as a [`Context`]. Only this module sees more than one.
+//! The parts are [`Sessions`], [`Peering`], [`Bridges`], [`Subscribers`] and [`Watches`]. Each owns
+//! its state, and gets the channels and the output as a [`Context`]. Only this module sees more than one.
 
 use alloc::collections::BTreeSet;
 
@@ -15,16 +15,19 @@ use crate::context::{ConnEvent, Context};
 use crate::peering::Peering;
 use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
+use crate::silence::Watches;
 
 mod archive;
 mod control;
 mod deletion;
 mod effects;
+mod feed;
 pub(crate) mod history;
 mod invariants;
 mod publish;
 mod push;
 mod released;
+mod silence;
 
 /// A Mles server without its sockets.
 ///
@@ -40,6 +43,7 @@ pub struct Node {
     peering: Peering,
     bridges: Bridges,
     subscribers: Subscribers,
+    silence: Watches,
     deletion_rates: deletion::DeletionRates,
     /// The node reports no eviction before this time.
     quiet_until: Instant,
@@ -61,6 +65,7 @@ impl Node {
             peering: Peering::default(),
             bridges: Bridges::new(seed, &config.bridges),
             subscribers: Subscribers::default(),
+            silence: Watches::default(),
             cx: Context::new(config, seed),
             deletion_rates: deletion::DeletionRates::default(),
             quiet_until: Instant::default(),
@@ -117,6 +122,10 @@ impl Node {
             Input::Push(input) => self.subscribers.handle(&mut self.cx, input),
             Input::History(input) => self.handle_history(input),
             Input::Control(input) => self.handle_control(input),
+            Input::Silence(input) => {
+                self.silence.handle(&mut self.cx, input);
+                self.follow_watches();
+            }
         }
         self.finish_step(now);
     }
@@ -297,7 +306,10 @@ impl Node {
             Timer::Review => peering.links.recheck_due_channels(cx),
             Timer::Bridge(bridge, group) => self.bridges.handle_timer(cx, (bridge, group)),
             Timer::Expiry => cx.expire_history(),
-            Timer::Relief => sessions.end_due_holds(cx),
+            Timer::Relief => {
+                sessions.end_due_holds(cx);
+                self.publish_due_alarm();
+            }
         }
         None
     }

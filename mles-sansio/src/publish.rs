@@ -21,6 +21,7 @@
 use crate::access::{Denial, Refusal, Rights, Rules};
 use crate::api::{EntryId, Key, Name, Source};
 use crate::control::buckets::Terms;
+use crate::feed::{List, Scope};
 
 /// A client without a session. Its names must be valid in a header (H1.4, H1.9, H2.1).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +37,9 @@ pub struct Caller {
     pub user: Option<Name>,
     /// Its address, for [send rates and blocks](crate::control).
     pub source: Source,
+    /// With a list, [`Input::Identify`](crate::Input::Identify) checks whether the caller may open that
+    /// [feed](crate::feed), and ignores `channel`. Such a caller cannot publish.
+    pub feed: Option<List>,
 }
 
 /// What a caller may do (Q2).
@@ -79,6 +83,18 @@ pub enum Rejection {
 }
 
 impl Identity {
+    /// The node itself, as the sender of a message.
+    pub(crate) fn of_node(uid: Name) -> Self {
+        Self {
+            uid,
+            key: None,
+            who: None,
+            may_moderate: false,
+            from: 0,
+            terms: Terms::default(),
+        }
+    }
+
     /// Its key, and what the rules say about its limits.
     pub(crate) fn terms(&self) -> (Option<&Key>, &Terms) {
         (self.key.as_ref(), &self.terms)
@@ -95,6 +111,16 @@ impl Caller {
             name: None,
             user: None,
             source: Source::default(),
+            feed: None,
+        }
+    }
+
+    /// The caller for a request about `channel`, on which the permissions for a feed have no bearing.
+    pub(crate) fn without_feed(&self) -> Self {
+        let feed = None;
+        Self {
+            feed,
+            ..self.clone()
         }
     }
 
@@ -131,11 +157,7 @@ impl Caller {
         let key = self.key.as_ref().and_then(|key| rules.known_key(key));
         let decide = |uid: &Name| match rules.decide(key, uid, &self.channel, unix) {
             Ok(grant) => Ok((uid.clone(), grant)),
-            Err(refusal) if refusal.denial == Denial::NoKey && self.key.is_some() => {
-                let denial = Denial::UnknownKey;
-                Err(Refusal { denial, ..refusal })
-            }
-            Err(refusal) => Err(refusal),
+            Err(refusal) => Err(self.blame_key(refusal)),
         };
         let own = key.into_iter().flat_map(|key| rules.of_key(key));
         let mut own =
@@ -182,6 +204,47 @@ impl Caller {
             .and_then(|key| rules.of_key(key).first())
             .map(|it| it.who.clone());
         Err(Refusal::new(denial, who))
+    }
+
+    /// The reader of a feed, and what it may read (Z1.3).
+    pub(crate) fn identify_feed(
+        &self,
+        rules: Option<&Rules>,
+        shared_key: Option<&Key>,
+        list: &List,
+        unix: u64,
+    ) -> Result<(Identity, Scope), Refusal> {
+        let Some(rules) = rules else {
+            let identity = self.identify_by_key(shared_key)?;
+            let scope = Scope::without_rules(list).map_err(|denial| Refusal::new(denial, None))?;
+            return Ok((identity, scope));
+        };
+        let key = self.key.as_ref().and_then(|key| rules.known_key(key));
+        let own = key.into_iter().flat_map(|key| rules.of_key(key));
+        let bound = own
+            .filter(|it| !it.is_expired(unix))
+            .find_map(|it| it.name.as_ref());
+        let uid = self.name.as_ref().or(bound).cloned();
+        let uid = uid.unwrap_or_else(|| DEFAULT_UID.into());
+        let decided = rules.decide_feed(key, &uid, list, unix);
+        let (grant, scope) = decided.map_err(|refusal| self.blame_key(refusal))?;
+        let identity = Identity {
+            uid,
+            key: key.cloned(),
+            who: Some(grant.who),
+            may_moderate: false,
+            from: 0,
+            terms: grant.terms,
+        };
+        Ok((identity, scope))
+    }
+
+    /// The rules see no key if the caller has sent one that they do not have.
+    fn blame_key(&self, mut refusal: Refusal) -> Refusal {
+        if refusal.denial == Denial::NoKey && self.key.is_some() {
+            refusal.denial = Denial::UnknownKey;
+        }
+        refusal
     }
 }
 

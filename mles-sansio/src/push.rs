@@ -8,10 +8,13 @@ use alloc::string::String;
 use core::fmt;
 
 use crate::Arc;
-use crate::api::Name;
+use crate::alert::Priority;
+use crate::api::{EntryId, Name};
 
+mod allowances;
 mod api;
 mod audience;
+mod message;
 mod services;
 mod subscribers;
 
@@ -21,6 +24,9 @@ pub(crate) use subscribers::Subscribers;
 
 /// Limit on the subscriptions of a node (N3.4).
 pub const SUBSCRIPTIONS_MAX: usize = 10_000;
+
+/// The number of alarms of one channel that can wait for a device without replacing each other.
+pub const ALARM_SLOTS: u8 = 10;
 
 /// One device on one channel. `Debug` output does not reveal the device (N1.4).
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -53,8 +59,15 @@ impl fmt::Debug for Subscription {
 pub struct Preview {
     /// The sender.
     pub uid: Name,
-    /// The first 200 characters. `None` for a binary message.
+    /// The first 200 characters, without a title and markers. `None` for a binary message without a
+    /// caption.
     pub text: Option<String>,
+    /// The title of an [alert](crate::alert).
+    pub title: Option<String>,
+    /// The priority of an alert.
+    pub priority: Priority,
+    /// The id of the message.
+    pub id: EntryId,
 }
 
 /// What a device is told.
@@ -70,6 +83,9 @@ pub struct Notification {
     /// Whether the device got a notification of this channel within the last hour, and has not
     /// joined since.
     pub is_follow_up: bool,
+    /// For an alarm, a number below [`ALARM_SLOTS`]. Only a later notification with the same value
+    /// may replace this one (N2.7).
+    pub alarm_slot: Option<u8>,
 }
 
 /// An item of [`Node::push_effects`](crate::Node::push_effects). New programs use [`Output`].

@@ -19,6 +19,8 @@ mod access;
 mod catch_up;
 mod device;
 mod duplicate;
+mod feed;
+mod feed_replay;
 mod invariants;
 mod join;
 mod keep_alive;
@@ -36,6 +38,8 @@ mod watch;
 use access::{Access, AwaitCheck, Permit};
 use catch_up::{CatchUp, CatchUps};
 use device::Device;
+pub(crate) use feed::send_to_feeds;
+use feed::{Feed, Feeds};
 use moderation::Usage;
 use pacing::{Held, Pacing};
 use private_channels::PrivateChannels;
@@ -58,6 +62,7 @@ pub(crate) struct Sessions {
     catch_ups: CatchUps,
     slowdown: Slowdown,
     held: Held,
+    feeds: Feeds,
     pub(crate) private_channels: PrivateChannels,
 }
 
@@ -74,6 +79,8 @@ pub(crate) enum Effect {
     },
     /// A member left this channel.
     Left(GroupId),
+    /// A feed has ended, and no longer holds these channels.
+    Released(Vec<GroupId>),
     /// The first frame is the handshake of a peer. The connection is not a session any more.
     Handshake {
         conn: ConnId,
@@ -309,6 +316,8 @@ struct Session {
     is_report: bool,
     /// If it may share its uid (Y1.2).
     device: Option<Box<Device>>,
+    /// If it is a feed. It is then a member of no channel, and `group` is that of its scope.
+    feed: Option<Box<Feed>>,
     /// When anything last arrived (K1.1).
     last_heard: Instant,
     /// Keep-alive pings sent since then.

@@ -194,7 +194,10 @@ impl fmt::Display for TimedOut {
 impl std::error::Error for TimedOut {}
 
 /// Runs a future on this thread until a deadline.
-fn block_until<T>(future: impl Future<Output = T>, deadline: Instant) -> Result<T, TimedOut> {
+pub(crate) fn block_until<T>(
+    future: impl Future<Output = T>,
+    deadline: Instant,
+) -> Result<T, TimedOut> {
     let mut future = pin!(future);
     let in_time = poll_fn(|cx| match future.as_mut().poll(cx) {
         Poll::Pending if deadline <= Instant::now() => Poll::Ready(Err(TimedOut)),
@@ -206,7 +209,7 @@ fn block_until<T>(future: impl Future<Output = T>, deadline: Instant) -> Result<
 }
 
 /// Runs a future on this thread. `park` waits until the thread is unparked.
-fn block_on<T>(future: impl Future<Output = T>, park: impl Fn()) -> T {
+pub(crate) fn block_on<T>(future: impl Future<Output = T>, park: impl Fn()) -> T {
     thread_local! {
         /// One for each thread, so that repeated calls register it once.
         static WAKER: Waker = Arc::new(Unpark(thread::current())).into();

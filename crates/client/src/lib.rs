@@ -105,6 +105,25 @@
 //! [`Client::next`] and [`Client::next_with_envelope`] return the same events at a lower level. Their [`Age::History`]
 //! includes missed messages. All these methods take from one queue, so use only one of them.
 //!
+//! # Alerts
+//!
+//! [`alert::Fields`] adds a title, a priority, tags and a link to a text, and [`Message::alert`] reads them.
+//!
+//! ```no_run
+//! # async fn warn(client: mles_client::Client) -> Result<(), mles_client::Error> {
+//! use mles_client::alert::{Fields, Priority};
+//!
+//! let mut fields = Fields::default();
+//! fields.set_title("Smoke alarm");
+//! fields.set_priority(Priority::Urgent);
+//! client.send(fields.compose("Sensor 3")).await
+//! # }
+//! ```
+//!
+//! # Many channels
+//!
+//! A [`Feed`](feed::Feed) reads many channels over one connection, by name or by prefix.
+//!
 //! # Private channels
 //!
 //! With a [`Secret`], the client encrypts names and messages, so that the server can't read them. `mles secret` and the
@@ -143,6 +162,7 @@ use std::task::Context;
 pub mod blocking;
 mod driver;
 mod error;
+pub mod feed;
 mod inbox;
 mod mailbox;
 mod message;
@@ -162,6 +182,7 @@ pub use mles_common::client::private::Irregularities;
 pub use mles_common::client::secret::Secret;
 pub use mles_common::tls::client_trust::Trust;
 pub use mles_sansio::access::Rights;
+pub use mles_sansio::alert;
 pub use mles_sansio::client::{Age, Delivery, End, Position};
 pub use mles_sansio::envelope::{Envelope, Seal};
 pub use mles_sansio::history::IdRange;

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::alert::Alert;
 use crate::chat::{self, Names};
 use crate::{EntryId, Envelope, Event, Frame, IdRange, Kind, MessageAge, Name};
 
@@ -65,6 +66,13 @@ impl Message {
                 .and_then(|it| chat::strip_name(text, it))
                 .unwrap_or(text),
         )
+    }
+
+    /// The title, priority, tags and link of a text, or of the caption of a file.
+    #[must_use]
+    pub fn alert(&self) -> Option<Alert<'_>> {
+        let caption = || chat::file(&self.frame.payload)?.caption;
+        self.text().or_else(caption).map(Alert::parse)
     }
 
     /// The name to show or to address: the [`sender`](Self::sender), or else the name of a known member in front of the

@@ -11,6 +11,7 @@ use mles_sansio::Key;
 use mles_sansio::client::{Device, HistoryOptions, Position};
 
 use crate::Error;
+use crate::feed::Cursor;
 
 /// Name, channel and behaviour of a client.
 ///
@@ -34,7 +35,8 @@ pub struct Options {
     pub(crate) secret: Option<Secret>,
     /// Whether the key is bound to the name, so that the server has to see it (D1.7).
     pub(crate) is_bound: bool,
-    history: HistoryOptions,
+    pub(crate) history: HistoryOptions,
+    pub(crate) cursor: Option<Cursor>,
     pub(crate) deletions: bool,
     device: Option<String>,
     /// A key, because that type keeps its value out of logs.
@@ -79,6 +81,20 @@ impl Options {
         let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
         options.inner.config.key = link.key;
         Ok(options)
+    }
+
+    /// For a [`Feed`](crate::feed::Feed) that starts with the `last` newest messages of each channel. `channels` lists up
+    /// to 64 names and prefixes, such as `house.*,garden`. In a name, write `%`, `,` and `*` as `%25`, `%2C` and `%2A`.
+    #[must_use]
+    pub fn feed(channels: &str, last: u64) -> Self {
+        Self::new(crate::feed::DEFAULT_NAME, channels).last(last)
+    }
+
+    /// Continues a feed after a [cursor](crate::feed::Feed::cursor) of an earlier feed, with all messages since then.
+    #[must_use]
+    pub fn resume_feed(mut self, cursor: impl Into<Option<Cursor>>) -> Self {
+        self.cursor = cursor.into();
+        self
     }
 
     /// For a [private channel](crate#private-channels), whose server can read neither names nor messages.
@@ -293,6 +309,7 @@ impl From<Inner> for Options {
             secret: None,
             is_bound: false,
             history: HistoryOptions::default(),
+            cursor: None,
             deletions: false,
             device: None,
             person: None,

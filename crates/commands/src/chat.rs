@@ -9,6 +9,7 @@ use jiff::Zoned;
 use mles_client::Envelope;
 use mles_common::client::{Event, Options, chat};
 use mles_sansio::access::Rights;
+use mles_sansio::alert::Fields;
 use mles_sansio::client::{Age, Delivery, End};
 use mles_sansio::{Frame, Kind, Name};
 use mles_server::config::CommandConfig;
@@ -18,9 +19,11 @@ use crate::missing_secret::MissingSecret;
 use crate::program::{Program, ProgramEvent};
 use crate::{Step, show};
 
+mod alerts;
 mod files;
 mod terminal;
 
+use alerts::RecentMessages;
 use files::{Attachment, ReceivedFiles};
 pub(crate) use terminal::is_wanted;
 
@@ -103,6 +106,9 @@ struct Chat {
     now: Zoned,
     history: HeldHistory,
     files: ReceivedFiles,
+    recent: RecentMessages,
+    /// The current name of the user.
+    name: Name,
     /// Members that have joined and not written since.
     silent: BTreeSet<Name>,
     /// Names for `/who`, the latest last.
@@ -131,6 +137,7 @@ impl Chat {
     /// Handles an event of the client, whose current name is `name`.
     fn event(&mut self, event: Event, envelope: Option<Envelope>, name: &Name) -> Step {
         self.history.names.add(name);
+        self.name.clone_from(name);
         let mut events = self.history.pass(event, envelope).into_iter();
         events.try_for_each(|(event, envelope)| self.handle(event, envelope.as_ref(), name))
     }
@@ -230,13 +237,16 @@ impl Chat {
     }
 
     /// The name in a text, and the rest as it is printed.
-    fn text(&self, text: &str, envelope: Option<&Envelope>) -> (Option<Name>, String) {
+    fn text(&mut self, text: &str, envelope: Option<&Envelope>) -> (Option<Name>, String) {
         let (name, text) = match self.named {
             true => show::split_name(text, envelope, &self.history.names),
             false => (None, text),
         };
-        let text = show::escape_controls(&text.replace("\r\n", "\n"));
-        (name.map(Name::from), text.replace('\n', "\n        "))
+        let name = name.map(Name::from);
+        match self.named {
+            true => (name, self.message(text, envelope)),
+            false => (name, alerts::printable(text)),
+        }
     }
 
     /// The name in a binary message, and its description. The message is kept for `/save`.
@@ -258,7 +268,15 @@ impl Chat {
                 let (name, text) = self.text(text.trim_end(), envelope);
                 (name, format!("{text} {description}"))
             }
-            None => (file.name.map(Name::from), description),
+            None => {
+                let label = file.label.as_deref().unwrap_or("a file");
+                self.recent.add(envelope, label);
+                let caption = file.caption.map(|it| self.alert(it) + " ");
+                (
+                    file.name.map(Name::from),
+                    caption.unwrap_or_default() + &description,
+                )
+            }
         }
     }
 
@@ -289,6 +307,7 @@ impl Chat {
                 let (command, argument) = command.split_once(' ').unwrap_or((command, ""));
                 match command {
                     "save" => self.save(argument.trim()),
+                    "react" => return self.react(argument.trim(), name),
                     "quit" | "q" | "exit" => return TypedCommand::Quit,
                     "who" => self.note(&self.who(name)),
                     "help" | "?" => self.note(HELP),
@@ -305,6 +324,14 @@ impl Chat {
         if message.is_empty() {
             return TypedCommand::Nothing;
         }
+        // A text that happens to end like a marker must not become an alarm.
+        match self.named {
+            true => self.send(&Fields::default().compose(message), name),
+            false => self.send(message, name),
+        }
+    }
+
+    fn send(&mut self, message: &str, name: &Name) -> TypedCommand {
         self.sent += 1;
         if self.down.is_some() {
             self.note("Not sent yet: this waits for the connection.");
@@ -363,6 +390,7 @@ fn size(bytes: usize) -> String {
 const HELP: &str = "\
 /who        who was here lately
 /save N     save file N in the current folder; without N, the latest file
+/react 👍   react to the latest message of somebody else; /react alone takes that back
 /quit       leave; so does Ctrl-D
 //text      send a text that begins with a slash
 Arrow up    what you have written before";

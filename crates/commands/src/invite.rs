@@ -125,7 +125,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
         private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
-        (rule.may_moderate || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
+        (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
         (keys > 1).then(|| format!("{} has {keys} lines now; the earlier keys stay valid.", rule.who)),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),

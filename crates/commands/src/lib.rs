@@ -26,6 +26,7 @@ mod chat;
 mod control;
 mod default_name;
 mod erase;
+mod feed;
 mod held;
 #[cfg(feature = "history")]
 mod history;
@@ -95,6 +96,7 @@ pub fn run(config: &CommandConfig) -> ExitCode {
         Task::Talk { plain } if chat::is_wanted() => chat::run(config, options, !plain),
         Task::Talk { .. } => talk::run(config, options),
         Task::Pub(task) => publish::run(config, options, task),
+        Task::Sub(wanted) if config.feed.is_some() => feed::run(config, options, *wanted),
         Task::Sub(wanted) => subscribe::run(config, options, *wanted),
     }))
 }

@@ -8,8 +8,9 @@ use std::string::FromUtf8Error;
 use mles_common::client::private::sealed_size;
 use mles_common::client::{Options, chat};
 use mles_common::io::text::first_line;
+use mles_sansio::alert::Fields;
 use mles_sansio::{Frame, Name};
-use mles_server::config::PublishInput;
+use mles_server::config::{Publication, PublishInput};
 
 use crate::input::unreadable;
 use crate::say;
@@ -22,7 +23,7 @@ pub(crate) fn prepare(
     options: &mut Options,
     source: &PublishInput,
     form: &MessageFormat,
-    filename: Option<&str>,
+    (filename, caption): (Option<&str>, Option<&str>),
 ) -> Result<Option<Frame>, String> {
     options.receive = false;
     // Confirms messages quickly: a pipe may have any number of lines.
@@ -44,13 +45,28 @@ pub(crate) fn prepare(
         PublishInput::Lines => return Ok(None),
     };
     let sender = Some(&*options.config.uid).filter(|name| chat::is_usable(name));
+    let has_caption = caption.is_some() || !form.fields.is_empty();
+    let full_caption =
+        has_caption.then(|| form.fields.compose_caption(caption.unwrap_or_default()));
+    let file = |name: &str, content| match &full_caption {
+        Some(caption) => chat::compose_captioned_file(sender, name, caption, content),
+        None => chat::compose_file(sender, name, content),
+    };
+    // An image, or a file with its name (spec/chat.md).
+    let attachment = |path: &Path, content: Vec<u8>| match chat::image(&content) {
+        Some(_) if !has_caption => Ok(chat::message(sender, content)),
+        Some(_) | None => {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            file(&name, content).map_err(|error| format!("--file: {error}"))
+        }
+    };
     let message = match (filename, source) {
-        (Some(name), _) => chat::compose_file(sender, name, payload)
-            .map_err(|error| format!("--filename: {error}"))?,
+        (Some(name), _) => file(name, payload).map_err(|error| format!("--filename: {error}"))?,
+        (None, PublishInput::File(file)) if caption.is_some() => attachment(&file.path, payload)?,
         // With `--binary`, a file gets no trailer: its receiver may be a program that expects the exact bytes.
         (None, PublishInput::File(file)) => form
             .frame(payload)
-            .or_else(|error| attachment(sender, &file.path, error.into_bytes()))?,
+            .or_else(|error| attachment(&file.path, error.into_bytes()))?,
         (None, _) => form.frame(payload).map_err(
             |_| "text that is not UTF-8: give --binary to send the bytes, or --filename to send a file",
         )?,
@@ -61,34 +77,22 @@ pub(crate) fn prepare(
     Ok(Some(message))
 }
 
-/// The message for a file that is not text: an image, or a file with its name (spec/chat.md).
-fn attachment(sender: Option<&str>, path: &Path, content: Vec<u8>) -> Result<Frame, String> {
-    if chat::image(&content).is_some() {
-        return Ok(chat::message(sender, content));
-    }
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    chat::compose_file(sender, &name, content).map_err(|error| format!("--file: {error}"))
-}
-
 /// The format of messages.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) enum MessageFormat {
-    /// Plain text.
-    #[default]
-    Text,
-    /// Text after this name.
-    Named(Name),
-    /// Binary.
-    Binary,
+#[derive(Debug, Default)]
+pub(crate) struct MessageFormat {
+    is_binary: bool,
+    /// The name in front of each text.
+    name: Option<Name>,
+    fields: Fields,
 }
 
 impl MessageFormat {
     /// From the command line.
-    pub(crate) fn new(options: &Options, binary: bool, names: bool) -> Self {
-        match (binary, names) {
-            (true, _) => Self::Binary,
-            (false, true) => Self::Named(options.config.uid.clone()),
-            (false, false) => Self::Text,
+    pub(crate) fn new(options: &Options, task: &Publication, fields: &Fields) -> Self {
+        Self {
+            is_binary: task.binary,
+            name: task.names.then(|| options.config.uid.clone()),
+            fields: fields.clone(),
         }
     }
 
@@ -97,16 +101,19 @@ impl MessageFormat {
     /// # Errors
     /// The message is text, and the bytes are not UTF-8.
     fn frame(&self, payload: Vec<u8>) -> Result<Frame, FromUtf8Error> {
-        match self {
-            Self::Binary => Ok(Frame::binary(payload)),
-            Self::Text | Self::Named(_) => Ok(self.text(String::from_utf8(payload)?)),
+        match self.is_binary {
+            true => Ok(Frame::binary(payload)),
+            false => Ok(self.text(String::from_utf8(payload)?)),
         }
     }
 
-    fn text(&self, text: String) -> Frame {
-        match self {
-            Self::Named(name) => chat::compose(name, &text),
-            Self::Text | Self::Binary => Frame::text(text),
+    fn text(&self, mut text: String) -> Frame {
+        if !self.fields.is_empty() {
+            text = self.fields.compose(&text);
+        }
+        match &self.name {
+            Some(name) => chat::compose(name, &text),
+            None => Frame::text(text),
         }
     }
 }
@@ -168,7 +175,7 @@ impl MessageSource {
             self.tell(number, "is omitted: it is too long for a message");
             return Ok(None);
         };
-        if number == 1 && self.form != MessageFormat::Binary {
+        if number == 1 && !self.form.is_binary {
             bytes = first_line(bytes).map_err(|error| format!("stdin: {error}"))?;
         }
         let frame = self.form.frame(bytes).unwrap_or_else(|error| {

@@ -23,13 +23,13 @@ pub(crate) fn run(
     mut options: Options,
     task: &Publication,
 ) -> Result<ExitCode, String> {
-    let form = MessageFormat::new(&options, task.binary, task.names);
+    let form = MessageFormat::new(&options, task, &config.fields);
     // Steps that can fail come before the connection.
     let message = prepare(
         &mut options,
         &task.source,
         &form,
-        config.filename.as_deref(),
+        (config.filename.as_deref(), config.caption.as_deref()),
     )?;
     // Without this limit, the jobs of a timer would pile up during a block.
     let waits_for_block = message.is_none() || options.config.patient;

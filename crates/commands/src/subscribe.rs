@@ -25,7 +25,7 @@ pub(crate) fn run(
     wanted: Subscription,
 ) -> Result<ExitCode, String> {
     if config.channel.ends_with('*') {
-        say("mles: the * is part of the channel's name. Patterns work only in key files.");
+        say("mles: the * is part of the channel's name. To read several channels, use --feed.");
     }
     // Avoids duplicates after a reconnect, also on servers with a long history.
     options.config.remember = REMEMBER;
@@ -67,7 +67,7 @@ pub(crate) fn run(
 }
 
 /// Waits until stdout is closed, so that `| head -1` ends the program on an idle channel, too.
-fn reader_gone() {
+pub(crate) fn reader_gone() {
     let stdout = io::stdout();
     let mut output = [PollFd::new(&stdout, PollFlags::empty())];
     // Without event flags, it reports only errors.
@@ -246,24 +246,31 @@ impl<W: Write> Subscribe<W> {
         }
     }
 
-    /// The exit code after `--timeout`.
-    ///
-    /// # Errors
-    /// One line: what was awaited has not come.
     fn timed_out(&self) -> Result<ExitCode, String> {
-        match self.wanted.count {
-            _ if !self.state.met => Err("no connection within --timeout".to_owned()),
-            _ if self.wanted.history => Err("the history did not end within --timeout".to_owned()),
-            Some(left) => Err(format!(
-                "{left} of the --count messages did not come within --timeout"
-            )),
-            None => Ok(ExitCode::SUCCESS),
-        }
+        timed_out(&self.wanted, &self.state)
     }
 
     /// Writes buffered output.
     fn flush(&mut self) -> Step {
         after_write(self.out.flush())
+    }
+}
+
+/// The exit code after `--timeout`. The `count` of `wanted` is what is left.
+///
+/// # Errors
+/// One line: what was awaited has not come.
+pub(crate) fn timed_out(
+    wanted: &Subscription,
+    state: &ConnectionStatus,
+) -> Result<ExitCode, String> {
+    match wanted.count {
+        _ if !state.met => Err("no connection within --timeout".to_owned()),
+        _ if wanted.history => Err("the history did not end within --timeout".to_owned()),
+        Some(left) => Err(format!(
+            "{left} of the --count messages did not come within --timeout"
+        )),
+        None => Ok(ExitCode::SUCCESS),
     }
 }
 

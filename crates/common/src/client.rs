@@ -13,6 +13,7 @@ use crate::tls::client_trust::Trust;
 pub mod age;
 pub mod chat;
 pub mod dial;
+pub mod feed_list;
 pub mod link;
 mod machine;
 pub mod private;

@@ -333,6 +333,34 @@ fn accept(key: &[u8]) -> Response {
 /// Checks an upgrade (RFC 6455 section 4.2.1, T2) and returns the client's key. Availability comes last: errors that a
 /// retry can't fix are reported first (X1.17).
 fn check_upgrade<'b>(head: &Head<'b>, availability: Availability) -> Result<&'b [u8], Refusal> {
+    let key = websocket_key(head)?;
+    // T2.2: case-sensitive.
+    if !head.is_upgrade_to_mles() {
+        return Err(Refusal::Subprotocol);
+    }
+    if head.has_body() {
+        return Err(Refusal::UpgradeWithBody);
+    }
+    availability.refusal().map_or(Ok(key), Err)
+}
+
+/// The response that accepts a WebSocket without a subprotocol.
+///
+/// # Errors
+///
+/// The request is not a valid upgrade.
+pub fn accept_plain_websocket(head: &Head<'_>) -> Result<Vec<u8>, Refusal> {
+    let key = websocket::accept_key(websocket_key(head)?);
+    if head.has_body() {
+        return Err(Refusal::UpgradeWithBody);
+    }
+    let (Answer::Upgrade { response } | Answer::Close { response, .. }) = Response::new(101)
+        .with("Sec-WebSocket-Accept", key)
+        .answer(false);
+    Ok(response)
+}
+
+fn websocket_key<'b>(head: &Head<'b>) -> Result<&'b [u8], Refusal> {
     if head.minor == 0 {
         return Err(Refusal::UpgradeOverHttp10);
     }
@@ -344,15 +372,7 @@ fn check_upgrade<'b>(head: &Head<'b>, availability: Availability) -> Result<&'b 
         return Err(Refusal::WebSocketVersion);
     }
     let key = single(&head.fields, "sec-websocket-key").filter(|key| is_key(key));
-    let key = key.ok_or(Refusal::WebSocketKey)?;
-    // T2.2: case-sensitive.
-    if !head.is_upgrade_to_mles() {
-        return Err(Refusal::Subprotocol);
-    }
-    if head.has_body() {
-        return Err(Refusal::UpgradeWithBody);
-    }
-    availability.refusal().map_or(Ok(key), Err)
+    key.ok_or(Refusal::WebSocketKey)
 }
 
 /// The nonce of a request. Only nodes send one.

@@ -4,12 +4,40 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use mles_common::io::text::is_display_control;
-use mles_sansio::history::Stub;
+use mles_sansio::envelope::Envelope;
+use mles_sansio::feed::Cursor;
+use mles_sansio::history::{IdRange, Stub};
 use mles_sansio::{EntryId, Kind};
 
 /// Begins the line of a message, up to its field `kind` (Q5.1).
 pub fn begin_message(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
-    let _ = write!(out, r#"{{"id":"{id}","time":"{}","uid":""#, time(ts));
+    out.push('{');
+    write_entry(id, ts, uid, kind, out);
+}
+
+/// The same for a message of a feed (Z4.1).
+pub fn begin_feed_message(
+    (channel, cursor): (&str, Cursor),
+    envelope: &Envelope,
+    kind: Kind,
+    out: &mut String,
+) {
+    out.push_str(r#"{"channel":""#);
+    escape(channel, out);
+    let _ = write!(out, r#"","cursor":"{cursor}","#);
+    write_entry(envelope.id, envelope.ts, &envelope.uid, kind, out);
+}
+
+/// The object that reports a deletion in a feed (Z4.1).
+pub fn write_deletion(channel: &str, ranges: &[IdRange], out: &mut String) {
+    out.push_str(r#"{"channel":""#);
+    escape(channel, out);
+    let ranges = Vec::from_iter(ranges.iter().map(IdRange::to_string));
+    let _ = write!(out, r#"","deleted":[{}]}}"#, ranges.join(","));
+}
+
+fn write_entry(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
+    let _ = write!(out, r#""id":"{id}","time":"{}","uid":""#, time(ts));
     escape(uid, out);
     out.push_str(match kind {
         Kind::Text => r#"","kind":"text""#,

@@ -16,12 +16,18 @@ use crate::byte_queue::ByteQueue;
 use crate::json;
 use crate::outbound::FrameSink;
 
+mod feed;
+mod translation;
+
+use translation::Translation;
+pub use translation::{Excerpt, Translator};
+
 /// Turns the frames of a watcher into the body of a response.
 #[derive(Debug)]
 pub struct Reader {
     /// The header of the watcher, until the node has it.
     pub(crate) header: Option<Frame>,
-    channel: Name,
+    format: Format,
     /// Whether the response goes on after the history.
     pub(crate) follows: bool,
     is_chunked: bool,
@@ -39,6 +45,16 @@ pub struct Reader {
     /// Whether the node waits for a pong.
     was_pinged: bool,
     unsent: ByteQueue,
+}
+
+/// What the client gets for each message.
+#[derive(Debug)]
+enum Format {
+    /// A line for a message of this channel (Q5.1).
+    Channel(Name),
+    /// A line with the channel and the cursor (Z4.1).
+    Feed,
+    Translated(Box<Translation>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +80,7 @@ impl Reader {
         unsent.bytes = head;
         Self {
             header: Some(header),
-            channel,
+            format: Format::Channel(channel),
             follows,
             is_chunked,
             stage: Stage::Replay,
@@ -95,17 +111,24 @@ impl Reader {
 
     /// Queues the lines for a piece of the stream of frames.
     fn convert(&mut self, mut bytes: &[u8]) {
-        if matches!(self.stage, Stage::Complete | Stage::Reported) {
+        // A WebSocket still has to pass its close frame on.
+        let is_websocket = self.is_websocket();
+        if matches!(self.stage, Stage::Complete | Stage::Reported) && !is_websocket {
             return;
         }
         let mut lines = String::new();
-        while self.stage != Stage::Complete
+        while (self.stage != Stage::Complete || is_websocket)
             && let Some((first, left)) = self.current.take().or_else(|| self.next_frame(&mut bytes))
         {
             let (part, rest) = bytes.split_at(left.min(bytes.len()));
             self.payload.extend_from_slice(part);
             bytes = rest;
-            self.convert_payload(first, part.len() == left, &mut lines);
+            match self.format {
+                Format::Translated(_) => self.translate(first, part.len() == left, &mut lines),
+                Format::Channel(_) | Format::Feed => {
+                    self.convert_payload(first, part.len() == left, &mut lines);
+                }
+            }
             if part.len() < left {
                 self.current = Some((first, left - part.len()));
                 break;
@@ -192,18 +215,17 @@ impl Reader {
     fn begin_line(&mut self, kind: Kind, lines: &mut String) {
         let payload = std::mem::take(&mut self.payload).into();
         let whole = Frame { kind, payload };
+        let Format::Channel(channel) = &self.format else {
+            return self.begin_feed_line(&whole, lines);
+        };
         let Some(Enveloped::Entry { envelope, frame }) = envelope::split(&whole) else {
             self.has_gap |= whole.payload == GAP_NOTICE;
             if whole.payload == WATCHER_MARK {
-                self.stage = if self.follows {
-                    Stage::Live
-                } else {
-                    Stage::Complete
-                };
+                self.end_replay();
             }
             return;
         };
-        if announces(&frame, &envelope.uid, &self.channel) {
+        if announces(&frame, &envelope.uid, channel) {
             return; // Q5.1
         }
         let stub = frame
@@ -217,7 +239,19 @@ impl Reader {
             json::write_stub(stub, lines);
             return self.end_line(lines);
         }
-        lines.push_str(match kind {
+        self.begin_payload(frame, lines);
+    }
+
+    fn end_replay(&mut self) {
+        self.stage = match self.follows {
+            true => Stage::Live,
+            false => Stage::Complete,
+        };
+    }
+
+    /// `frame` contains the part of the payload that has arrived.
+    fn begin_payload(&mut self, frame: Frame, lines: &mut String) {
+        lines.push_str(match frame.kind {
             Kind::Text => r#","payload":""#,
             Kind::Binary => r#","base64":""#,
         });

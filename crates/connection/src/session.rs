@@ -58,7 +58,7 @@ impl<S: Socket> Session<S> {
     ) -> Self {
         let is_dialed = transport.is_dialed();
         let mut inbound = Inbound::new(conn, is_dialed, rest);
-        inbound.is_ignored = reader.is_some();
+        inbound.is_ignored = reader.as_ref().is_some_and(|it| !it.is_websocket());
         Self {
             conn,
             client: (!is_dialed).then_some(source),

@@ -137,7 +137,7 @@ impl<'a> Driver<'a> {
                 Output::History(history::Output::Answer(_)) => answer = Some(output),
                 Output::History(output) => {
                     if let (history::Output::Deleted(deletion), Some(push)) = (&output, self.push) {
-                        push.hide_texts(&deletion.channel);
+                        push.delete(deletion);
                     }
                     execute_history(self.history, output, execute);
                 }
@@ -148,6 +148,7 @@ impl<'a> Driver<'a> {
                     refusals::log_slowed(source, who.as_deref());
                 }
                 Output::Control(_) => answer = Some(output),
+                Output::Silence(output) => self.history.record_watch(output),
                 Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
                 Output::Push(output) => for_push.push(output),
                 Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),

@@ -46,6 +46,7 @@ pub mod program;
 mod push;
 pub mod released;
 mod run;
+mod silence;
 #[cfg(test)]
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;

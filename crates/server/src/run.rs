@@ -9,7 +9,7 @@ use mles_common::io::clock::Clock;
 use mles_connection::admission::Acceptor;
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::AcceptConfig;
-use mles_sansio::{Input, Now, control, history};
+use mles_sansio::{Input, Now, control, history, silence};
 
 use crate::Node;
 use crate::accept::AcceptContext;
@@ -28,6 +28,7 @@ use crate::program::services::{Services, Watchers};
 use crate::program::signals::{self, Reactions, Signals, receive_signals};
 use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
 use crate::push::Push;
+use crate::web::channels::Channels;
 use crate::web::hosting::Hosting;
 use crate::web::{SENDING_INTERVAL, Web};
 
@@ -81,13 +82,16 @@ impl Server {
         let settings: Settings = settings.into();
         settings.archive.create_directory()?;
         let (ready, keys) = Startup::prepare(settings.config.clone())?;
-        let Hosting { tls, web, reload } = Hosting::start(&ready)?;
+        for warning in crate::silence::warnings(&settings) {
+            tracing::warn!("{warning}");
+        }
+        let Hosting { tls, web, reload } = Hosting::start_with(&ready, settings.ntfy)?;
         let admission = ready.admission().clone();
         let config = Arc::new(AcceptConfig {
             tls,
             handshake_timeout: ready.config.handshake_timeout,
             health: admission.health.clone(),
-            has_web: web.is_some(),
+            has_web: web.is_some() || settings.ntfy,
             has_channels: true,
         });
         let web = Some(web.map_or_else(|| Web::start(&ready.config, &admission.health), Ok)?);
@@ -164,14 +168,11 @@ impl Server {
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
         let http_senders = Arc::<HttpSenders>::default();
         if let Some(web) = &web {
-            let shared = (!is_released).then(|| history.share(inbox));
-            web.start_channels(
-                &ready.config,
-                inbox,
-                incoming.clone(),
-                shared,
-                http_senders.clone(),
-            );
+            let mut channels = Channels::new(&ready.config, inbox.clone(), Some(incoming.clone()));
+            channels.history = (!is_released).then(|| history.share(inbox));
+            channels.senders = http_senders.clone();
+            channels.ntfy = settings.ntfy.then(|| ready.node.config().clone());
+            web.channels.get_or_init(|| channels);
         }
         let banner = ready.banner_with((!is_released).then_some(&settings.archive));
         let addresses = ready.bound.addresses.clone();
@@ -271,7 +272,15 @@ fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysW
     ];
     let keys = keys.filter(|_| settings.private_channels > 0);
     let rules = keys.map(|it| it.allow_private_channels(settings.private_channels));
-    for input in inputs.into_iter().chain(rules.map(Input::SetRules)) {
+    let alarms = settings
+        .expectations
+        .clone()
+        .map(|it| silence::Input::Enable(it).into());
+    for input in inputs
+        .into_iter()
+        .chain(rules.map(Input::SetRules))
+        .chain(alarms)
+    {
         node.step(now, input).for_each(drop);
     }
 }

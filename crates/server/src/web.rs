@@ -21,15 +21,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::Config;
-use crate::control::HttpSenders;
-use crate::history::shared::History;
-use crate::inbox::Inbox;
 use mles_common::io::deadline::DeadlineStream;
 use mles_common::io::thread::SERVICE;
 use mles_connection::admission::proxies::Proxies as TrustedProxies;
 use mles_connection::admission::{Accepted, Admission, AdmittedConnection};
 use mles_connection::http::{self, Health};
-use mles_connection::incoming::IncomingBudget;
 use mles_connection::transport::Tls;
 use mles_connection::upgrade::{LINGER_BYTES, LINGER_TIMEOUT, close_and_discard};
 
@@ -113,20 +109,6 @@ impl Web {
         }))
     }
 
-    /// Answers requests for channels from now on.
-    pub(crate) fn start_channels(
-        &self,
-        config: &Config,
-        inbox: &Inbox,
-        budget: IncomingBudget,
-        history: Option<History>,
-        senders: Arc<HttpSenders>,
-    ) {
-        let mut channels = Channels::new(config, inbox.clone(), Some(budget));
-        (channels.history, channels.senders) = (history, senders);
-        self.channels.get_or_init(|| channels);
-    }
-
     /// Whether responses are being sent that the end of the process would cut off.
     #[must_use]
     pub fn is_sending(&self) -> bool {
@@ -185,6 +167,10 @@ impl Web {
             if self.has_downloads
                 && accepted.is_some()
                 && http::below_page(request.head).is_none()
+                && !self
+                    .channels
+                    .get()
+                    .is_some_and(|it| it.is_ntfy_message(request.head))
                 && !has_given_way.replace(true)
             {
                 give_way();

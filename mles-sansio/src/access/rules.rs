@@ -132,14 +132,7 @@ impl Rules {
         unix: u64,
     ) -> Result<Grant, Refusal> {
         let own = key.map_or(&[][..], |key| self.of_key(key));
-        let open = &self.rules[self.with_key(None)];
-        let owner = self.names.owner(uid);
-        let is_own = |name: &Name| own.iter().any(|rule| rule.name.as_ref() == Some(name));
-        let is_free = owner.map_or_else(|| !self.names.is_imitation(uid, is_own), is_own);
-        let allows_uid = |rule: &Rule| match &rule.name {
-            Some(name) => Some(name) == owner, // A4.3
-            None => is_free,                   // A4.3
-        };
+        let (open, allows_uid) = (self.open(), self.uid_test(own, uid));
         let is_current = |rule: &Rule| self.covers(rule, channel) && !rule.is_expired(unix);
         let mut current = own.iter().chain(open).filter(|rule| is_current(rule));
 
@@ -203,6 +196,22 @@ impl Rules {
         };
         let who = rule.or(own.first()).map(|rule| rule.who.clone());
         Err(Refusal::new(denial, who))
+    }
+
+    /// Tests whether a rule lets the holder of the rules `own` use a uid.
+    pub(super) fn uid_test(&self, own: &[Rule], uid: &str) -> impl Fn(&Rule) -> bool {
+        let owner = self.names.owner(uid);
+        let is_own = |name: &Name| own.iter().any(|rule| rule.name.as_ref() == Some(name));
+        let is_free = owner.map_or_else(|| !self.names.is_imitation(uid, is_own), is_own);
+        move |rule| match &rule.name {
+            Some(name) => Some(name) == owner, // A4.3
+            None => is_free,                   // A4.3
+        }
+    }
+
+    /// The rules without a key.
+    pub(super) fn open(&self) -> &[Rule] {
+        &self.rules[self.with_key(None)]
     }
 
     /// Whether a uid belongs to a name that this key is bound to (A4.3).

@@ -159,6 +159,7 @@ impl TryFrom<Output> for Action {
             | Output::Push(_)
             | Output::History(_)
             | Output::Control(_)
+            | Output::Silence(_)
             | Output::Identified(_)
             | Output::Published(_) => return Err(output),
         })

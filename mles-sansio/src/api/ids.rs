@@ -38,6 +38,14 @@ pub struct DialId(pub u64);
 pub struct GroupId(pub u64);
 
 impl GroupId {
+    /// Stands for the silence alarms among the observers of a channel. The runtime never sees it.
+    pub(crate) const SILENCE: Self = Self(1 << 61);
+
+    /// The group of the feeds with one scope. `number` is at least 1.
+    pub(crate) fn of_feeds(number: u64) -> Self {
+        Self(Self::SILENCE.0 | number)
+    }
+
     /// The second group of a channel: its members that get envelopes (E1.3).
     pub(crate) fn with_envelopes(self) -> Self {
         Self(self.0 | 1 << 63)

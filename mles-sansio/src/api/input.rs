@@ -4,7 +4,7 @@ use crate::Arc;
 use crate::access::{Rights, Rules};
 use crate::api::{Event, Frame, Name, Record};
 use crate::publish::Caller;
-use crate::{control, history, push};
+use crate::{control, history, push, silence};
 
 /// One thing that the node has to know. A runtime without optional features needs only
 /// [`Event`](Self::Event).
@@ -50,6 +50,14 @@ pub enum Input {
     History(history::Input),
     /// Set the default send rate, or block clients.
     Control(control::Input),
+    /// Expect regular messages on some channels.
+    Silence(silence::Input),
+}
+
+impl From<silence::Input> for Input {
+    fn from(input: silence::Input) -> Self {
+        Self::Silence(input)
+    }
 }
 
 impl From<control::Input> for Input {

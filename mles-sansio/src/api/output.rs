@@ -10,7 +10,7 @@ use crate::api::{
 };
 use crate::channel::DateCorrection;
 use crate::publish::{Identity, Published, Rejection};
-use crate::{control, history, push};
+use crate::{control, history, push, silence};
 
 /// One thing for the runtime to do.
 ///
@@ -145,6 +145,8 @@ pub enum Output {
     Notice(Notice),
     /// Slow a session down, or pass an answer to the operator.
     Control(control::Output),
+    /// Store the state of a watched channel.
+    Silence(silence::Output),
 }
 
 /// Why the node closes a connection.
@@ -192,7 +194,10 @@ impl From<Closing> for CloseReason {
 impl Denial {
     /// The nearest violation of the base protocol.
     pub(crate) const fn violation(self) -> Violation {
-        if matches!(self, Self::Blocked | Self::RateExceeded) {
+        if matches!(
+            self,
+            Self::Blocked | Self::RateExceeded | Self::TooManyFeeds
+        ) {
             return Violation::NoRoom; // It has the close code of A9.2.
         }
         match matches!(self, Self::NoKey) {

@@ -26,6 +26,8 @@ pub(crate) struct Accepted {
     pub(crate) record: Option<Record>,
     /// Whether some member may not read it (V4.5).
     pub(crate) is_restricted: bool,
+    /// Whether the channel has feeds or a silence alarm.
+    pub(crate) is_observed: bool,
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
     pub(crate) waiting_costs_too_much: bool,
@@ -105,6 +107,8 @@ impl Channel {
         };
         let is_restricted = record.ts < self.hidden_before;
         let is_needed = !self.links.is_empty() || self.bridges > 0 || self.members_with_token > 0;
+        let is_observed = !self.observers.is_empty();
+        let is_needed = is_needed || is_observed;
         let noticed = Noticed::After(self.seq);
         Accepted {
             frames,
@@ -113,6 +117,7 @@ impl Channel {
             record: (is_needed || self.has_subscriptions || is_restricted || config.store_history)
                 .then(|| record.clone()),
             is_restricted,
+            is_observed,
             dropped: self.store(
                 record,
                 Arrival {

@@ -8,7 +8,9 @@ use core::hash::{Hash, Hasher};
 use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
+use crate::channel::observers::Forgotten;
 use crate::channel::{Channel, DateCorrection, Noticed, Refill};
+use crate::feed::Scope;
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
 /// (S2.4).
@@ -18,8 +20,8 @@ const VERSIONS_MIN: u64 = 1 << 20;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channels {
     /// Boxed, because a third of the places in the nodes of the map is free.
-    by_id: BTreeMap<GroupId, Box<Channel>>,
-    by_name: BTreeMap<Name, GroupId>,
+    pub(super) by_id: BTreeMap<GroupId, Box<Channel>>,
+    pub(super) by_name: BTreeMap<Name, GroupId>,
     next_id: u64,
     /// Channels in `pinned` are not candidates in this index.
     evictable: EvictionIndex,
@@ -37,6 +39,11 @@ pub(crate) struct Channels {
     /// remember those of deleted channels (S2.3).
     seq_floor: u64,
     ts_floor: u64,
+    /// The logical clock of all histories, which orders their messages by arrival.
+    clock: u64,
+    /// The observers whose scope has a prefix. A new channel may match it.
+    pub(super) prefixes: Vec<(GroupId, Scope)>,
+    pub(crate) forgotten: Forgotten,
 }
 
 /// The result of one step towards the byte budget.
@@ -73,6 +80,7 @@ impl Channels {
             seq_at_creation: self.seq_floor,
             known_from: u64::MAX,
             name_group: NameGroup::of(name),
+            observers: self.observers_of_new(name),
             ..Channel::default()
         };
         self.cost += channel.cost();
@@ -108,7 +116,9 @@ impl Channels {
         let versions_cost = channel.versions.cost();
         let (expires_from, pinned_until) = (channel.expires_from(), channel.history.pinned_until());
         let waited = !channel.awaiting_history.is_empty();
+        channel.history.changes = self.clock;
         let result = change(channel);
+        self.clock = channel.history.changes;
         match (waited, !channel.awaiting_history.is_empty()) {
             (false, true) => _ = self.awaiting_history.insert(id),
             (true, false) => _ = self.awaiting_history.remove(&id),
@@ -307,6 +317,7 @@ impl Channels {
         }
         self.cost -= channel.cost();
         self.versions_cost -= channel.versions.cost();
+        self.forgotten.record(&channel);
         self.seq_floor = self.seq_floor.max(channel.seq); // S2.3
         self.ts_floor = self.ts_floor.max(channel.own_ts); // S2.3
         Some(channel.name)
@@ -324,6 +335,7 @@ impl Channels {
             (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
             (&channel.evicted_meanwhile, &channel.left_out).hash(state);
             (channel.seq_at_creation, channel.known_from).hash(state);
+            (channel.holds, &channel.observers).hash(state);
             (
                 channel.hidden_before,
                 channel.refill,

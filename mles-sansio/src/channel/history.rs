@@ -13,10 +13,12 @@ use super::{Losses, Mark, Noticed};
 use crate::api::{Entry, Frame, Name, NodeId, Record};
 use crate::history::IdRange;
 
+mod arrival;
 mod replay_content;
 mod replays;
 mod senders;
 
+pub(crate) use arrival::Place;
 pub(crate) use replay_content::{Form, ReplayContent};
 use replays::{Pinned, Replay};
 use senders::Senders;
@@ -114,9 +116,10 @@ pub(crate) struct History {
     large_cost: u64,
     pub(crate) losses: Losses,
     senders: Senders,
-    /// Number of changes so far. It serves as a logical clock that orders insertions, evictions and
-    /// replays.
-    changes: u64,
+    /// A logical clock that orders insertions, evictions and replays. All channels share it.
+    pub(super) changes: u64,
+    /// The latest `inserted_at` among the lost messages that were not restored.
+    lost_at: u64,
     /// Unfinished replays by the `changes` at their start, which is also their id.
     replays: BTreeMap<u64, Replay>,
     /// Replays that pin evicted entries.
@@ -139,6 +142,8 @@ struct Stored {
     enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
+    /// Whether it came from a store, so that `inserted_at` is not the time of its arrival.
+    is_restored: bool,
 }
 
 impl History {
@@ -156,7 +161,7 @@ impl History {
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
             if !announces {
-                self.losses.record(Mark::of_entry(&entry, noticed)); // V2.1
+                self.record_loss(Mark::of_entry(&entry, noticed)); // V2.1
             }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
@@ -204,6 +209,7 @@ impl History {
                 record: entry,
                 enveloped: None,
                 inserted_at,
+                is_restored: noticed == Noticed::Earlier,
             },
         );
         if self.senders.record(inserted_at, who) {
@@ -241,6 +247,9 @@ impl History {
         self.changes += 1;
         if MESSAGES.contains(&from) {
             self.losses.record(Mark::of_entry(&oldest.record, noticed)); // V2.1
+            if !oldest.is_restored {
+                self.lost_at = self.lost_at.max(oldest.inserted_at);
+            }
         }
         Some(self.remove(from, oldest))
     }

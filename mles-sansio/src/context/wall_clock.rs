@@ -13,6 +13,8 @@ pub(crate) struct WallClock {
     latest: u64,
     /// When it last jumped forward.
     jumped_at: Option<Instant>,
+    /// The date at the first event.
+    pub(crate) started: u64,
 }
 
 impl WallClock {
@@ -24,6 +26,8 @@ impl WallClock {
             if now.unix.saturating_sub(expected) >= JUMP {
                 self.jumped_at = Some(last.mono);
             }
+        } else {
+            self.started = now.unix;
         }
     }
 

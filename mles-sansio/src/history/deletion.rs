@@ -44,6 +44,17 @@ impl IdRange {
         let high = high?.into_number().filter(|high| *high >= low)?;
         Some(Self::new(first.server, low, high))
     }
+
+    /// Parses a JSON array of such objects.
+    pub(crate) fn parse_all(array: &str) -> Option<Vec<Self>> {
+        let mut ranges = Vec::new();
+        let add = |value: Value<'_>| match value {
+            Value::Other(object) => ranges.push(Self::parse(object)),
+            Value::Text(_) | Value::Bool(_) => ranges.push(None),
+        };
+        json::array(array, add).ok()?;
+        ranges.into_iter().collect()
+    }
 }
 
 impl From<EntryId> for IdRange {

@@ -53,7 +53,7 @@ impl Node {
         let cx = &mut self.cx;
         let recorded = cx.channels.update(group, |channel| {
             let mark = Mark::of(&loss, Noticed::After(channel.seq));
-            channel.history.losses.record(mark);
+            channel.history.record_loss(mark);
             (mark, channel.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
@@ -144,7 +144,9 @@ impl Node {
     ///
     /// Why the caller may not read the channel.
     pub fn window(&self, now: Now, caller: &Caller) -> Result<Window, Rejection> {
-        let from = self.identify(now, caller, Rights::Read)?.from;
+        let from = self
+            .identify(now, &caller.without_feed(), Rights::Read)?
+            .from;
         let retentions = self.cx.retentions.as_ref();
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
         let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));

@@ -52,7 +52,7 @@ impl Node {
         message: &Record,
         token: Option<&str>,
     ) -> Result<(), DeleteRefusal> {
-        let now = self.cx.now;
+        let (now, caller) = (self.cx.now, &caller.without_feed());
         let reader = self.identify(now, caller, Rights::Read);
         let reader = reader.map_err(DeleteRefusal::Rejected)?;
         // V4.5

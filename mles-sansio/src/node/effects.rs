@@ -45,10 +45,12 @@ impl Node {
 
     /// Applies the effect of a session.
     pub(super) fn apply(&mut self, effect: session::Effect) {
-        use session::Effect::{Handshake, Join, Left, Message};
+        use session::Effect::{Handshake, Join, Left, Message, Released};
         let cx = &mut self.cx;
         match effect {
+            Join(joiner) if joiner.is_feed() => self.open_feed(joiner),
             Join(joiner) => self.join(joiner),
+            Released(groups) => groups.into_iter().for_each(|it| self.follow_use(it)),
             Message {
                 conn,
                 group,
@@ -65,6 +67,17 @@ impl Node {
                 upgrade,
                 frame,
             } => self.peering.accept_handshake(cx, conn, upgrade, &frame),
+        }
+    }
+
+    /// Tells links and bridges that something other than a member has begun or ceased to use a channel.
+    pub(super) fn follow_use(&mut self, group: GroupId) {
+        let (cx, links) = (&mut self.cx, &mut self.peering.links);
+        if cx.channels.get(group).is_some_and(|it| it.is_used_here()) {
+            links.join_upstream(cx, group); // N4.1
+        } else {
+            links.check_interest(cx, group);
+            cx.arm_expiry();
         }
     }
 
@@ -86,6 +99,7 @@ impl Node {
                 peering::Effect::UseChanged(group) => self.bridges.recheck(group),
                 peering::Effect::Synced(group) => {
                     self.bridges.recheck(group);
+                    self.release_feeds();
                     let channel = self.cx.channels.get(group);
                     if channel.is_none_or(|it| it.refill != Refill::Requested) {
                         self.sessions.end_waiting(&mut self.cx, &[group]); // W1.2
@@ -95,6 +109,7 @@ impl Node {
                 peering::Effect::Hole(conn, group, loss) => self.record_hole(conn, group, *loss),
                 peering::Effect::UpstreamLost => {
                     self.bridges.recheck_all();
+                    self.release_feeds();
                     // With more channels, the timers of their members end the other waits.
                     let waiting = self.cx.channels.awaiting_history(BATCH);
                     self.sessions.end_waiting(&mut self.cx, &waiting); // W1.2
@@ -205,8 +220,11 @@ impl Node {
             links.send(cx, group, &record, link, &accepted.dropped); // S1.2
             self.bridges.send(cx, group, &record, bridge);
             self.subscribers.accept(cx, group, &record, link.is_some());
+            if accepted.is_observed {
+                self.observe(group, &record);
+            }
             if let Some((channel, who)) = accepted.stored {
-                cx.out.emit(Output::Store {
+                self.cx.out.emit(Output::Store {
                     channel,
                     record,
                     who,
@@ -214,7 +232,7 @@ impl Node {
             }
         }
         if accepted.waiting_costs_too_much {
-            self.sessions.end_waiting(cx, &[group]); // W1.5
+            self.sessions.end_waiting(&mut self.cx, &[group]); // W1.5
         }
     }
 

@@ -73,6 +73,7 @@ impl Node {
         let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some();
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
+        let message_ts = (!announces(&entry.frame, &entry.uid, channel)).then_some(entry.ts);
         let restored = self.cx.channels.update(group, |channel| {
             if is_wrong && channel.has_accepted(uid, &entry) {
                 return None; // S2.5: the node has corrected its date, or evicted it.
@@ -102,6 +103,9 @@ impl Node {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);
             links.send(cx, group, &entry, None, &dropped); // S1.3
         }
+        message_ts
+            .into_iter()
+            .for_each(|ts| self.note_message(group, ts));
         self.cx.arm_expiry();
     }
 

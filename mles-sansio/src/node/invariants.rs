@@ -1,9 +1,9 @@
 //! The invariants of a node, and a digest of its state.
 //!
-//! 1. The sessions of the node are the members of its channels, each under its own uid.
+//! 1. The sessions of the node are its feeds and the members of its channels, each under its own uid.
 //! 2. A newcomer waits for exactly one incumbent, which refers to it. A header that waits for its
 //!    check is in the queue.
-//! 3. A channel has members, history, links, bridges or subscriptions.
+//! 3. A channel has members, history, links, bridges, subscriptions or holds.
 //! 4. Each state has its timer, and each timer its state.
 //! 5. The cost in the budget is the sum over the channels.
 //! 6. The upstream is the link on which this node is the lower end.
@@ -31,7 +31,8 @@ use crate::node::Node;
 impl Node {
     /// A hash of the protocol state: nodes with the same digest react to the same events in the
     /// same way. Deadlines count relative to `now`. Statistics and settings are left out, and so is
-    /// the state of bridges: the digest does not distinguish nodes with bridges.
+    /// the state of bridges: the digest does not distinguish nodes with bridges. It also leaves out
+    /// the order of arrival among different channels, which only the replay of a feed shows.
     #[must_use]
     pub fn digest(&self, now: Now) -> u128 {
         let mut hasher = SipHasher24::new();
@@ -39,6 +40,7 @@ impl Node {
         self.sessions.hash(now.mono, &mut hasher);
         self.bridges.hash(&mut hasher);
         self.subscribers.hash(now.mono, &mut hasher);
+        self.silence.hash(now.mono, &mut hasher);
         self.cx.channels.hash(now.mono, &mut hasher);
         self.cx.deletions.hash(&mut hasher);
         self.cx.buckets.hash(now.mono, &mut hasher);
@@ -73,6 +75,7 @@ impl Node {
 
         self.subscribers.check(&self.cx);
         let (members, cost) = self.cx.channels.check();
+        let members = members + self.sessions.feed_count();
         assert_eq!(members, self.cx.out.stats.sessions, "invariant 1: members");
         assert_eq!(cost, self.cx.channels.cost(), "invariant 5");
         let needed = self.sessions.check(&self.cx)

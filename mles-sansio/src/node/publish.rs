@@ -2,8 +2,8 @@
 
 use super::Node;
 use super::effects::Sender;
-use crate::access::{Denial, Rights};
-use crate::api::{EntryId, Frame, Name, Now};
+use crate::access::{Denial, Refusal, Rights};
+use crate::api::{EntryId, Frame, Key, Name, Now};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
 use crate::publish::{Caller, Identity, Published, Rejection};
@@ -26,7 +26,27 @@ impl Node {
         within_limits.map(|()| identity).map_err(Rejection::Denied)
     }
 
-    /// The same within a step, which also notes that the caller is at its send rate.
+    /// The name of a key's first current rule. A node without rules, and a client without a key,
+    /// have none.
+    ///
+    /// # Errors
+    ///
+    /// The node does not have the key, or the key has expired.
+    pub fn label_of(&self, now: Now, key: Option<&Key>) -> Result<Option<Name>, Rejection> {
+        let denied = |denial| Rejection::Denied(Refusal::new(denial, None));
+        let (key, rules) = match (key, self.sessions.rules(), &self.cx.config.key) {
+            (Some(key), Some(rules), _) => (key, rules),
+            (Some(key), None, Some(shared)) if key.digest() != shared.digest() => {
+                return Err(denied(Denial::UnknownKey));
+            }
+            (Some(_) | None, ..) => return Ok(None),
+        };
+        let key = rules.known_key(key).ok_or(denied(Denial::UnknownKey))?;
+        let current = rules.of_key(key).iter().find(|it| !it.is_expired(now.unix));
+        Ok(Some(current.ok_or(denied(Denial::Expired))?.who.clone()))
+    }
+
+    /// Like [`identify`](Self::identify), within a step, which also notes that the caller is at its send rate.
     pub(super) fn admit(&mut self, caller: &Caller, needs: Rights) -> Result<Identity, Rejection> {
         let identity = self.check_permissions(self.cx.now, caller, needs)?;
         let Err(refusal) = self.check_limits(self.cx.now, caller, &identity, needs) else {
@@ -47,9 +67,11 @@ impl Node {
         if self.cx.shutting_down {
             return Err(Rejection::ShuttingDown);
         }
-        let identity = match self.sessions.rules() {
-            Some(rules) => caller.identify_by_rules(rules, needs, now.unix),
-            None => caller.identify_by_key(self.cx.config.key.as_ref()),
+        let identity = match (&caller.feed, self.sessions.rules()) {
+            (Some(list), _) if needs == Rights::Read => self.identify_feed(now, caller, list),
+            (Some(_), _) => Err(Refusal::new(Denial::ReadOnly, None)),
+            (None, Some(rules)) => caller.identify_by_rules(rules, needs, now.unix),
+            (None, None) => caller.identify_by_key(self.cx.config.key.as_ref()),
         };
         identity.map_err(Rejection::Denied)
     }
@@ -89,7 +111,12 @@ impl Node {
     }
 
     /// Returns the position of the entry. The channel may exist only for this moment.
-    fn accept_published(&mut self, name: &Name, sender: &Identity, frame: Frame) -> Position {
+    pub(super) fn accept_published(
+        &mut self,
+        name: &Name,
+        sender: &Identity,
+        frame: Frame,
+    ) -> Position {
         let cx = &mut self.cx;
         let private = &mut self.sessions.private_channels;
         let group = private.get_or_create(cx, Some(sender.terms()), name);

@@ -23,6 +23,8 @@ pub struct Stored {
     pub dormant: Option<u64>,
     /// The SHA-256 of the header field `person` (Y2.2).
     pub person: Option<[u8; 32]>,
+    /// Whether the device wants only mentions and alarms (N2.8).
+    pub only_mentions: bool,
 }
 
 impl From<Arc<Subscription>> for Stored {
@@ -34,6 +36,7 @@ impl From<Arc<Subscription>> for Stored {
             warned: None,
             dormant: None,
             person: None,
+            only_mentions: false,
         }
     }
 }

@@ -3,83 +3,72 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 
-use super::Preview;
-use crate::Arc;
-use crate::api::{Entry, EntryId, Kind, Name};
+use super::ALARM_SLOTS;
+use super::allowances::Allowances;
+use super::message::Shown;
+use crate::api::Name;
 use crate::history::IdRange;
 
 #[derive(Clone, Default, Hash)]
 pub(super) struct Audience {
     /// When the first device subscribed or was restored, in microseconds since 1970.
     pub(super) since: u64,
-    /// Messages since then.
+    /// Ordinary messages since then.
     pub(super) messages: u64,
     /// Endpoints by [`person`].
     pub(super) people: BTreeMap<Name, BTreeSet<Name>>,
     /// Endpoints that the next message notifies at once.
     pub(super) idle: BTreeSet<Name>,
+    /// Endpoints that want only mentions, by the word that mentions them.
+    pub(super) by_word: BTreeMap<String, BTreeSet<Name>>,
+    pub(super) allowances: Allowances,
+    /// The slot of the last alarm.
+    pub(super) last_slot: u8,
     /// The latest message, and the latest one of another person.
-    latest: [Option<Latest>; 2],
-}
-
-#[derive(Clone, Hash)]
-struct Latest {
-    preview: Arc<Preview>,
-    id: EntryId,
-    ts: u64,
+    latest: [Option<Shown>; 2],
 }
 
 impl Audience {
     pub(super) fn new(since: u64) -> Self {
         Self {
             since,
+            // With a fixed first slot, each restart would replace the first alarm of the last run.
+            last_slot: (since % u64::from(ALARM_SLOTS)) as u8,
             ..Self::default()
         }
     }
 
-    pub(super) fn add_message(&mut self, entry: &Entry) {
+    pub(super) fn add_message(&mut self, message: Shown) {
         self.messages += 1;
-        self.set_latest(entry);
+        self.set_latest(message);
     }
 
     /// Replaces the latest messages, which are given oldest first.
-    pub(super) fn reset_latest<'a>(&mut self, entries: impl Iterator<Item = &'a Entry>) {
+    pub(super) fn reset_latest(&mut self, messages: impl Iterator<Item = Shown>) {
         self.latest = [None, None];
-        entries.for_each(|entry| self.set_latest(entry));
+        messages.for_each(|it| self.set_latest(it));
     }
 
-    fn set_latest(&mut self, entry: &Entry) {
-        let text = (entry.frame.kind == Kind::Text).then(|| start(&entry.frame.payload));
-        let uid = entry.uid.clone();
-        let former = self.latest[0].replace(Latest {
-            preview: Arc::new(Preview { uid, text }),
-            id: entry.id(),
-            ts: entry.ts,
-        });
-        if let Some(former) = former.filter(|it| person(&it.preview.uid) != person(&entry.uid)) {
+    fn set_latest(&mut self, message: Shown) {
+        let is_of_other = |it: &mut Shown| person(&it.preview.uid) != person(&message.preview.uid);
+        if let Some(former) = self.latest[0].take_if(is_of_other) {
             self.latest[1] = Some(former);
         }
+        self.latest[0] = Some(message);
     }
 
-    /// The latest message that this uid's person did not write, unless it is older than `from`.
-    pub(super) fn latest_for(&self, uid: &str, from: u64) -> Option<&Arc<Preview>> {
-        let latest = self.latest_of_others(uid)?;
-        (latest.ts >= from).then_some(&latest.preview) // V4.5
-    }
-
-    /// The id of the latest message that could notify this uid's person.
-    pub(super) fn latest_id_for(&self, uid: &str) -> Option<EntryId> {
-        Some(self.latest_of_others(uid)?.id)
-    }
-
-    fn latest_of_others(&self, uid: &str) -> Option<&Latest> {
+    /// The latest message that this uid's person did not write.
+    pub(super) fn latest_for(&self, uid: &str) -> Option<&Shown> {
         let mut latest = self.latest.iter().flatten();
         latest.find(|it| person(&it.preview.uid) != person(uid))
     }
 
     /// Whether a notification could show a message of this range.
     pub(super) fn may_show(&self, range: IdRange) -> bool {
-        self.latest.iter().flatten().any(|it| range.contains(it.id))
+        self.latest
+            .iter()
+            .flatten()
+            .any(|it| range.contains(it.preview.id))
     }
 
     /// The endpoints of this uid's person.
@@ -95,13 +84,3 @@ pub(super) fn person(uid: &str) -> &str {
         _ => uid,
     }
 }
-
-/// A copy, because a slice would keep a large message in memory.
-fn start(text: &[u8]) -> String {
-    let bytes = &text[..text.len().min(4 * PREVIEW_CHARS)];
-    let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-    let end = text.char_indices().nth(PREVIEW_CHARS);
-    text[..end.map_or(text.len(), |(at, _)| at)].into()
-}
-
-const PREVIEW_CHARS: usize = 200;

@@ -10,11 +10,10 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use super::audience::{Audience, person};
+use super::audience::Audience;
+use super::message::{Manner, Message};
 use super::services::host_of;
-use super::{
-    Cause, Input, Notification, Output, SUBSCRIPTIONS_MAX, Services, Stored, Subscription,
-};
+use super::{Cause, Input, Notification, Output, Services, Stored, Subscription};
 use crate::Arc;
 use crate::access::Rules;
 use crate::api::limits::BATCH;
@@ -23,9 +22,15 @@ use crate::context::Context;
 use crate::wire::header;
 use crate::wire::push::{Request, SERVER_ID_MAX, Tag, device_hash};
 
+mod alarms;
 mod deletion;
+mod devices;
 mod lifetime;
+mod mentions;
 mod seen;
+
+use alarms::Alarms;
+use mentions::Mentions;
 
 /// The endpoint and the channel.
 type DeviceId = (Name, GroupId);
@@ -51,6 +56,7 @@ pub(crate) struct Subscribers {
     present: BTreeMap<DeviceId, usize>,
     /// Devices by their `not_before`.
     due: BTreeSet<(Instant, DeviceId)>,
+    alarms: Alarms,
     /// The next check for subscriptions that have expired.
     sweep_at: Instant,
     /// The node takes these at the end of each step.
@@ -63,7 +69,9 @@ pub(crate) struct Subscribers {
 struct Device {
     stored: Stored,
     key: Option<Key>,
-    /// Messages of the audience that the device has seen, or that its person wrote.
+    /// If it wants only mentions.
+    mentions: Option<Mentions>,
+    /// Of its [messages](Self::messages), those that the device has seen, or that its person wrote.
     seen: u64,
     /// The count in the last notification, or 0 if the device was present since.
     notified: u64,
@@ -144,6 +152,7 @@ impl Subscribers {
             // The time stamp that the announcement will get (M3.1).
             joined: cx.now.unix.max(channel.last_timestamp(cx.now) + 1),
             person,
+            only_mentions: request.only_mentions,
             ..Arc::new(subscription).into()
         };
         self.dormant.remove(&tag.device);
@@ -161,7 +170,7 @@ impl Subscribers {
             && let Some(device) = self.devices.get_mut(id)
             && let Some(audience) = self.audiences.get(&id.1)
         {
-            (device.seen, device.notified) = (audience.messages, 0);
+            (device.seen, device.notified) = (device.messages(audience), 0);
         }
     }
 
@@ -193,7 +202,7 @@ impl Subscribers {
         if is_remote && let Some(tag) = Tag::of(it) {
             return self.joined_elsewhere(cx, tag, it.ts); // N4.2
         }
-        let Some(audience) = self.audiences.get_mut(&group) else {
+        let Some(audience) = self.audiences.get(&group) else {
             return;
         };
         // N4.1: a node that has restarted gets the whole history again.
@@ -204,12 +213,28 @@ impl Subscribers {
         if header::announced(&it.frame, channel).is_some() {
             return;
         }
-        let own = audience.endpoints_of(&it.uid);
-        let own: Vec<_> = own.map(|endpoint| (endpoint.clone(), group)).collect();
-        audience.add_message(it);
-        for id in own {
-            self.devices.entry(id).and_modify(|device| device.seen += 1); // N2.1
+        let message = Message::read(it);
+        match message.manner {
+            Manner::Silent => {}
+            Manner::Alarm => self.accept_alarm(cx.now.mono, group, message.shown),
+            Manner::Ordinary => {
+                self.accept_mentions(group, &message);
+                self.accept_ordinary(group, message);
+            }
         }
+    }
+
+    fn accept_ordinary(&mut self, group: GroupId, message: Message) {
+        let Some(audience) = self.audiences.get_mut(&group) else {
+            return;
+        };
+        for endpoint in audience.endpoints_of(&message.shown.preview.uid) {
+            let own = self.devices.get_mut(&(endpoint.clone(), group));
+            if let Some(device) = own.filter(|it| it.mentions.is_none()) {
+                device.seen += 1; // N2.1
+            }
+        }
+        audience.add_message(message.shown);
         for endpoint in core::mem::take(&mut audience.idle) {
             let id = (endpoint, group);
             self.due.insert((self.devices[&id].not_before, id));
@@ -244,6 +269,7 @@ impl Subscribers {
     /// When [`run`](Self::run) has work.
     pub(crate) fn next_due(&self) -> Option<Instant> {
         let first = self.due.first().map_or(self.sweep_at, |(at, _)| *at);
+        let first = self.alarms.next_due().map_or(first, |at| at.min(first));
         (self.count() > 0).then(|| first.min(self.sweep_at))
     }
 
@@ -252,6 +278,7 @@ impl Subscribers {
         if self.sweep_at <= cx.now.mono {
             self.sweep(cx);
         }
+        self.send_alarms(cx);
         // At a shutdown, no later event would send the notifications that wait (N2.5).
         let is_last = cx.shutting_down;
         for _ in 0..if is_last { self.due.len() } else { BATCH } {
@@ -269,35 +296,48 @@ impl Subscribers {
 
     /// Notifies a device if there is something new. Otherwise the device becomes idle.
     fn notify(&mut self, cx: &Context, id: DeviceId) {
+        let from = self.hidden_before(cx, &self.devices[&id]);
         let (Some(device), Some(audience)) =
             (self.devices.get_mut(&id), self.audiences.get_mut(&id.1))
         else {
             panic!("a device that is due has a subscription");
         };
-        let count = audience.messages - device.seen;
-        let Subscription { uid, channel, .. } = &*device.stored.subscription;
-        let decide =
-            |rules: &Arc<Rules>| rules.decide(device.key.as_ref(), uid, channel, cx.now.unix);
-        let grant = self.rules.as_ref().map(decide).and_then(Result::ok);
-        let latest = audience.latest_for(uid, grant.map_or(0, |grant| grant.from));
-        let Some(latest) = latest.filter(|_| count > device.notified).cloned() else {
-            audience.idle.insert(id.0);
-            return;
+        let count = device.messages(audience) - device.seen;
+        let latest = device.latest(audience).filter(|it| it.ts >= from); // V4.5
+        let latest = latest.filter(|_| count > device.notified);
+        // Only a mention wakes a device that wants nothing else.
+        let idle = device.mentions.is_none().then(|| id.0.clone());
+        let Some(latest) = latest.map(|it| it.preview.clone()) else {
+            return audience.idle.extend(idle);
         };
         let notification = Notification {
             subscription: device.stored.subscription.clone(),
             latest,
             count,
             is_follow_up: device.notified > 0 && cx.now.mono < device.not_before + (QUIET - PAUSE),
+            alarm_slot: None,
         };
         device.notified = count;
         device.not_before = cx.now.mono + PAUSE; // N2.2
         if cx.shutting_down {
-            audience.idle.insert(id.0);
+            audience.idle.extend(idle);
         } else {
             self.due.insert((device.not_before, id));
         }
         self.emit(Output::Notify(notification));
+    }
+
+    /// The device may not read older messages (V4.5).
+    fn hidden_before(&self, cx: &Context, device: &Device) -> u64 {
+        let Subscription { uid, channel, .. } = &*device.stored.subscription;
+        let decide = |it: &Arc<Rules>| {
+            it.decide(device.key.as_ref(), uid, channel, cx.now.unix)
+                .ok()
+        };
+        self.rules
+            .as_ref()
+            .and_then(decide)
+            .map_or(0, |grant| grant.from)
     }
 
     /// The key with which a stored subscription was made, if the server knows it.
@@ -317,104 +357,15 @@ impl Subscribers {
         grant.is_ok_and(|grant| grant.rights.may_read())
     }
 
-    /// Adds or renews a subscription.
-    fn insert(&mut self, cx: &mut Context, id: &DeviceId, stored: Stored, key: Option<Key>) {
-        let it = &stored.subscription;
-        let former = self.take(id);
-        let audience = self.audiences.entry(id.1).or_insert_with(|| {
-            cx.channels.update(id.1, |it| it.has_subscriptions = true);
-            self.changed_channels.push(id.1);
-            Audience::new(cx.now.unix)
-        });
-        let endpoints = audience.people.entry(person(&it.uid).into()).or_default();
-        endpoints.insert(id.0.clone());
-        let of_key = self.by_key.entry(it.key_hash).or_default();
-        of_key.insert((it.renewed, id.clone()));
-        self.by_tag.insert(tag_of(it), id.clone());
-        let progress = former.map(|it| (it.seen, it.notified, it.not_before));
-        let (seen, notified, not_before) = progress.unwrap_or((audience.messages, 0, cx.now.mono));
-        if !self.present.contains_key(id) {
-            self.due.insert((not_before, id.clone()));
-        }
-        let device = Device {
-            stored,
-            key,
-            seen,
-            notified,
-            not_before,
-        };
-        self.devices.insert(id.clone(), device);
-        if let Some(oldest) = self.over_limit(id) {
-            self.end(cx, &oldest, Cause::Limit); // N3.4
-        }
-    }
-
-    /// The subscription that has to make room for a new one. A key evicts only its own
-    /// subscriptions, unless the server is full and another key has more.
-    fn over_limit(&self, new: &DeviceId) -> Option<DeviceId> {
-        let subscription = |id: &DeviceId| &self.devices[id].stored.subscription;
-        let Subscription { uid, key_hash, .. } = &**subscription(new);
-        let others = self.audiences.get(&new.1)?.endpoints_of(uid);
-        let others = others.map(|endpoint| (endpoint.clone(), new.1));
-        let others = others.filter(|id| id != new && subscription(id).key_hash == *key_hash);
-        let others: Vec<_> = others.collect();
-        if others.len() >= PERSON_MAX {
-            let renewed = |id: &DeviceId| subscription(id).renewed;
-            return others.into_iter().min_by_key(renewed);
-        }
-        if self.devices.len() <= SUBSCRIPTIONS_MAX {
-            return None;
-        }
-        let largest = self.by_key.values().max_by_key(|of_key| of_key.len())?;
-        largest.first().map(|(_, id)| id.clone())
-    }
-
-    /// Takes a device out of all indexes. Its audience stays.
-    fn take(&mut self, id: &DeviceId) -> Option<Device> {
-        let device = self.devices.remove(id)?;
-        let it = &device.stored.subscription;
-        self.by_tag.remove(&tag_of(it));
-        self.due.remove(&(device.not_before, id.clone()));
-        remove_from(&mut self.by_key, &it.key_hash, &(it.renewed, id.clone()));
-        let audience = self.audiences.get_mut(&id.1)?;
-        audience.idle.remove(&id.0);
-        remove_from(&mut audience.people, &person(&it.uid).into(), &id.0);
-        Some(device)
-    }
-
-    fn end(&mut self, cx: &mut Context, id: &DeviceId, cause: Cause) {
-        if let Some(stored) = self.remove(cx, id) {
-            self.emit(Output::Ended(stored.subscription, cause));
-        }
-    }
-
-    /// Ends an active or dormant subscription.
-    fn end_tagged(&mut self, cx: &mut Context, tag: u64, cause: Cause) {
-        if let Some(id) = self.by_tag.get(&tag).cloned() {
-            self.end(cx, &id, cause);
-        } else if let Some(stored) = self.dormant.remove(&tag) {
-            self.emit(Output::Ended(stored.subscription, cause));
-        }
-    }
-
-    /// Removes a device, and its audience if that becomes empty.
-    fn remove(&mut self, cx: &mut Context, id: &DeviceId) -> Option<Stored> {
-        let device = self.take(id)?;
-        if self.audiences[&id.1].people.is_empty() {
-            self.audiences.remove(&id.1);
-            cx.channels.update(id.1, |it| it.has_subscriptions = false);
-            self.changed_channels.push(id.1);
-        }
-        Some(device.stored)
-    }
-
     /// Hashes the state, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         let next = self.next_due().map(|at| at.micros_since(now));
         (&self.audiences, &self.sessions, &self.dormant, next).hash(state);
+        self.alarms.hash(state);
         for device in self.devices.values() {
             let pause = device.not_before.micros_since(now);
             (&device.stored, device.seen, device.notified, pause).hash(state);
+            device.mentions.hash(state);
         }
     }
 
@@ -432,7 +383,9 @@ impl Subscribers {
                 self.due.contains(&(device.not_before, id.clone())),
                 self.audiences[&id.1].idle.contains(&id.0),
             ];
-            assert_eq!(states.iter().filter(|it| **it).count(), 1, "invariant 14");
+            let count = states.iter().filter(|it| **it).count();
+            let waits_for_mention = count == 0 && device.mentions.is_some();
+            assert!(count == 1 || waits_for_mention, "invariant 14");
         }
         let indexed: usize = self.by_key.values().map(BTreeSet::len).sum();
         assert_eq!(indexed, self.devices.len(), "invariant 14: keys");
@@ -455,16 +408,6 @@ impl fmt::Debug for Subscribers {
     }
 }
 
-/// Removes a value from one of several sets, and the set if it becomes empty.
-fn remove_from<K: Ord, V: Ord>(sets: &mut BTreeMap<K, BTreeSet<V>>, key: &K, value: &V) {
-    if let Some(set) = sets.get_mut(key)
-        && set.remove(value)
-        && set.is_empty()
-    {
-        sets.remove(key);
-    }
-}
-
 fn tag_of(subscription: &Subscription) -> u64 {
     device_hash(&subscription.channel, &subscription.endpoint)
 }
@@ -474,6 +417,3 @@ const PAUSE: Duration = Duration::from_secs(60);
 
 /// A notification after this long a silence is no follow-up.
 const QUIET: Duration = Duration::from_secs(60 * 60);
-
-/// Limit on the devices of one person and key on a channel (N3.4).
-const PERSON_MAX: usize = 5;

@@ -98,6 +98,9 @@ impl Sessions {
     /// Refuses a header before it can disturb an incumbent (A4.2).
     fn check_header(&mut self, cx: &mut Context, rules: &Rules, it: AwaitCheck) -> Option<Effect> {
         let AwaitCheck { mut joiner, auth } = it;
+        if joiner.is_feed() {
+            return self.check_feed_header(cx, Some(rules), joiner, auth);
+        }
         let (conn, uid, channel) = (joiner.conn, &joiner.uid, &joiner.channel);
         let key = match rules.find_key(uid, channel, auth.as_ref()) {
             Ok(key) => key,
@@ -153,6 +156,9 @@ impl Sessions {
         member: ConnId,
     ) -> Option<Effect> {
         let session = self.session(member)?;
+        if session.feed.is_some() {
+            return self.check_feed_again(cx, rules, conn);
+        }
         let (uid, channel) = (session.name(), &cx.channels.get(session.group)?.name);
         let permit = match self.conns.get_mut(&conn)? {
             Conn::Joined(session) => &mut session.permit,
@@ -215,7 +221,7 @@ impl Sessions {
 }
 
 impl Access {
-    fn permit(&mut self, key: Option<Key>, grant: Grant) -> Box<Permit> {
+    pub(super) fn permit(&mut self, key: Option<Key>, grant: Grant) -> Box<Permit> {
         self.earliest_end = self.earliest_end.into_iter().chain(grant.end).min();
         Box::new(Permit {
             key,

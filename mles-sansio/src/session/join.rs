@@ -3,11 +3,12 @@
 use alloc::boxed::Box;
 
 use super::{
-    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Session, Sessions, Usage,
+    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Permit, Session, Sessions, Usage,
 };
-use crate::api::{ConnId, Frame, GroupId, Key, Nonces, Notice, Output, Source, Timer};
+use crate::api::{ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Timer};
 use crate::channel::Channel;
 use crate::context::Context;
+use crate::wire::header::Extensions;
 use crate::wire::{auth, header, push};
 
 impl Joiner {
@@ -16,6 +17,43 @@ impl Joiner {
         let request = *self.extensions.push.take()?;
         let key = self.permit.as_ref().map_or(&cx.config.key, |it| &it.key);
         Some((request, key.clone()))
+    }
+}
+
+impl Session {
+    /// An ordinary member. Its keep-alive timer is armed.
+    #[inline]
+    pub(super) fn new(
+        cx: &mut Context,
+        conn: ConnId,
+        (group, uid): (GroupId, Name),
+        source: Source,
+        permit: Option<Box<Permit>>,
+    ) -> Self {
+        let keep_alive_at = cx.now.mono + cx.config.ping_interval;
+        cx.out.timers.arm(keep_alive_at, Timer::KeepAlive(conn)); // K1.1
+        Self {
+            group,
+            uid,
+            is_watcher: false,
+            is_report: false,
+            device: None,
+            feed: None,
+            last_heard: cx.now.mono,
+            unanswered_pings: 0,
+            keep_alive_at,
+            delivery: DeliveryState::Live,
+            newcomer: None,
+            numbering: None,
+            permit,
+            pacing: None,
+            usage: Usage {
+                source,
+                joined: cx.now.mono,
+                messages: 0,
+                bytes: 0,
+            },
+        }
     }
 }
 
@@ -46,6 +84,9 @@ impl Sessions {
             extensions,
             permit: None,
         };
+        if joiner.is_feed() {
+            return self.handle_feed_header(cx, joiner, header.auth);
+        }
         if self.access.rules.is_some() {
             self.await_check(joiner, header.auth);
             return None;
@@ -83,32 +124,25 @@ impl Sessions {
             channel.seq
         });
         let seq_at_join = seq_at_join.unwrap_or_default();
-        let keep_alive_at = cx.now.mono + cx.config.ping_interval;
-        cx.out.timers.arm(keep_alive_at, Timer::KeepAlive(conn)); // K1.1
-        let mut session = Session {
-            group,
-            uid,
-            is_watcher,
-            is_report,
-            device,
-            last_heard: cx.now.mono,
-            unanswered_pings: 0,
-            keep_alive_at,
-            delivery: DeliveryState::Live,
-            newcomer: None,
-            numbering: numbering.map(Box::new),
-            permit: joiner.permit,
-            pacing: None,
-            usage: Usage {
-                source: joiner.source,
-                joined: cx.now.mono,
-                messages: 0,
-                bytes: 0,
-            },
-        };
+        let mut session = Session::new(cx, conn, (group, uid), joiner.source, joiner.permit);
+        (session.is_watcher, session.is_report) = (is_watcher, is_report);
+        (session.device, session.numbering) = (device, numbering.map(Box::new));
         session.update_rate(cx, conn, &mut self.held);
+        self.admit(cx, (conn, session), waits, seq_at_join, extensions);
+    }
+
+    /// Adds a session, and starts its replay or its wait.
+    #[inline]
+    pub(super) fn admit(
+        &mut self,
+        cx: &mut Context,
+        (conn, mut session): (ConnId, Session),
+        waits: bool,
+        seq_at_join: u64,
+        extensions: Extensions,
+    ) {
         // A page reports every 20 s, which would fill the log.
-        if let Some(permit) = session.permit.as_ref().filter(|_| !is_report) {
+        if let Some(permit) = session.permit.as_ref().filter(|_| !session.is_report) {
             cx.out.emit(Output::Decision(permit.admission(conn)));
         }
         if waits {
@@ -151,6 +185,9 @@ impl Sessions {
             .disarm(session.keep_alive_at, Timer::KeepAlive(conn));
         cx.out.stats.sessions -= 1;
         cx.out.stats.lagging -= u64::from(session.is_lagging());
+        if session.feed.is_some() {
+            return self.end_feed(cx, conn, session);
+        }
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.member_key(conn));
             channel.devices -= u32::from(session.device.is_some());

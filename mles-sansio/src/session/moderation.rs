@@ -45,7 +45,10 @@ impl Sessions {
                 conn,
                 who: session.permit.as_ref().map(|it| it.who().clone()),
                 uid: session.name(),
-                channel: cx.channels.get(session.group)?.name.clone(),
+                channel: match &session.feed {
+                    Some(feed) => feed.list.clone(),
+                    None => cx.channels.get(session.group)?.name.clone(),
+                },
                 source: session.usage.source,
                 age: now.since(session.usage.joined),
                 messages: session.usage.messages,
@@ -63,8 +66,13 @@ impl Sessions {
         let mut kicked: Vec<_> = self.matching_newcomers(filter).collect();
         let newcomers = kicked.len();
         let sessions = self.list(cx, cx.now.mono, None);
-        let matching = sessions
-            .filter(|it| filter.matches(it.who.as_deref(), &it.uid, &it.channel, it.source));
+        let matching = sessions.filter(|it| {
+            let (who, feed) = (it.who.as_deref(), self.feed(it.conn));
+            match feed {
+                Some(feed) => filter.matches_feed(who, &it.uid, &feed.scope, it.source),
+                None => filter.matches(who, &it.uid, &it.channel, it.source),
+            }
+        });
         kicked.extend(matching.map(|it| (it.conn, it.who)));
         let count = (kicked.len() - newcomers) as u64;
         let close = |(conn, who)| self.deny(cx, conn, Denial::Blocked, who); // A9.2

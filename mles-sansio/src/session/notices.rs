@@ -1,9 +1,11 @@
 //! Frames for single members of a channel: notices, and messages that some may not read (spec: V2.4,
 //! V3.3, V4.5).
 
+use super::feed::send_to_feeds;
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
 use crate::context::Context;
+use crate::feed;
 use crate::history::IdRange;
 use crate::wire::envelope;
 use crate::wire::replay::{self, GAP_NOTICE};
@@ -15,6 +17,7 @@ impl Sessions {
         for &conn in channel.flat_map(|it| it.members.values()) {
             self.note_gap_in_catch_up(conn, ts);
         }
+        send_to_feeds(cx, group, ts, |_| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
@@ -22,6 +25,7 @@ impl Sessions {
     }
 
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
+        send_to_feeds(cx, group, u64::MAX, |name| feed::deletion(name, range)); // Z2.4
         let channel = cx.channels.get(group).map_or("", |it| &it.name);
         let state = replay::state(cx.deletions.digest_of(channel));
         let notice = replay::deletion_notices(&[range], &state).pop();

@@ -36,6 +36,9 @@ impl Sessions {
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
+        if session.feed.is_some() {
+            return self.start_feed_replay(cx, conn, extensions);
+        }
         let asked = extensions.device.as_ref().and_then(|it| it.owners.as_ref());
         let owner_of = |uid: &str| self.access.rules.as_ref()?.owner(uid);
         let owners = asked.map(|uids| device::owners_field(uids, owner_of)); // Y2.3

@@ -36,6 +36,11 @@ pub fn hash(uid: &str, channel: &str, key: Option<&Key>) -> u64 {
     hasher(uid, channel, key).finish()
 }
 
+/// What takes the place of the uid in the hash of a feed.
+pub(crate) fn feed_uid(uid: &str) -> String {
+    [uid, "\0"].concat() // Z1.2
+}
+
 fn hasher(uid: &str, channel: &str, key: Option<&Key>) -> SipHasher24 {
     let mut hasher = SipHasher24::new();
     hasher.write(uid.as_bytes());

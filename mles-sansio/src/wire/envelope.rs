@@ -41,6 +41,17 @@ pub struct Seal {
 }
 
 impl Envelope {
+    /// From the fields `uid`, `ts`, `at` and `sent`.
+    pub(crate) fn from_fields([uid, ts, at, sent]: [Option<Value<'_>>; 4]) -> Option<Self> {
+        Some(Self {
+            uid: uid?.into_string()?.into(),
+            ts: ts?.into_number()?,
+            id: EntryId::parse(&at?.into_string()?)?,
+            sent: parse_sent(sent),
+            seal: None,
+        })
+    }
+
     /// That of an opened message. `outer` is what the server has said about it.
     #[must_use]
     pub fn opened(uid: Name, ts: u64, seal: Seal, outer: Option<&Self>) -> Self {
@@ -107,13 +118,7 @@ pub fn split(frame: &Frame) -> Option<Enveloped> {
             rights,
         });
     };
-    let envelope = Envelope {
-        uid: uid?.into_string()?.into(),
-        ts: ts?.into_number()?,
-        id: EntryId::parse(&at.into_string()?)?,
-        sent: parse_sent(sent),
-        seal: None,
-    };
+    let envelope = Envelope::from_fields([uid, ts, Some(at), sent])?;
     if let Some(accepted) = accepted {
         let accepted = accepted.into_number()?;
         return Some(Enveloped::Receipt { envelope, accepted });

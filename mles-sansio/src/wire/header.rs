@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
+use crate::feed::{self, Cursor, Scope};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
 use crate::wire::json::{Value, escape};
@@ -47,6 +48,8 @@ pub(crate) struct Extensions {
     pub(crate) push: Option<Box<push::Request>>,
     pub(crate) replay: Option<Box<replay::Request>>,
     pub(crate) device: Option<Box<device::Request>>,
+    /// It makes a watcher a feed, and its channel a list (Z1.1).
+    pub(crate) feed: Option<Box<feed::Request>>,
 }
 
 /// Also returns the optional members.
@@ -58,22 +61,15 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
         return Err(Violation::HeaderNotText); // H1.1
     }
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
-    // Unknown and reserved members are ignored (H1.6, H4.1).
-    let names = [
-        "uid", "channel", "auth", "peer", "live", "watch", "push", "entries", "since", "sent",
-        "last", "start", "stubs", "notices", "device", "person", "seen", "owners",
-    ];
-    let [uid, channel, auth, peer, live, watch, push, rest @ ..] = json::members(text, names)?;
-    let [
-        token,
-        since,
-        sent,
-        replay @ ..,
-        device,
-        person,
-        seen,
-        owners,
-    ] = rest;
+    let (mut base, mut has_more) = ([const { None }; 4], false);
+    json::object(text, |name, value| match name.bytes() {
+        b"uid" => base[0] = Some(value),
+        b"channel" => base[1] = Some(value),
+        b"auth" => base[2] = Some(value),
+        b"peer" => base[3] = Some(value),
+        _ => has_more = true,
+    })?;
+    let [uid, channel, auth, peer] = base;
     let peer = match peer {
         Some(Value::Bool(peer)) => peer,
         Some(Value::Text(_) | Value::Other(_)) => return Err(Violation::HeaderWrongType), // H4.2
@@ -90,16 +86,41 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
         auth: auth.map(|auth| Auth(auth.into_string().unwrap_or_default())),
         peer,
     };
-    let entries = Request::parse([token, since, sent]);
-    let extensions = Extensions {
-        replay: replay::Request::parse(replay, entries.is_some()),
-        mark: live.and_then(Value::into_string).map(Frame::text),
-        entries,
-        watch: watch.and_then(Value::into_number),
-        push: push.and_then(push::Request::parse),
-        device: device::Request::parse([device, person, seen, owners]),
-    };
-    Ok((header, extensions))
+    match has_more {
+        true => Ok((header, Extensions::parse(text)?)),
+        false => Ok((header, Extensions::default())),
+    }
+}
+
+impl Extensions {
+    /// Unknown and reserved fields are ignored (H1.6, H4.1).
+    fn parse(header: &str) -> Result<Self, Violation> {
+        let names = [
+            "live", "watch", "push", "feed", "cursor", "entries", "since", "sent", "last", "start",
+            "stubs", "notices", "device", "person", "seen", "owners",
+        ];
+        let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
+        let [token, since, sent, rest @ ..] = rest;
+        let [replay @ .., device, person, seen, owners] = rest;
+        let (entries, watch) = (
+            Request::parse([token, since, sent]),
+            watch.and_then(Value::into_number),
+        );
+        let is_feed = feed == Some(Value::Bool(true)) && watch.is_some();
+        let feed = is_feed.then(|| feed::Request {
+            cursor: cursor.and_then(|it| Cursor::parse(&it.into_string()?)),
+            scope: Scope::default(),
+        });
+        Ok(Self {
+            replay: replay::Request::parse(replay, entries.is_some()),
+            mark: live.and_then(Value::into_string).map(Frame::text),
+            entries,
+            watch,
+            push: push.and_then(push::Request::parse),
+            device: device::Request::parse([device, person, seen, owners]),
+            feed: feed.map(Box::new),
+        })
+    }
 }
 
 fn string(value: Option<Value<'_>>) -> Result<Option<json::Text>, Violation> {

@@ -14,6 +14,7 @@ pub(crate) struct Request {
     pub(crate) endpoint: Name,
     /// `p256dh` and `auth`, without padding. `None` ends the subscription.
     pub(crate) keys: Option<(Name, Name)>,
+    pub(crate) only_mentions: bool,
 }
 
 impl Request {
@@ -22,15 +23,18 @@ impl Request {
         let Value::Other(text) = member else {
             return None;
         };
-        let members = json::members(text, ["endpoint", "p256dh", "auth", "for"]).ok()?;
-        let [endpoint, p256dh, auth, scope] = members.map(|value| value?.into_string());
+        let members = json::members(text, ["endpoint", "p256dh", "auth", "for", "only"]).ok()?;
+        let [endpoint, p256dh, auth, scope, only] = members.map(|value| value?.into_string());
         let keys = match &*scope? {
             "all" => Some((base64url(&p256dh?, 65)?, base64url(&auth?, 16)?)),
             "none" => None,
             _ => return None,
         };
-        let endpoint = endpoint?.into();
-        Some(Box::new(Self { endpoint, keys }))
+        Some(Box::new(Self {
+            endpoint: endpoint?.into(),
+            keys,
+            only_mentions: only.as_deref() == Some("mentions"),
+        }))
     }
 }
 

@@ -16,17 +16,23 @@ pub(super) struct Attachment<'a> {
     pub(super) label: Option<String>,
     file_name: String,
     pub(super) content: &'a [u8],
+    pub(super) caption: Option<&'a str>,
 }
 
 impl<'a> Attachment<'a> {
     pub(super) fn of(payload: &'a [u8]) -> Self {
-        let (name, label, file_name, content) = if let Some(file) = chat::file(payload) {
+        let (file, image) = (chat::file(payload), chat::image(payload));
+        let is_unnamed_image = image.is_some() && file.is_some_and(|it| it.file_name.is_empty());
+        let (name, label, file_name, content) = if let Some(file) =
+            file.filter(|_| !is_unnamed_image)
+        {
             let file_name = file.safe_name();
             let label = format!("file {}", crate::show::name(&file_name));
             (file.name, Some(label), file_name, file.content)
-        } else if let Some(image) = chat::image(payload) {
+        } else if let Some(image) = image {
             let file_name = image.media_type.replace('/', ".");
-            (image.name, Some("image".to_owned()), file_name, image.file)
+            let (name, content) = file.map_or((image.name, image.file), |it| (it.name, it.content));
+            (name, Some("image".to_owned()), file_name, content)
         } else {
             (None, None, "message.bin".to_owned(), payload)
         };
@@ -35,6 +41,7 @@ impl<'a> Attachment<'a> {
             label,
             file_name,
             content,
+            caption: file.and_then(|it| it.caption),
         }
     }
 }

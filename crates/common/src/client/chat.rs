@@ -13,7 +13,7 @@ use crate::io::text;
 
 mod file;
 
-pub use file::{File, compose_file, file};
+pub use file::{File, compose_captioned_file, compose_file, file};
 
 /// Names seen on a channel. Only these are recognised in messages.
 #[derive(Clone, Debug, Default)]

@@ -65,6 +65,9 @@ impl CommandConfig {
             }
             Some("pub") => {
                 let given: Pub = options::parse(args)?;
+                let fields = given
+                    .fields()
+                    .map_err(|mistake| Exit::mistakes(&[mistake]))?;
                 let message = given.text.or(given.message);
                 let source = match (message, given.lines, given.file) {
                     (Some(message), ..) => PublishInput::Message(message),
@@ -80,6 +83,8 @@ impl CommandConfig {
                 });
                 let config = CommandConfig {
                     filename: given.filename,
+                    fields,
+                    caption: given.caption,
                     ..given.config
                 };
                 (config, given.name, task)
@@ -101,6 +106,7 @@ impl CommandConfig {
                     timeout: timeout(given.timeout, &|_| None),
                 });
                 let config = CommandConfig {
+                    feed: given.feed,
                     last: given.last,
                     since: given.since,
                     state_file: given.state_file,
@@ -120,7 +126,15 @@ impl CommandConfig {
         if let Err(mistake) = private.and_then(|it| add_private(&mut link, &given, it)) {
             return Err(Exit::mistakes(&[mistake]));
         }
-        let linked = link.channel.clone();
+        if config.feed.is_some() && link.secret.is_some() {
+            let mistake = "--feed cannot decrypt a private channel: remove --feed, or the secret";
+            return Err(Exit::mistakes(&[mistake.to_owned()]));
+        }
+        let linked = config
+            .feed
+            .as_ref()
+            .map(ToString::to_string)
+            .or_else(|| link.channel.clone());
         // The key of an invitation may be for several channels.
         if !given.is_empty()
             && link.key.is_none()

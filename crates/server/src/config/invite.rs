@@ -183,12 +183,14 @@ impl Invite {
         (rule.from, rule.may_moderate) = (from.transpose()?, self.moderate);
         let rate = self.rate.as_deref().map(unquoted).map(keys::rate::parse);
         rule.rate = rate.transpose().map_err(|why| format!("--rate: {why}"))?;
-        if !rights.may_read() && (rule.may_moderate || rule.from.is_some()) {
-            let option = if rule.may_moderate {
-                "--moderate"
-            } else {
-                "--from"
-            };
+        rule.may_list = self.list;
+        let for_readers = [
+            ("--moderate", rule.may_moderate),
+            ("--list", rule.may_list),
+            ("--from", rule.from.is_some()),
+        ];
+        let given = for_readers.into_iter().find(|(_, is_given)| *is_given);
+        if let Some((option, _)) = given.filter(|_| !rights.may_read()) {
             return Err(format!(
                 "{option} needs a key that may read: remove --write"
             ));

@@ -16,13 +16,16 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 6] = [
+pub(super) const NOT_IN_CONFIG: [&str; 9] = [
     "keep",
     "keep-bytes",
     "control",
     "send-rate",
     "stop-timeout",
     "private-channels",
+    "ntfy",
+    "expect",
+    "alarm-channel",
 ];
 
 impl Config {
@@ -142,6 +145,8 @@ impl Settings {
             send_rate: check.send_rate(),
             stop_timeout: check.duration("stop-timeout"),
             private_channels: check.number("private-channels"),
+            ntfy: check.switch("ntfy"),
+            expectations: check.expectations(),
             file: check.path("config"),
             config,
         };

@@ -46,6 +46,7 @@ pub(super) fn check(
     // With a mistake in the settings these would be about a default in place of what was meant.
     if check.mistakes.is_empty() {
         check.warnings.extend(config.warnings());
+        check.warnings.extend(crate::silence::warnings(settings));
         for obstacle in look(config) {
             let line = format!("{}: {}", check.name(obstacle.key), obstacle.what);
             match obstacle.expected {
@@ -77,6 +78,12 @@ pub(super) fn check(
         ));
     }
     history.extend(archive.explain());
+    history.extend(
+        settings
+            .expectations
+            .iter()
+            .flat_map(crate::silence::explain),
+    );
     check.warnings.extend(crate::push::check_files());
     let is_valid = check.mistakes.is_empty();
     let warnings = lines("warning", &check.warnings);

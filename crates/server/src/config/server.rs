@@ -8,6 +8,7 @@ use std::time::Duration;
 use mles_common::io::file::NamedFile;
 use mles_sansio::Key;
 use mles_sansio::control::SendRate;
+use mles_sansio::silence::Expectations;
 use rustls::pki_types::ServerName;
 
 use super::behind_proxy::BehindProxy;
@@ -37,6 +38,10 @@ pub struct Settings {
     pub stop_timeout: Duration,
     /// How many private channels each personal key may create (Y3.2).
     pub private_channels: u32,
+    /// Whether the server has the HTTP API of ntfy.
+    pub ntfy: bool,
+    /// Which channels must have regular messages.
+    pub expectations: Option<Expectations>,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
 }
@@ -52,6 +57,8 @@ impl From<Config> for Settings {
             send_rate: SendRate::default(),
             stop_timeout: Duration::from_millis(stop_timeout.unwrap_or_default()),
             private_channels: 0,
+            ntfy: false,
+            expectations: None,
             file: None,
         }
     }

@@ -164,22 +164,9 @@ type Rule = (Channels, Retention);
 /// Parses `RETENTION` or `PATTERN=RETENTION`.
 fn parse_rule(text: &str) -> Result<Rule, String> {
     let (pattern, retention) = text.rsplit_once('=').unwrap_or(("*", text));
-    let pattern = pattern.trim_matches(is_blank);
     let retention = parse_retention(retention.trim_matches(is_blank))?;
-    // Two rules without a comma between them must not become one rule for an odd name.
-    let pattern = if pattern.is_empty() {
-        Err("the pattern is empty: write a channel's name before =, or omit the =")
-    } else if pattern.contains(|c| is_blank(c) || matches!(c, '=' | ';' | '|' | '"' | '\'')) {
-        Err(
-            "the pattern contains a space, a quote or a separator: percent-encode it, as in book%20club",
-        )
-    } else {
-        patterns::parse(pattern)
-    };
-    Ok((
-        pattern.map_err(|why| format!("'{text}': {why}"))?,
-        retention,
-    ))
+    let pattern = patterns::parse_in_rule(pattern).map_err(|why| format!("'{text}': {why}"))?;
+    Ok((pattern, retention))
 }
 
 fn parse_retention(text: &str) -> Result<Retention, String> {

@@ -23,6 +23,7 @@ mod changes;
 pub(crate) mod deletions;
 mod trim;
 mod vacuum;
+pub(crate) mod watches;
 
 /// Why a file can't be used.
 #[derive(Debug)]

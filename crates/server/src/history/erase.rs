@@ -69,6 +69,11 @@ impl Eraser {
         } else {
             Err(NOT_WRITABLE.to_owned())
         };
+        if let Some(channel) = filter.whole_channel() {
+            self.0
+                .inbox
+                .send(mles_sansio::silence::Input::Forget(channel.into()));
+        }
         let deletions = selection.into_deletions(filter);
         for part in deletions.chunks(PART) {
             let commit = self.0.ask(|reply| Question::Erase(part.to_vec(), reply));
@@ -132,6 +137,13 @@ impl<'a> Candidate<'a> {
 }
 
 impl Filter {
+    /// The channel, if the filter selects all of its messages. A confirmed deletion always has `until`.
+    fn whole_channel(&self) -> Option<&str> {
+        let has_more =
+            self.who.is_some() || self.name.is_some() || self.id.is_some() || self.since.is_some();
+        self.channel.as_deref().filter(|_| !has_more)
+    }
+
     pub(super) fn matches(&self, it: &Candidate<'_>) -> bool {
         self.channel
             .as_deref()

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use crate::Node;
 use mles_common::io::thread::lock;
 use mles_sansio::history::{Backlog as Level, Deletion, Input, Loss};
+use mles_sansio::silence::Watch;
 use mles_sansio::{BATCH, DateCorrection, Name, NodeId, Record, StoredAt, header};
 
 use crate::history::backlog::{Backlog, Turn, WriterState};
@@ -95,6 +96,8 @@ pub(crate) struct Changes {
     pub(crate) losses: HashMap<(Name, NodeId), (u64, u64)>,
     /// Messages of other servers that will never reach the archive.
     pub(crate) holes: Vec<Loss>,
+    /// The new states of silence alarms. `None` ends a watch.
+    pub(crate) watches: HashMap<Name, Option<Watch>>,
 }
 
 impl Changes {
@@ -110,6 +113,7 @@ impl Changes {
         self.corrections.extend(later.corrections);
         self.deletions.extend(later.deletions);
         self.holes.extend(later.holes);
+        self.watches.extend(later.watches);
         for ((channel, origin), newest) in later.losses {
             self.add_loss(channel, origin, newest);
         }
@@ -117,7 +121,7 @@ impl Changes {
 
     pub(crate) fn is_empty(&self) -> bool {
         let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
-        !has_lists && self.losses.is_empty() && self.holes.is_empty()
+        !has_lists && self.losses.is_empty() && self.holes.is_empty() && self.watches.is_empty()
     }
 }
 
@@ -416,6 +420,12 @@ impl State {
             self.backlog
                 .retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
         }
+        // An alarm that a crash has lost would be raised again.
+        self.is_urgent |= changes
+            .watches
+            .values()
+            .flatten()
+            .any(|it| it.silent_since.is_some());
         self.is_urgent |= !changes.corrections.is_empty() || !changes.deletions.is_empty();
         self.waiting.changes.append(changes);
     }

@@ -9,7 +9,7 @@ use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
-use crate::history::database::{BUSY_TIMEOUT, Trouble, has_column, has_tables};
+use crate::history::database::{BUSY_TIMEOUT, Trouble, has_column, has_tables, watches};
 use crate::history::queue::Stored;
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
@@ -43,7 +43,7 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     })
 }
 
-/// Passes the deletions to `restore`, then all entries in this order, then the losses.
+/// Passes the deletions to `restore`, then all entries in this order, then the losses and the watches.
 pub(crate) fn read(
     connection: &Connection,
     order: &str,
@@ -55,6 +55,7 @@ pub(crate) fn read(
     for loss in read_losses(connection)? {
         restore(history::Input::RestoreLoss(loss).into());
     }
+    watches::read(connection, restore)?;
     deletions
 }
 

@@ -11,7 +11,7 @@ use crate::inbox::Inbox;
 use crate::program::startup::Startup;
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Progress, Retentions};
-use mles_sansio::{Config, DateCorrection, Name, NodeId, Record};
+use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
 
 use crate::history::config::ArchiveSettings;
 use crate::history::queue::{Batch, Queue, Stored};
@@ -156,6 +156,18 @@ impl Recorder {
     pub(crate) fn delete(&mut self, deletion: Deletion) {
         if let Some(writer) = &mut self.writer {
             writer.batch.changes.deletions.push(deletion);
+        }
+    }
+
+    /// Stores the state of a silence alarm, in the same transaction as its message.
+    pub(crate) fn record_watch(&mut self, output: silence::Output) {
+        let (channel, state) = match output {
+            silence::Output::Watching(watch) => (watch.channel.clone(), Some(watch)),
+            silence::Output::Forgotten(channel) => (channel, None),
+            silence::Output::TooMany | _ => return crate::silence::warn_of_limit(),
+        };
+        if let Some(writer) = &mut self.writer {
+            writer.batch.changes.watches.insert(channel, state);
         }
     }
 

@@ -76,7 +76,7 @@ impl Parsed {
             permissions.rights,
             channels,
         );
-        rule.may_moderate = permissions.may_moderate;
+        (rule.may_moderate, rule.may_list) = (permissions.may_moderate, permissions.may_list);
         if rule.may_moderate && rule.key.is_none() {
             return Err("a line that is open to anyone can't have moderate: give it a key");
         }
@@ -165,6 +165,9 @@ impl Line {
             };
             _ = write!(text, ", until the end of {} (UTC){is_over}", last_day(end));
         }
+        if rule.may_list {
+            text += "; may list these channels in a feed";
+        }
         if rule.may_moderate {
             text += "; may delete the messages of others";
         }
@@ -185,7 +188,8 @@ impl fmt::Display for Line {
         let channels = rule.channels.iter().map(patterns::write);
         let channels = channels.collect::<Vec<_>>().join(",");
         let moderate = if rule.may_moderate { "+moderate" } else { "" };
-        let rights = format!("{}{moderate}", rule.rights);
+        let list = if rule.may_list { "+list" } else { "" };
+        let rights = format!("{}{list}{moderate}", rule.rights);
         write!(f, "{:14} {key}  {rights:10}  {channels}", rule.who)?;
         if let Some(end) = rule.end {
             write!(f, "  {}", last_day(end))?;

@@ -1,5 +1,6 @@
 //! Channel patterns: a channel's name, or the start of a name followed by `*`.
 
+use mles_common::io::text::is_blank;
 use mles_sansio::access::Channels;
 
 use super::line::{Mistake, decode, encode};
@@ -14,6 +15,21 @@ pub(crate) fn parse(text: &str) -> Result<Channels, Mistake> {
         Some(prefix) => Channels::Prefix(decode(prefix)?),
         None => Channels::One(decode(text)?),
     })
+}
+
+/// Parses the part before the `=` in a rule of a setting, such as `cam.*=7d`.
+pub(crate) fn parse_in_rule(text: &str) -> Result<Channels, Mistake> {
+    let text = text.trim_matches(is_blank);
+    // Two rules without a comma between them must not become one rule for an odd name.
+    if text.is_empty() {
+        Err("the pattern is empty: write a channel's name before =, or omit the =")
+    } else if text.contains(|c| is_blank(c) || matches!(c, '=' | ';' | '|' | '"' | '\'')) {
+        Err(
+            "the pattern contains a space, a quote or a separator: percent-encode it, as in book%20club",
+        )
+    } else {
+        parse(text)
+    }
 }
 
 /// The form that [`parse`] accepts.

@@ -24,7 +24,7 @@ impl Push {
         match *self {}
     }
 
-    pub(crate) fn hide_texts(&self, _: &mles_sansio::Name) {
+    pub(crate) fn delete(&self, _: &mles_sansio::history::Deletion) {
         match *self {}
     }
 

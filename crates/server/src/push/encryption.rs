@@ -15,10 +15,14 @@ use crate::push::queue::{Content, Job};
 pub(crate) fn plaintext(job: &Job) -> Vec<u8> {
     let channel = &*job.subscription.channel;
     let state = |state| json!({ "channel": channel, "subscription": state }).to_string();
-    let (uid, text, count) = match &job.content {
+    let (uid, title, text, count) = match &job.content {
         Content::Message {
-            uid, text, count, ..
-        } => (uid, text, count),
+            uid,
+            title,
+            text,
+            count,
+            ..
+        } => (uid, title, text, count),
         Content::Expiring => return state("expiring").into_bytes(), // N3.5
         Content::Ended => return state("ended").into_bytes(),
     };
@@ -26,8 +30,14 @@ pub(crate) fn plaintext(job: &Job) -> Vec<u8> {
     loop {
         let cut = |text: &str| text.chars().take(chars).collect::<String>();
         let mut object = json!({ "channel": channel, "uid": cut(uid), "count": count });
-        if let Some(text) = text {
-            object["text"] = cut(text).into();
+        for (name, value) in [("title", title), ("text", text)] {
+            if let Some(value) = value {
+                object[name] = cut(value).into();
+            }
+        }
+        if let Some(alarm) = job.alarm() {
+            object["id"] = alarm.id.to_string().into();
+            object["priority"] = alarm.priority.name().into();
         }
         let text = object.to_string();
         if text.len() <= BODY_MAX - OVERHEAD || chars == 0 {

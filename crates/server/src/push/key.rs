@@ -95,8 +95,9 @@ impl ServerKey {
 
     /// The header `Topic`, with which a push replaces one that waits at the service. The service can neither guess the
     /// channel from it, nor tell which devices share one.
-    pub(crate) fn topic(&self, subscription: &Subscription) -> String {
-        let names = format!("{}\0{}", subscription.endpoint, subscription.channel);
+    pub(crate) fn topic(&self, subscription: &Subscription, alarm_slot: Option<u8>) -> String {
+        let mut names = format!("{}\0{}", subscription.endpoint, subscription.channel);
+        names.extend(alarm_slot.map(|slot| format!("\0{slot}"))); // N2.7
         BASE64URL_NOPAD.encode(&hmac::sign(&self.topics, names.as_bytes()).as_ref()[..24])
     }
 }

@@ -1,12 +1,14 @@
-//! The notifications that wait to be sent: at most one message and one warning for each subscription.
+//! The notifications that wait to be sent: for each subscription, one message, one warning and a few alarms.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::Name;
-use mles_sansio::push::{Notification, SUBSCRIPTIONS_MAX, Subscription};
+use mles_sansio::alert::Priority;
+use mles_sansio::history::IdRange;
+use mles_sansio::push::{ALARM_SLOTS, Notification, SUBSCRIPTIONS_MAX, Subscription};
+use mles_sansio::{EntryId, Name};
 
 /// A notification on its way.
 #[derive(Debug)]
@@ -25,13 +27,23 @@ pub(crate) enum Content {
     Message {
         uid: Name,
         text: Option<String>,
+        title: Option<String>,
         count: u64,
         is_follow_up: bool,
+        alarm: Option<Alarm>,
     },
     /// The subscription will expire (N3.5).
     Expiring,
     /// The subscription has ended to make room for another (N3.5).
     Ended,
+}
+
+/// What only the notification of an alarm has (N2.7).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Alarm {
+    pub(crate) id: EntryId,
+    pub(crate) priority: Priority,
+    pub(crate) slot: u8,
 }
 
 impl Job {
@@ -45,14 +57,23 @@ impl Job {
     }
 
     fn hide_text(&mut self) {
-        if let Content::Message { text, .. } = &mut self.content {
-            *text = None;
+        if let Content::Message { text, title, .. } = &mut self.content {
+            (*text, *title) = (None, None);
+        }
+    }
+
+    pub(crate) fn alarm(&self) -> Option<Alarm> {
+        match self.content {
+            Content::Message { alarm, .. } => alarm,
+            Content::Expiring | Content::Ended => None,
         }
     }
 
     fn slot(&self) -> Slot {
         let kind = match self.content {
-            Content::Message { .. } => Kind::Message,
+            Content::Message { alarm, .. } => {
+                alarm.map_or(Kind::Message, |it| Kind::Alarm(it.slot))
+            }
             Content::Expiring | Content::Ended => Kind::Warning,
         };
         (id(&self.subscription), kind)
@@ -61,9 +82,15 @@ impl Job {
 
 impl From<&Notification> for Job {
     fn from(notification: &Notification) -> Self {
+        let latest = &notification.latest;
+        let (id, priority) = (latest.id, latest.priority);
         let content = Content::Message {
-            uid: notification.latest.uid.clone(),
-            text: notification.latest.text.clone(),
+            uid: latest.uid.clone(),
+            text: latest.text.clone(),
+            title: latest.title.clone(),
+            alarm: notification
+                .alarm_slot
+                .map(|slot| Alarm { id, priority, slot }),
             count: notification.count,
             is_follow_up: notification.is_follow_up,
         };
@@ -75,6 +102,7 @@ impl From<&Notification> for Job {
 enum Kind {
     Message,
     Warning,
+    Alarm(u8),
 }
 
 /// A job replaces another one in the same slot, so a warning never replaces a message.
@@ -105,6 +133,8 @@ struct State {
     current: Option<Slot>,
     /// Whether a retry of the current job must leave out its text.
     hides_current_text: bool,
+    /// The message of the current job, if that is an alarm.
+    current_alarm: Option<EntryId>,
     /// Whether the sender has taken a job and has not asked for the next one.
     is_sending: bool,
     is_closed: bool,
@@ -142,18 +172,38 @@ impl Queue {
         self.cancel_warning(subscription);
     }
 
+    /// The subscription has ended or is dormant. A device that merely joins or leaves still gets its alarms.
+    pub(crate) fn cancel_all(&self, subscription: &Subscription) {
+        self.cancel(subscription);
+        let mut state = lock(&self.state);
+        for slot in 0..ALARM_SLOTS {
+            state.remove(&(id(subscription), Kind::Alarm(slot)));
+        }
+    }
+
     pub(crate) fn cancel_warning(&self, subscription: &Subscription) {
         lock(&self.state).remove(&(id(subscription), Kind::Warning));
     }
 
-    /// Removes the texts from a channel's jobs, because one of its messages was deleted. A job does
-    /// not know which message it quotes.
-    pub(crate) fn hide_texts(&self, channel: &Name) {
+    /// Cancels the alarms for deleted messages. The channel's ordinary jobs lose their texts, because
+    /// they may count other messages too.
+    pub(crate) fn delete(&self, channel: &Name, range: IdRange) {
         let state = &mut *lock(&self.state);
-        let jobs = state.jobs.values_mut();
-        jobs.filter(|job| job.subscription.channel == *channel)
-            .for_each(Job::hide_text);
-        state.hides_current_text |= matches!(&state.current, Some(((_, it), _)) if it == channel);
+        let mut cancelled = Vec::new();
+        for job in state.jobs.values_mut() {
+            match job.alarm() {
+                _ if job.subscription.channel != *channel => {}
+                Some(alarm) => cancelled.extend(range.contains(alarm.id).then(|| job.slot())),
+                None => job.hide_text(),
+            }
+        }
+        if matches!(&state.current, Some(((_, it), _)) if it == channel) {
+            match state.current_alarm {
+                Some(id) => _ = state.current.take_if(|_| range.contains(id)),
+                None => state.hides_current_text = true,
+            }
+        }
+        cancelled.iter().for_each(|slot| _ = state.remove(slot));
     }
 
     /// Makes all retries due, because the server stops.
@@ -194,6 +244,7 @@ impl Queue {
                 && let Some(job) = state.pop()
             {
                 (state.current, state.is_sending) = (Some(job.slot()), true);
+                state.current_alarm = job.alarm().map(|it| it.id);
                 return Some(job);
             }
             let woken = self.changed.wait_timeout(state, wait);

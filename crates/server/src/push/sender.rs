@@ -155,7 +155,11 @@ impl Sender {
             // Phones that sleep get others late, or never.
             .header("Urgency", "high");
         if has_topic(job) {
-            request = request.header("Topic", self.key.topic(&job.subscription));
+            request = request.header(
+                "Topic",
+                self.key
+                    .topic(&job.subscription, job.alarm().map(|it| it.slot)),
+            );
         }
         let response = request.send(body).map_err(|error| {
             let error = printable(error.to_string().trim_start_matches("io: "), endpoint);

@@ -10,6 +10,7 @@ use crate::observe::metrics::PushCounters;
 use crate::program::startup::Startup;
 use crate::tls::self_signed::data_directory;
 use mles_common::io::thread::{SERVICE, spawn};
+use mles_sansio::history::Deletion;
 use mles_sansio::push::{Cause, Input, Output, Services, Subscription};
 use rustix::fs::{FlockOperation, flock};
 
@@ -112,8 +113,12 @@ impl Push {
         let send = |job| self.queue.add(job, Instant::now());
         for output in outputs {
             match output {
-                Output::Subscribed(it) | Output::Dormant(it, _) | Output::Resumed(it) => {
+                Output::Subscribed(it) | Output::Resumed(it) => {
                     self.queue.cancel(&it.subscription);
+                    self.store.insert(it);
+                }
+                Output::Dormant(it, _) => {
+                    self.queue.cancel_all(&it.subscription);
                     self.store.insert(it);
                 }
                 Output::Renewed(it) => {
@@ -137,12 +142,12 @@ impl Push {
     }
 
     /// Keeps the text of a deleted message out of the notifications that wait for a push service.
-    pub(crate) fn hide_texts(&self, channel: &mles_sansio::Name) {
-        self.queue.hide_texts(channel);
+    pub(crate) fn delete(&self, deletion: &Deletion) {
+        self.queue.delete(&deletion.channel, deletion.range);
     }
 
     pub(crate) fn remove(&self, subscription: &Subscription) {
-        self.queue.cancel(subscription);
+        self.queue.cancel_all(subscription);
         self.store.remove(subscription);
     }
 

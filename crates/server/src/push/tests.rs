@@ -146,7 +146,10 @@ fn a_deletion_removes_the_texts_from_the_jobs_of_its_channel() {
         queue.add(Job::new(&subscription(device, channel), content), now);
     }
     let failed = queue.take().unwrap();
-    queue.hide_texts(&"garden".into());
+    queue.delete(
+        &"garden".into(),
+        mles_sansio::history::IdRange::new(1, 1, 1),
+    );
     queue.retry(failed, now);
     let has_text = |job: Job| matches!(job.content, Content::Message { text: Some(_), .. });
     // The order is now b, c, a.

@@ -19,33 +19,34 @@ use mles_connection::admission::{Accepted, refusals};
 use mles_connection::connections::Opened;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::IncomingBudget;
-use mles_connection::json;
 use mles_connection::pending::Policy;
 use mles_connection::reader::Reader;
 use mles_connection::transport::Tls;
 use mles_sansio::access::{Denial, Rights};
 use mles_sansio::header::{compose_watcher, with_members};
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{Frame, Kind, Role, Source};
+use mles_sansio::{Frame, Role, Source};
 
-use crate::web::changed_link;
 use crate::web::message::{Request, Response};
 use crate::web::requests::Reply;
-use content::{Content, Warning};
-use patience::Patience;
-use target::{Selection, Target};
+use target::{Resource, Selection, Target};
 use uploads::Uploads;
 
 mod content;
+mod feed;
+mod fields;
 mod fuzz;
 mod message;
+mod ntfy;
 mod page;
 mod patience;
+mod publishing;
 mod query;
 mod reading;
 mod search;
 mod target;
 mod uploads;
+mod webhook;
 
 #[doc(hidden)]
 pub use crate::released::Host;
@@ -62,7 +63,7 @@ pub enum Call {
 }
 
 /// Key files support patterns such as `house.*`, so users try them when they read, too.
-const NOT_A_PATTERN: &str = "The * is part of the channel's name. Patterns work only in key files.";
+const NOT_A_PATTERN: &str = "The * is part of the channel's name. To read several channels, use /feed in place of /messages.";
 
 /// An accepted message. If the server has a history file, the receiver gets a signal when the message is in there.
 pub type Receipt = (Published, Option<Receiver<()>>);
@@ -76,6 +77,8 @@ pub(crate) struct Channels {
     pub(crate) history: Option<History>,
     /// For `mles who`.
     pub(crate) senders: Arc<HttpSenders>,
+    /// With `--ntfy`: the node's settings, which say whether the history can store a file.
+    pub(crate) ntfy: Option<mles_sansio::Config>,
     pages: page::Budget,
     uploads: Uploads,
     /// In bytes.
@@ -96,6 +99,7 @@ impl Channels {
             released_host: None,
             history: None,
             senders: Arc::default(),
+            ntfy: None,
             pages: page::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
@@ -146,98 +150,49 @@ impl Channels {
         let head = request.head;
         // Q1.4: the page gets to see the refusal of the request itself.
         if head.method() == "OPTIONS" {
-            let response = Response::new(204)
-                .with(
-                    "Access-Control-Allow-Methods",
-                    "GET, HEAD, POST, PUT, DELETE",
-                )
-                .with(
-                    "Access-Control-Allow-Headers",
-                    "Authorization, Mles-Token, Range, *",
-                )
-                .with("Access-Control-Max-Age", "86400");
-            return Ok(Reply::Response(response));
+            return Ok(Reply::Response(preflight()));
+        }
+        if let Some(list) = feed::list_in(path) {
+            return self.feed(request, list, accepted);
         }
         let target = Target::parse(path)?;
-        let source = Source(ipv6_bits(request.client));
-        let caller = |channel| {
-            let mut caller = target::caller(head, channel)?;
-            caller.source = source;
-            Ok::<_, Response>(caller)
-        };
-        if let Some(id) = target.id {
-            let caller = caller(target.channel)?;
-            return self
-                .single_message(request, caller, id)
-                .map(Reply::Response);
-        }
-        match (head.method(), target.is_messages) {
-            ("POST" | "PUT", false) => {
+        let client = request.client;
+        let caller = |channel| target::caller(head, channel).map(|it| from_client(it, client));
+        match (head.method(), target.resource) {
+            (_, Resource::Message(id)) => {
+                let caller = caller(target.channel)?;
+                self.single_message(request, caller, id)
+                    .map(Reply::Response)
+            }
+            ("POST" | "PUT", Resource::Channel) => {
                 let caller = caller(target.channel)?;
                 self.publish(request, caller, accepted).map(Reply::Response)
             }
-            ("GET" | "HEAD", false) if target::tries_to_publish(head) => {
+            ("POST" | "PUT", Resource::Webhook) => {
+                let caller = caller(target.channel)?;
+                self.webhook(request, caller, accepted).map(Reply::Response)
+            }
+            (_, Resource::Webhook) => Err(Response::text(405, "Send a webhook with POST.")
+                .with("Allow", "OPTIONS, POST, PUT")),
+            ("GET" | "HEAD", Resource::Channel) if target::tries_to_publish(head) => {
                 Err(Response::text(405, NOT_WITH_GET).with("Allow", "OPTIONS, POST, PUT"))
             }
-            ("GET" | "HEAD", false) => Ok(Reply::Response(to_chat(&target.channel, path))),
-            ("GET" | "HEAD", true) => {
+            ("GET" | "HEAD", Resource::Channel) => {
+                Ok(Reply::Response(to_chat(&target.channel, path)))
+            }
+            ("GET" | "HEAD", Resource::Messages) => {
                 let caller = caller(target.channel)?;
                 match query::PageQuery::parse(head)? {
                     Some(query) => self.page(request, caller, &query).map(Reply::Response),
                     None => self.read(request, caller, accepted),
                 }
             }
-            (_, true) => Err(Response::text(405, ONLY_READ).with("Allow", "GET, HEAD, OPTIONS")),
-            (_, false) => Err(Response::text(405, "Publish with POST or PUT.")
+            (_, Resource::Messages) => {
+                Err(Response::text(405, ONLY_READ).with("Allow", "GET, HEAD, OPTIONS"))
+            }
+            (_, Resource::Channel) => Err(Response::text(405, "Publish with POST or PUT.")
                 .with("Allow", "GET, HEAD, OPTIONS, POST, PUT")),
         }
-    }
-
-    fn publish(
-        &self,
-        request: &mut Request<'_, '_>,
-        caller: Caller,
-        accepted: &Accepted,
-    ) -> Result<Response, Response> {
-        let (head, client) = (request.head, request.client);
-        if !head.has_body() && head.content_length().is_none() {
-            return Err(Response::text(411, NO_LENGTH)); // Q3.1
-        }
-        self.uploads.check_head(head)?;
-        // Q3.1. A small body has arrived anyway, and saves a call.
-        if uploads::is_worth_a_check(head) {
-            self.ask(client, |reply| {
-                Call::Identify(caller.clone(), Rights::Write, reply)
-            })?;
-        }
-        let history = self.history.as_ref();
-        let archive = history.and_then(|it| it.archive(&caller.channel));
-        if let Some(history) = history {
-            history.wait_for_room(&caller.channel, head.content_length()); // V4.7
-        }
-        let _patience = Patience::for_body(head, &accepted.stream);
-        // The body counts against the budget until the node and the history file have dealt with it.
-        let (body, reservation) = self.uploads.read(request.body, accepted, &self.inbox)?;
-        let Content {
-            frame,
-            mut warnings,
-        } = Content::new(head, caller.name.as_deref(), body, self.max_message);
-        warnings
-            .extend(changed_link::is_fragment(&caller.channel).then_some(Warning::LinkAsChannel));
-        let (kind, length) = (frame.kind, frame.payload.len());
-        self.uploads.check_length(frame.payload.len() as u64)?;
-        // A text may have grown in its conversion to UTF-8.
-        uploads::count(&reservation, frame.payload.len(), &self.inbox);
-        let call = |reply| Call::Publish(caller.clone(), frame, reply);
-        let (published, commit) = self.ask(client, call)?;
-        self.senders.count(caller, &published.sender, length);
-        // Q3.5
-        let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
-        let is_stored = published.is_kept && commit.is_none_or(is_written);
-        let is_stored = is_stored && archive.is_none_or(|(_, it)| it.stores_payload_of(length));
-        let status = if is_stored { 200 } else { 202 };
-        let answer = answer(&published, kind, &warnings);
-        Ok(Response::uncached(status, "", "application/json", answer))
     }
 
     fn read(
@@ -270,18 +225,11 @@ impl Channels {
             false => with_members(&it, &fields),
         });
         let header = header.ok_or_else(|| Response::text(400, target::TOO_LONG))?;
-        let mut response = Response::new(200)
-            .with("Content-Type", "application/x-ndjson; charset=utf-8")
-            .with("Cache-Control", "no-store, no-transform")
-            .with("X-Accel-Buffering", "no")
-            .with("X-Content-Type-Options", "nosniff");
+        let mut response = lines_response();
         if channel.ends_with('*') {
             response = response.with("Mles-Warning", NOT_A_PATTERN);
         }
-        // Q5.4
-        if let Some(refusal) = accepted.start_session().refusal() {
-            return Err(refused(refusal));
-        }
+        start_session(accepted)?;
         let head_bytes = stream_head(&for_any_origin(response), head);
         let reader = Reader::new(
             header,
@@ -341,19 +289,41 @@ fn too_many_requests(denial: Denial, wait: Duration) -> Response {
         .with("Access-Control-Expose-Headers", "Retry-After")
 }
 
-/// The JSON object that confirms a message (Q3.5).
-fn answer(published: &Published, kind: Kind, warnings: &[Warning]) -> String {
-    let (id, time) = (published.id, json::time(published.ts));
-    let kind = match kind {
-        Kind::Text => "text",
-        Kind::Binary => "binary",
-    };
-    let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}""#);
-    if !warnings.is_empty() {
-        let sentences = Vec::from_iter(warnings.iter().map(Warning::to_string));
-        answer += &format!(r#","warning":"{}""#, sentences.join(" "));
-    }
-    answer + "}\n"
+fn from_client(mut caller: Caller, client: IpAddr) -> Caller {
+    caller.source = Source(ipv6_bits(client));
+    caller
+}
+
+/// Q5.4
+fn start_session(accepted: &Accepted) -> Result<(), Response> {
+    accepted
+        .start_session()
+        .refusal()
+        .map(refused)
+        .map_or(Ok(()), Err)
+}
+
+/// The head of a stream of JSON lines.
+fn lines_response() -> Response {
+    Response::new(200)
+        .with("Content-Type", "application/x-ndjson; charset=utf-8")
+        .with("Cache-Control", "no-store, no-transform")
+        .with("X-Accel-Buffering", "no")
+        .with("X-Content-Type-Options", "nosniff")
+}
+
+/// The answer to `OPTIONS`.
+fn preflight() -> Response {
+    Response::new(204)
+        .with(
+            "Access-Control-Allow-Methods",
+            "GET, HEAD, POST, PUT, DELETE",
+        )
+        .with(
+            "Access-Control-Allow-Headers",
+            "Authorization, Mles-Token, Range, *",
+        )
+        .with("Access-Control-Max-Age", "86400")
 }
 
 /// Q1.4: no cookie or stored password counts here, so another site can do nothing that a WebSocket could not.
@@ -390,6 +360,10 @@ fn denied(denial: Denial) -> Response {
         Denial::NoKey => "This needs a key: send it as Authorization: Bearer KEY, or add ?key=KEY.",
         Denial::UnknownKey => "The key is wrong: send all of it, and percent-encode it in ?key=.",
         Denial::Expired => "This key has expired: ask for a new one.",
+        Denial::TooManyFeeds => {
+            let sentence = "The server has too many different feeds: try again in a minute.";
+            return Response::text(503, sentence).with("Retry-After", "60");
+        }
         Denial::NameTaken
         | Denial::OtherName
         | Denial::OtherChannel
@@ -399,6 +373,7 @@ fn denied(denial: Denial) -> Response {
         | Denial::Blocked
         | Denial::RateExceeded
         | Denial::TooManyChannels
+        | Denial::NoList
         | _ => {
             let (first, rest) = denial.reason().split_at(1);
             return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));
@@ -410,8 +385,6 @@ fn denied(denial: Denial) -> Response {
 
 const NOT_WITH_GET: &str = "Publish with POST or PUT: a GET request publishes nothing, and a redirect can turn a \
     POST into a GET. To read the channel, add /messages to the path.";
-const NO_LENGTH: &str =
-    "Send the message as the body, as curl -d TEXT does, with a Content-Length header or chunked.";
 const ONLY_READ: &str = "This address is for reading: publish to /mles/CHANNEL, without /messages.";
 
 /// How long an answer waits for the history file.

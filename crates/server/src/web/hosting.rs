@@ -32,6 +32,11 @@ impl Hosting {
     /// # Errors
     /// One line that says what to do.
     pub fn start(ready: &Startup) -> Result<Self, String> {
+        Self::start_with(ready, false)
+    }
+
+    /// With `has_ntfy`, messages are also published outside `/mles/`.
+    pub(crate) fn start_with(ready: &Startup, has_ntfy: bool) -> Result<Self, String> {
         let (config, admission) = (&ready.config, ready.admission());
         let resolver = ready.certificates.shown();
         let web = Web::new(config, &admission.health)?;
@@ -65,7 +70,7 @@ impl Hosting {
                 port: tls_port,
                 challenge: Box::new(move |path| challenges.http_answer(path)),
             };
-            redirect.start(port, admission)?;
+            redirect.start_with(port, admission, has_ntfy)?;
         }
         Ok(Self { tls, web, reload })
     }

@@ -43,6 +43,15 @@ impl Redirect {
     /// # Errors
     /// One line that says what to do.
     pub fn start(self, port: u16, admission: &Arc<Admission>) -> Result<(), String> {
+        self.start_with(port, admission, false)
+    }
+
+    pub(crate) fn start_with(
+        self,
+        port: u16,
+        admission: &Arc<Admission>,
+        has_ntfy: bool,
+    ) -> Result<(), String> {
         let name = |line: String| line.replace("--port", "--redirect-port");
         let bound = listen::bind(&Listen::Everywhere { port }).map_err(name)?;
         let redirect = Arc::new(self);
@@ -58,7 +67,9 @@ impl Redirect {
                 };
                 let (redirect, admission) = (redirect.clone(), admission.clone());
                 spawn(move || {
-                    if let Err(error) = redirect.serve(&accepted.stream, client, &admission) {
+                    if let Err(error) =
+                        redirect.serve(&accepted.stream, client, &admission, has_ntfy)
+                    {
                         tracing::debug!("connection on port 80 failed: {error}");
                     }
                 })
@@ -70,11 +81,17 @@ impl Redirect {
     }
 
     /// Answers the requests of a connection.
-    fn serve(&self, socket: &TcpStream, client: IpAddr, admission: &Admission) -> io::Result<()> {
+    fn serve(
+        &self,
+        socket: &TcpStream,
+        client: IpAddr,
+        admission: &Admission,
+        has_ntfy: bool,
+    ) -> io::Result<()> {
         let service = Service {
             admission,
             client,
-            respond: &|request| Reply::Response(self.respond(request)),
+            respond: &|request| Reply::Response(self.respond_with(request, has_ntfy)),
             report: &|_| {},
             has_mles: false,
             timeouts: Timeouts::STANDARD,
@@ -86,6 +103,11 @@ impl Redirect {
     /// Answers a request.
     #[must_use]
     pub fn respond(&self, request: &Request<'_, '_>) -> Response {
+        self.respond_with(request, false)
+    }
+
+    /// With `has_ntfy`, every path may lead to a channel.
+    fn respond_with(&self, request: &Request<'_, '_>, has_ntfy: bool) -> Response {
         let head = request.head;
         let is_read = is_read(head);
         if let Some(answer) = (self.challenge)(head.path()).filter(|_| is_read) {
@@ -94,10 +116,11 @@ impl Redirect {
                 .body(Body::Bytes(answer.into()));
         }
         // Q1.3: after a redirect, the sender would go on sending its key unencrypted, and nobody would notice.
-        let has_key = head
-            .query()
-            .is_some_and(|it| it.split('&').any(|it| it.starts_with("key=")));
-        if (has_key || matches!(head.method(), "POST" | "PUT")) && below_page(head).is_some() {
+        let is_key = |it: &str| it.starts_with("key=") || has_ntfy && it.starts_with("auth=");
+        let has_key = head.query().is_some_and(|it| it.split('&').any(is_key))
+            || has_ntfy && head.values("authorization").next().is_some();
+        let is_api = has_ntfy || below_page(head).is_some();
+        if (has_key || matches!(head.method(), "POST" | "PUT")) && is_api {
             return Response::text(
                 403,
                 "Use https://: this request, with its key, was not encrypted.",

@@ -15,11 +15,13 @@ const ROUTES: &[Route] = &[
     changed_link,   // /%23channel=…
     website,        // the files of --wwwroot
     page_folder,    // /mles
+    ntfy_socket,    // /TOPIC/ws, with --ntfy
     other_upgrade,  // a WebSocket without our subprotocol
     status,         // /healthz, /favicon.ico
     push_key,       // /push-key
     page,           // /, /app.js and the other files of the chat page
-    channels,       // /mles/CHANNEL, /mles/CHANNEL/messages
+    channels,       // /mles/CHANNEL, /mles/CHANNEL/messages, /mles/LIST/feed
+    ntfy,           // /TOPIC, /TOPIC/json, /v1/…, with --ntfy
     website_404,    // the website's own error page
 ];
 
@@ -33,6 +35,8 @@ struct Context<'a> {
     path: &'a str,
     /// The HTTP API, if the path is below `/mles/` and this server has the API.
     api: Option<(&'a Channels, &'a Accepted)>,
+    /// The same for ntfy's API, if the path is not one of ours.
+    ntfy: Option<(&'a Channels, &'a Accepted)>,
 }
 
 /// Answers a request. Without `accepted`, there is no HTTP API.
@@ -43,11 +47,14 @@ pub(super) fn respond(
     admission: &Admission,
 ) -> Reply {
     let below = http::below_page(request.head);
+    let api = web.channels.get().zip(accepted);
+    let is_ours = below.is_some() || matches!(request.head.path(), "/mles" | "/healthz");
     let cx = Context {
         web,
         admission,
         path: below.unwrap_or(request.head.path()),
-        api: below.and(web.channels.get().zip(accepted)),
+        api: below.and(api),
+        ntfy: api.filter(|(channels, _)| channels.ntfy.is_some() && !is_ours),
     };
     let reply = ROUTES.iter().find_map(|route| route(&cx, request));
     // 404, or 405 for a method other than GET and HEAD.
@@ -81,7 +88,7 @@ fn changed_link(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply
 
 /// A file never hides a channel from a sender.
 fn website(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
-    let is_message = cx.api.is_some() && !is_read(request.head);
+    let is_message = cx.api.or(cx.ntfy).is_some() && !is_read(request.head);
     let sites = cx.web.sites.as_ref().filter(|_| !is_message)?;
     sites.respond(request).map(Reply::Response)
 }
@@ -125,6 +132,17 @@ fn page(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
 fn channels(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     let (channels, accepted) = cx.api?;
     Some(channels.respond(request, cx.path, accepted))
+}
+
+fn ntfy_socket(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
+    let matches = request.head.is_upgrade() && cx.path.ends_with("/ws");
+    matches.then(|| ntfy(cx, request))?
+}
+
+/// Beside a website, an unknown page is the website's business.
+fn ntfy(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
+    let (channels, accepted) = cx.ntfy?;
+    channels.respond_as_ntfy(request, accepted, cx.web.sites.is_some())
 }
 
 fn website_404(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {

@@ -7,6 +7,7 @@ use crate::api::{GroupId, Record};
 use crate::context::Context;
 use crate::history::IdRange;
 use crate::push::audience::person;
+use crate::push::message::{Manner, Message, Shown};
 
 impl Subscribers {
     /// Call it before the messages leave the window.
@@ -16,6 +17,12 @@ impl Subscribers {
         else {
             return;
         };
+        self.alarms.delete(group, range);
+        audience.allowances.delete(range);
+        for endpoint in audience.by_word.values().flatten() {
+            let device = self.devices.entry((endpoint.clone(), group));
+            device.and_modify(|it| it.delete_mentions(range));
+        }
         if !audience.may_show(range)
             && !channel.history.messages().any(|it| range.contains(it.id()))
         {
@@ -27,18 +34,25 @@ impl Subscribers {
             .filter(|it| it.ts >= audience.since);
         let mut counted: Vec<&Record> = counted.collect();
         counted.sort_unstable_by_key(|it| it.order());
-        let remaining = counted.iter().filter(|it| !range.contains(it.id()));
-        audience.reset_latest(remaining.map(|it| &it.entry));
+        let counted = counted.into_iter().map(|it| Message::read(it));
+        let counted = counted.filter(|it| it.manner == Manner::Ordinary);
+        let counted: Vec<Shown> = counted.map(|it| it.shown).collect();
+        let remaining = counted.iter().filter(|it| !range.contains(it.preview.id));
+        audience.reset_latest(remaining.cloned());
         for (name, endpoints) in &audience.people {
-            let of_others = counted.iter().rev().filter(|it| person(&it.uid) != &**name);
+            let of_others = counted
+                .iter()
+                .rev()
+                .filter(|it| person(&it.preview.uid) != &**name);
             let deleted_among_newest = |count: u64| {
                 let newest = of_others
                     .clone()
                     .take(usize::try_from(count).unwrap_or(usize::MAX));
-                newest.filter(|it| range.contains(it.id())).count() as u64
+                newest.filter(|it| range.contains(it.preview.id)).count() as u64
             };
             for endpoint in endpoints {
-                let Some(device) = self.devices.get_mut(&(endpoint.clone(), group)) else {
+                let device = self.devices.get_mut(&(endpoint.clone(), group));
+                let Some(device) = device.filter(|it| it.mentions.is_none()) else {
                     continue;
                 };
                 let unseen = audience.messages - device.seen;

@@ -23,8 +23,8 @@ impl Subscribers {
         };
         // Y2.2
         if audience
-            .latest_id_for(uid)
-            .is_some_and(|id| !seen.covers(id))
+            .latest_for(uid)
+            .is_some_and(|it| !seen.covers(it.preview.id))
         {
             return;
         }
@@ -41,7 +41,7 @@ impl Subscribers {
             };
             if is_same_person {
                 let was_due = self.due.remove(&(device.not_before, id.clone()));
-                (device.seen, device.notified) = (audience.messages, 0);
+                (device.seen, device.notified) = (device.messages(audience), 0);
                 device.not_before = device.not_before.max(now + HOLD); // Y2.2
                 if was_due {
                     self.due.insert((device.not_before, id));

@@ -1,6 +1,7 @@
 //! Files in binary messages (spec/chat.md, "Files").
 
 use mles_sansio::Frame;
+use mles_sansio::alert::Captioned;
 
 use super::NAME_MAX;
 use crate::io::text::is_display_control;
@@ -15,6 +16,8 @@ pub struct File<'a> {
     pub file_name: &'a str,
     /// The content of the file.
     pub content: &'a [u8],
+    /// A text that goes with the file. Read its title and markers with [`Alert::parse`](mles_sansio::alert::Alert::parse).
+    pub caption: Option<&'a str>,
 }
 
 impl File<'_> {
@@ -41,12 +44,21 @@ impl File<'_> {
 /// Reads a file from the payload of a binary message. Try this before [`image`](super::image).
 #[must_use]
 pub fn file(payload: &[u8]) -> Option<File<'_>> {
+    if let Some(it) = Captioned::parse(payload) {
+        return Some(File {
+            name: Some(it.name).filter(|name| !name.is_empty()),
+            file_name: it.file_name,
+            content: it.content,
+            caption: Some(it.caption),
+        });
+    }
     let (rest, name) = split_last(payload.strip_suffix(FILE_END)?, NAME_MAX)?;
     let (content, file_name) = split_last(rest, FILE_NAME_MAX)?;
     Some(File {
         name: Some(name).filter(|name| !name.is_empty()),
         file_name,
         content,
+        caption: None,
     })
 }
 
@@ -74,6 +86,26 @@ pub fn compose_file(
         FILE_END,
     ]
     .concat();
+    content.reserve_exact(trailer.len());
+    content.extend(trailer);
+    Ok(Frame::binary(content))
+}
+
+/// Does the same as [`compose_file`], with a caption from
+/// [`Fields::compose_caption`](mles_sansio::alert::Fields::compose_caption). An image needs no file name.
+///
+/// # Errors
+/// The file name or the caption is too long, or contains a zero byte.
+pub fn compose_captioned_file(
+    name: Option<&str>,
+    file_name: &str,
+    caption: &str,
+    mut content: Vec<u8>,
+) -> Result<Frame, &'static str> {
+    compose_file(None, file_name, Vec::new())?;
+    let name = name.filter(|it| super::is_usable(it)).unwrap_or_default();
+    let trailer = Captioned::trailer(file_name, name, caption);
+    let trailer = trailer.ok_or("the caption is too long, or contains a zero byte")?;
     content.reserve_exact(trailer.len());
     content.extend(trailer);
     Ok(Frame::binary(content))

@@ -7,6 +7,8 @@ use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use mles_common::client::link::Link;
 use mles_common::io::file::NamedFile;
+use mles_sansio::alert::Fields;
+use mles_sansio::feed::List;
 
 use super::task::Task;
 use crate::keys::config::KeySource;
@@ -73,6 +75,18 @@ pub struct CommandConfig {
     /// The value of `mles pub --filename`.
     #[arg(skip)]
     pub filename: Option<String>,
+
+    /// The values of `mles pub --title`, `--priority`, `--tags` and `--click`.
+    #[arg(skip)]
+    pub fields: Fields,
+
+    /// The value of `mles pub --caption`.
+    #[arg(skip)]
+    pub caption: Option<String>,
+
+    /// The value of `mles sub --feed`. `channel` is then its text.
+    #[arg(skip)]
+    pub feed: Option<List>,
 
     /// The value of `mles sub --last`.
     #[arg(skip)]

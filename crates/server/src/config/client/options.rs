@@ -4,7 +4,11 @@ use std::ffi::OsString;
 use std::time::SystemTime;
 
 use clap::Parser;
+use mles_common::client::feed_list;
+use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
+use mles_sansio::alert::{Fields, Priority};
+use mles_sansio::feed::{InvalidList, List};
 
 use crate::config::client::common::{CommandConfig, named_file};
 use crate::config::client::since;
@@ -91,8 +95,29 @@ pub(super) struct Pub {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["lines", "names"])]
     pub(super) filename: Option<String>,
 
+    /// Give the message a title.
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    pub(super) title: Option<String>,
+
+    /// Priority: min, low, default, high or urgent. Devices get no notification for min and low,
+    /// and an immediate one for high and urgent.
+    #[arg(long, value_name = "NAME", value_parser = priority, verbatim_doc_comment)]
+    pub(super) priority: Option<Priority>,
+
+    /// Label the message with up to 10 tags, separated by commas.
+    #[arg(long, value_name = "TAG,TAG")]
+    pub(super) tags: Option<String>,
+
+    /// Add a link to the message.
+    #[arg(long, value_name = "URL")]
+    pub(super) click: Option<String>,
+
+    /// Send this text together with the file of --file or --filename.
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true, conflicts_with_all = ["lines", "names"])]
+    pub(super) caption: Option<String>,
+
     /// Send exactly these bytes as binary messages. Text must be UTF-8.
-    #[arg(short, long)]
+    #[arg(short, long, conflicts_with_all = ["title", "priority", "tags", "click", "caption"])]
     pub(super) binary: bool,
 
     /// Give up if the server is unreachable for this long, or has not accepted every message this
@@ -116,6 +141,12 @@ pub(super) struct Sub {
     /// Name to join with. The default is USER@HOST, plus -2, -3 … if the name is in use.
     #[arg(short = 'u', long, alias = "uid", value_name = "NAME")]
     pub(super) name: Option<String>,
+
+    /// Read several channels over one connection, in place of --channel. Separate them with commas.
+    /// 'house.*' selects every channel that starts with "house.", and needs a key with the
+    /// permission list. Each line starts with its channel, and --last counts for each channel.
+    #[arg(long, value_name = "LIST", value_parser = feed, conflicts_with_all = ["channel", "secret_file", "state_file", "names"], verbatim_doc_comment)]
+    pub(super) feed: Option<List>,
 
     /// Print the history and exit.
     #[arg(long, conflicts_with = "live")]
@@ -162,6 +193,31 @@ pub(super) struct Sub {
     /// --last, --since and --live then decide only where the first run starts.
     #[arg(long, value_name = "FILE", value_parser = named_file("--state-file"), verbatim_doc_comment)]
     pub(super) state_file: Option<NamedFile>,
+}
+
+impl Pub {
+    /// The title and the markers for each message.
+    pub(super) fn fields(&self) -> Result<Fields, String> {
+        let mut fields = Fields::default();
+        fields.set_title(self.title.as_deref().unwrap_or_default());
+        fields.set_priority(self.priority.unwrap_or_default());
+        let tags = fields.set_tags(self.tags.as_deref().unwrap_or_default());
+        tags.map_err(|why| format!("--tags: {why}"))?;
+        let link = fields.set_link(self.click.as_deref().unwrap_or_default().trim());
+        link.map_err(|why| format!("--click: {why}"))?;
+        if self.caption.is_some() && self.file.is_none() && self.filename.is_none() {
+            return Err("--caption needs a file: add --file or --filename".to_owned());
+        }
+        Ok(fields)
+    }
+}
+
+fn priority(text: &str) -> Result<Priority, &'static str> {
+    Priority::parse(text).ok_or("give min, low, default, high or urgent")
+}
+
+fn feed(text: &str) -> Result<List, InvalidList> {
+    feed_list::parse(&Vec::from_iter(channel_list::split(text)).join(","))
 }
 
 /// Parses the value of `--last`.

@@ -51,6 +51,11 @@ pub(super) struct Invite {
     #[arg(long)]
     pub(super) moderate: bool,
 
+    /// Allow the key to read its channels by a prefix in a feed, such as 'house.*'. The key then
+    /// learns the names of those channels.
+    #[arg(long, verbatim_doc_comment)]
+    pub(super) list: bool,
+
     /// Create a read-only key, for example for a display.
     #[arg(long)]
     pub(super) read: bool,
@@ -64,7 +69,7 @@ pub(super) struct Invite {
     pub(super) name: Option<String>,
 
     /// Print the links of WHO's valid keys again, and change nothing.
-    #[arg(long, conflicts_with_all = ["channel", "until", "from", "rate", "moderate", "read", "write", "name"])]
+    #[arg(long, conflicts_with_all = ["channel", "until", "from", "rate", "moderate", "list", "read", "write", "name"])]
     pub(super) show: bool,
 
     /// The server's configuration file, which provides the key file and the address. You can also

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::history::Deletion;
 
-use super::{BUSY_TIMEOUT, Database, Trouble, deletions, is_forgotten, vacuum};
+use super::{BUSY_TIMEOUT, Database, Trouble, deletions, is_forgotten, vacuum, watches};
 use crate::history::archive::Archive;
 use crate::history::archive::files::Files;
 use crate::history::archive::readers::Readers;
@@ -45,6 +45,7 @@ impl Database {
     pub(crate) fn apply(&mut self, turn: &Turn, changes: &Changes) -> Result<(), Trouble> {
         let connection = &self.connection;
         deletions::record_losses(connection, &changes.losses)?;
+        watches::record(connection, &changes.watches)?;
         let mut expired = Vec::new();
         if let Some(archive) = &mut self.archive {
             archive.add(connection, turn, changes, |it| {

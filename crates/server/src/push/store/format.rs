@@ -35,6 +35,9 @@ pub(super) fn compose(server_id: u64, subscriptions: &[Stored]) -> String {
         if let Some(hash) = &stored.person {
             object["person_hash"] = HEX.encode(hash).into();
         }
+        if stored.only_mentions {
+            object["only"] = "mentions".into();
+        }
         let dates = [stored.delivered, stored.warned, stored.dormant];
         for (name, date) in ["delivered", "warned", "dormant"].into_iter().zip(dates) {
             if let Some(date) = date {
@@ -130,6 +133,7 @@ fn subscription(it: &Value) -> Result<Stored, &'static str> {
     stored.dormant = number("dormant", MICROS)?;
     let person = it["person_hash"].as_str();
     stored.person = person.map(|it| hash(it).ok_or("person_hash")).transpose()?;
+    stored.only_mentions = it["only"] == "mentions";
     Ok(stored)
 }
 

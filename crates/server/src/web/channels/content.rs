@@ -1,16 +1,17 @@
-//! Turns the body of a request into a message (spec: Q3.6 to Q3.9).
+//! Turns the body of a request into a message (spec: Q3.6 to Q3.9, Q3.11).
 //!
 //! Nothing here refuses a request. If a step is impossible, the body keeps its bytes, and the sender gets a warning.
 
-use bytes::Bytes;
 use mles_common::client::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_connection::http::Head;
 use mles_sansio::Frame;
-use percent_encoding::percent_decode_str;
+use mles_sansio::alert::{Captioned, Fields};
 
+use super::fields::{self, Given};
 use super::target::parameter;
-use content_type::ContentType;
+pub(super) use content_type::{Category, ContentType};
+pub(super) use form::is_form;
 pub(super) use warning::Warning;
 
 mod charset;
@@ -36,18 +37,19 @@ impl Content {
     ) -> Self {
         let declared = ContentType::of(head);
         let mut warnings = Vec::from_iter(form::warning(declared.category, &body));
-        warnings.extend(Warning::for_ignored_fields(head));
-        match file_trailer(head, name) {
-            Some(Ok(trailer)) => {
-                if body.len() + trailer.len() <= limit {
-                    body.reserve_exact(trailer.len());
-                    body.extend_from_slice(&trailer);
-                    let frame = Frame::binary(body);
-                    return Self { frame, warnings };
-                }
-                warnings.push(Warning::NoRoomForFileName);
+        warnings.extend(Warning::for_unsupported_options(head));
+        let mut given = Given::read(|field| fields::option(head, &[field.name()]));
+        warnings.extend(given.invalid.iter().copied().map(Warning::InvalidField));
+        if declared.category == Category::Multipart && has_caption(&given) {
+            given = Given::default();
+            warnings.push(Warning::FieldsOfForm);
+        }
+        let frame = match file_name(head) {
+            Some(Ok(file_name)) => file((&file_name, name), &given, body, limit, &mut warnings),
+            Some(Err(warning)) => {
+                warnings.push(warning);
+                Err(body)
             }
-            Some(Err(warning)) => warnings.push(warning),
             None if declared.may_be_text() => {
                 let prefix = name.map_or(0, |name| chat::compose(name, "").payload.len());
                 match charset::convert(&declared, &body, limit.saturating_sub(prefix)) {
@@ -55,29 +57,111 @@ impl Content {
                     Ok(None) => remove_byte_order_mark(&mut body),
                     Err(warning) => warnings.push(warning),
                 }
+                Err(body)
             }
-            None => {}
-        }
-        let frame = chat::message(name, body); // Q3.3
+            None => Err(body),
+        };
+        let frame = frame.unwrap_or_else(|body| unnamed(name, &given, body, limit, &mut warnings));
         Self { frame, warnings }
     }
 }
 
-/// What follows the body if the request has a file name (Q3.7). A header overrides the query.
-fn file_trailer(head: &Head<'_>, name: Option<&str>) -> Option<Result<Bytes, Warning>> {
+fn has_caption(given: &Given) -> bool {
+    !given.fields.is_empty() || !given.message.is_empty()
+}
+
+/// The message for a body with a file name (Q3.7). Returns the body if not even that name fits.
+fn file(
+    (file_name, name): (&str, Option<&str>),
+    given: &Given,
+    mut body: Vec<u8>,
+    limit: usize,
+    warnings: &mut Vec<Warning>,
+) -> Result<Frame, Vec<u8>> {
+    let fits = |trailer: &Vec<u8>| body.len() + trailer.len() <= limit;
+    let mut trailer = file_trailer(file_name, name, given).filter(fits);
+    if trailer.is_none() {
+        trailer = file_trailer(file_name, name, &Given::default()).filter(fits);
+        warnings.push(match trailer {
+            Some(_) => Warning::NoRoomForFields,
+            None => Warning::NoRoomForFileName,
+        });
+    }
+    let Some(trailer) = trailer else {
+        return Err(body);
+    };
+    body.reserve_exact(trailer.len());
+    body.extend(trailer);
+    Ok(Frame::binary(body))
+}
+
+/// The message for a text, an image or other bytes without a file name.
+fn unnamed(
+    name: Option<&str>,
+    given: &Given,
+    mut body: Vec<u8>,
+    limit: usize,
+    warnings: &mut Vec<Warning>,
+) -> Frame {
+    match str::from_utf8(&body) {
+        _ if !has_caption(given) => {}
+        Ok(text) => {
+            warnings.extend((!given.message.is_empty()).then_some(Warning::MessageBesideText));
+            let (before, after) = given.fields.around(text);
+            let prefix = name.map_or(0, |name| chat::compose(name, "").payload.len());
+            if prefix + before.len() + body.len() + after.len() > limit {
+                warnings.push(Warning::NoRoomForFields);
+            } else if !given.fields.is_empty() {
+                body = alert(&given.fields, body);
+            }
+        }
+        Err(_) if chat::image(&body).is_some() => {
+            match file_trailer("", name, given).filter(|it| body.len() + it.len() <= limit) {
+                Some(trailer) => {
+                    body.reserve_exact(trailer.len());
+                    body.extend(trailer);
+                    return Frame::binary(body);
+                }
+                None => warnings.push(Warning::NoRoomForFields),
+            }
+        }
+        Err(_) => warnings.push(Warning::FieldsNeedFileName),
+    }
+    chat::message(name, body) // Q3.3
+}
+
+/// Adds the fields to a text in place, because the text can have many megabytes.
+pub(super) fn alert(fields: &Fields, mut text: Vec<u8>) -> Vec<u8> {
+    let (before, after) = fields.around(str::from_utf8(&text).unwrap_or_default());
+    text.reserve_exact(before.len() + after.len());
+    text.splice(..0, before.into_bytes());
+    text.extend(after.into_bytes());
+    text
+}
+
+/// What follows the content of a file, with a caption if there is one. `None` for an invalid file name.
+pub(super) fn file_trailer(file_name: &str, name: Option<&str>, given: &Given) -> Option<Vec<u8>> {
+    if !has_caption(given) {
+        let empty_file = chat::compose_file(name, file_name, Vec::new());
+        return Some(empty_file.ok()?.payload.into());
+    }
+    let caption = given.fields.compose_caption(&given.message);
+    Captioned::trailer(file_name, name.unwrap_or_default(), &caption)
+}
+
+/// The file name of a request (Q3.7). A header overrides the query.
+fn file_name(head: &Head<'_>) -> Option<Result<String, Warning>> {
     let header = head
         .values("filename")
         .chain(head.values("x-filename"))
         .next();
-    let bytes = header.map(<[u8]>::to_vec).or_else(|| {
-        let value = parameter(head, "filename")?.replace('+', " ");
-        Some(percent_decode_str(&value).collect())
-    })?;
-    let file_name = str::from_utf8(&bytes).ok().filter(|it| !it.is_empty());
-    let empty_file = file_name.and_then(|it| chat::compose_file(name, it, Vec::new()).ok());
+    let bytes = header.map(<[u8]>::to_vec);
+    let bytes = bytes.or_else(|| parameter(head, "filename").map(fields::decode_form_value))?;
+    let is_valid = |it: &String| !it.is_empty() && chat::compose_file(None, it, Vec::new()).is_ok();
     Some(
-        empty_file
-            .map(|it| it.payload)
+        String::from_utf8(bytes)
+            .ok()
+            .filter(is_valid)
             .ok_or(Warning::InvalidFileName),
     )
 }

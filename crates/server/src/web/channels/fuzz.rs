@@ -3,13 +3,17 @@
 use std::io::{BufReader, ErrorKind};
 
 use mles_common::client::chat;
+use mles_common::client::feed_list;
 use mles_connection::http::{Framing, Head, below_page, parse_head};
-use mles_sansio::{Kind, Name};
+use mles_sansio::alert::{Alert, Priority};
+use mles_sansio::feed::List;
+use mles_sansio::{Frame, Kind, Name};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::content::Content;
 use super::query::PageQuery;
-use super::target::{self, Selection, Target};
+use super::target::{self, Resource, Selection, Target};
+use super::{feed, fields, ntfy, webhook};
 use crate::web::changed_link;
 
 /// Takes the bytes of a request, and panics if a parser breaks one of its promises.
@@ -24,6 +28,7 @@ pub fn fuzz(request: &[u8]) {
         target::tries_to_publish(&head),
     );
     let name = check_sender(&head);
+    check_list(&head);
     let Some(framing) = Framing::of(&head) else {
         return;
     };
@@ -33,6 +38,7 @@ pub fn fuzz(request: &[u8]) {
     let Some(body) = body.ok().filter(|body| !body.is_empty()) else {
         return;
     };
+    check_strangers(&head, &body);
     for limit in [body.len(), body.len() + 16, usize::MAX] {
         check_content(&head, name.as_deref(), &body, limit);
     }
@@ -59,10 +65,12 @@ fn check_sender(head: &Head<'_>) -> Option<Name> {
         !channel.is_empty() && !channel.contains('\0'),
         "{channel:?}"
     );
-    let suffix = if target.is_messages { "/messages" } else { "" };
-    let suffix = target
-        .id
-        .map_or(suffix.to_owned(), |id| format!("{suffix}/{id}"));
+    let suffix = match target.resource {
+        Resource::Channel => String::new(),
+        Resource::Messages => "/messages".to_owned(),
+        Resource::Message(id) => format!("/messages/{id}"),
+        Resource::Webhook => "/webhook".to_owned(),
+    };
     let path = format!(
         "/{}{suffix}",
         utf8_percent_encode(channel, NON_ALPHANUMERIC)
@@ -73,6 +81,44 @@ fn check_sender(head: &Head<'_>) -> Option<Name> {
         assert!(chat::is_usable(name), "{name:?}");
     }
     caller.name
+}
+
+/// Z4.1: a list has the same meaning in the header of its feed.
+fn check_list(head: &Head<'_>) {
+    let list = below_page(head)
+        .and_then(feed::list_in)
+        .map(feed_list::parse);
+    if let Some(Ok(list)) = list {
+        assert_eq!(List::parse(&list.to_string()), Ok(list));
+    }
+}
+
+/// Q3.12: a body sets no priority and no link unless the address selects them from it.
+fn check_strangers(head: &Head<'_>, body: &[u8]) {
+    let is_marked = |frame: &Frame| {
+        let caption = chat::file(&frame.payload).and_then(|it| it.caption);
+        let alert = Alert::parse(match frame.kind {
+            Kind::Text => str::from_utf8(&frame.payload).expect("a text is UTF-8"),
+            Kind::Binary => caption.unwrap_or_default(),
+        });
+        alert.priority != Priority::Default || alert.link.is_some()
+    };
+    let has_options =
+        fields::option(head, &["priority", "prio", "p", "click", "attach", "a"]).is_some();
+    if let Ok(content) = webhook::convert(head, None, body) {
+        assert!(has_options || !is_marked(&content.frame), "a webhook");
+    }
+    if let Some(frame) = ntfy::fuzz_publish(head, body) {
+        let is_json = body.trim_ascii().starts_with(b"{");
+        assert!(
+            has_options || is_json || !is_marked(&frame),
+            "a message of ntfy"
+        );
+        if let Some(line) = ntfy::fuzz_subscribe(head, &frame) {
+            let is_valid = serde_json::from_str::<serde_json::Value>(&line).is_ok();
+            assert!(is_valid && !line.contains(char::is_control), "{line}");
+        }
+    }
 }
 
 /// Removes the transfer coding from bytes that arrive in pieces of this size.
@@ -113,6 +159,7 @@ fn check_content(head: &Head<'_>, name: Option<&str>, body: &[u8], limit: usize)
             let file = chat::file(&frame.payload).map(|file| (file.content, file.name));
             assert_eq!(file, Some((body, name)), "a file keeps its bytes");
         }
+        Kind::Text if fields::option(head, &["title", "priority", "tags", "click"]).is_some() => {}
         Kind::Text => {
             let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
             let has_mark = marks.iter().any(|mark| body.starts_with(mark));

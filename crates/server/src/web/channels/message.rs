@@ -32,7 +32,10 @@ impl Channels {
         let reading = self.reading(request, caller, &[id])?;
         match (reading.find(id)?, method) {
             (Found::Message(message), "DELETE") => delete(request, &reading, message.record),
-            (Found::Message(message), _) => payload(request.head, &reading, *message),
+            (Found::Message(message), _) => match Download::of(&reading, *message)? {
+                Some(download) => download.respond(request.head),
+                None => Ok(gone()),
+            },
             // The first request may have got 202, so this one waits for the file too.
             (Found::Gone { .. }, "DELETE") if reading.is_deleted(id) => {
                 erase(&reading, Vec::new()).map(confirmation)
@@ -43,57 +46,70 @@ impl Channels {
     }
 }
 
-fn payload(
-    head: &Head<'_>,
-    reading: &Reading<'_>,
-    message: Archived,
-) -> Result<Response, Response> {
-    let (id, frame) = (message.record.id(), message.record.entry.frame);
-    let body = match message.stub.zip(reading.archive) {
-        None => Body::Bytes(frame.payload),
-        Some((stub, archive)) => {
-            let file = archive
-                .open_payload(&reading.caller.channel, id)
-                .map_err(unavailable)?;
-            let Some(file) = file.filter(|_| !stub.is_expired) else {
-                return Ok(gone());
-            };
-            Body::File {
-                file,
-                length: stub.size,
+/// The payload of a message.
+pub(super) struct Download {
+    id: EntryId,
+    pub(super) body: Body,
+    pub(super) media_type: &'static str,
+    pub(super) disposition: String,
+}
+
+impl Download {
+    /// Returns `None` if the payload has expired.
+    pub(super) fn of(reading: &Reading<'_>, message: Archived) -> Result<Option<Self>, Response> {
+        let (id, frame) = (message.record.id(), message.record.entry.frame);
+        let body = match message.stub.zip(reading.archive) {
+            None => Body::Bytes(frame.payload),
+            Some((stub, archive)) => {
+                let file = archive
+                    .open_payload(&reading.caller.channel, id)
+                    .map_err(unavailable)?;
+                let Some(file) = file.filter(|_| !stub.is_expired) else {
+                    return Ok(None);
+                };
+                let length = stub.size;
+                Body::File { file, length }
             }
-        }
-    };
-    let validators = Validators {
-        tag: format!("\"{id}\""),
-        modified: None,
-    };
-    let status = validators.status(head);
-    let response = Response::new(status)
-        .with("ETag", &validators.tag)
-        .with("Cache-Control", "private, no-cache")
-        .with("Access-Control-Expose-Headers", "ETag, Content-Range");
-    if status != 200 {
-        return Ok(response);
+        };
+        Ok(Some(Self {
+            id,
+            body,
+            media_type: match frame.kind {
+                Kind::Text => "text/plain; charset=utf-8",
+                Kind::Binary => "application/octet-stream",
+            },
+            disposition: "attachment".to_owned(),
+        }))
     }
-    let media_type = match frame.kind {
-        Kind::Text => "text/plain; charset=utf-8",
-        Kind::Binary => "application/octet-stream",
-    };
-    let length = body.length().unwrap_or_default();
-    let response = response
-        .with("Content-Type", media_type)
-        .with("Content-Disposition", "attachment")
-        .with("X-Content-Type-Options", "nosniff")
-        .with("Accept-Ranges", "bytes")
-        .body(body);
-    match validators
-        .part(head, length)
-        .filter(|_| head.method() == "GET")
-    {
-        Some(part) => cut(response, length, part)
-            .map_err(|it| unavailable(Unavailable::Failed(it.to_string()))),
-        None => Ok(response),
+
+    pub(super) fn respond(self, head: &Head<'_>) -> Result<Response, Response> {
+        let validators = Validators {
+            tag: format!("\"{}\"", self.id),
+            modified: None,
+        };
+        let status = validators.status(head);
+        let response = Response::new(status)
+            .with("ETag", &validators.tag)
+            .with("Cache-Control", "private, no-cache")
+            .with("Access-Control-Expose-Headers", "ETag, Content-Range");
+        if status != 200 {
+            return Ok(response);
+        }
+        let length = self.body.length().unwrap_or_default();
+        let response = response
+            .with("Content-Type", self.media_type)
+            .with("Content-Disposition", self.disposition)
+            .with("X-Content-Type-Options", "nosniff")
+            .with("Accept-Ranges", "bytes")
+            .body(self.body);
+        match validators
+            .part(head, length)
+            .filter(|_| head.method() == "GET")
+        {
+            Some(part) => cut(response, length, part)
+                .map_err(|it| unavailable(Unavailable::Failed(it.to_string()))),
+            None => Ok(response),
+        }
     }
 }
 

@@ -16,10 +16,20 @@ use crate::web::message::Response;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Target {
     pub(super) channel: Name,
-    /// Whether `/messages` follows.
-    pub(super) is_messages: bool,
-    /// The id after `/messages/`.
-    pub(super) id: Option<EntryId>,
+    pub(super) resource: Resource,
+}
+
+/// What follows the channel in a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Resource {
+    /// Nothing.
+    Channel,
+    /// `/messages`
+    Messages,
+    /// `/messages/ID`
+    Message(EntryId),
+    /// `/webhook`
+    Webhook,
 }
 
 impl Target {
@@ -27,11 +37,12 @@ impl Target {
     pub(super) fn parse(path: &str) -> Result<Self, Response> {
         let path = path.strip_prefix('/').unwrap_or(path);
         let path = path.strip_suffix('/').unwrap_or(path);
-        let (channel, is_messages, id) = match path.split_once('/') {
-            None => (path, false, None),
-            Some((channel, "messages")) => (channel, true, None),
+        let (channel, resource) = match path.split_once('/') {
+            None => (path, Resource::Channel),
+            Some((channel, "messages")) => (channel, Resource::Messages),
+            Some((channel, "webhook")) => (channel, Resource::Webhook),
             Some((channel, rest)) => match rest.strip_prefix("messages/").map(EntryId::parse) {
-                Some(Some(id)) => (channel, true, Some(id)),
+                Some(Some(id)) => (channel, Resource::Message(id)),
                 Some(None) => return Err(Response::text(404, BAD_ID)),
                 None => return Err(Response::text(404, SECOND_PART)),
             },
@@ -39,19 +50,24 @@ impl Target {
         let channel = name(&decode(channel).ok_or_else(|| Response::text(400, BAD_CHANNEL))?);
         match channel.ok_or_else(|| Response::text(400, BAD_CHANNEL))? {
             channel if channel.is_empty() => Err(Response::text(404, NO_CHANNEL)),
-            channel => Ok(Self {
-                channel,
-                is_messages,
-                id,
-            }),
+            channel => Ok(Self { channel, resource }),
         }
     }
 }
 
 /// Who sends a request (Q2.1, Q2.3).
 pub(super) fn caller(head: &Head<'_>, channel: Name) -> Result<Caller, Response> {
+    caller_with(head, channel, head.values("authorization").next())
+}
+
+/// The same with another value for the header `Authorization`.
+pub(super) fn caller_with(
+    head: &Head<'_>,
+    channel: Name,
+    authorization: Option<&[u8]>,
+) -> Result<Caller, Response> {
     let mut caller = Caller::new(channel);
-    let (user, password) = authorization(head).unwrap_or_default();
+    let (user, password) = authorization.and_then(credentials).unwrap_or_default();
     // A plus sign stays: keys in base64 have them.
     let key = parameter(head, "key").map(|key| Cow::from(percent_decode_str(key)));
     let key = key.and_then(|key| Key::new(&key));
@@ -96,7 +112,7 @@ pub(super) struct Selection {
 
 impl Selection {
     pub(super) fn parse(head: &Head<'_>) -> Result<Self, Response> {
-        let last = parameter(head, "last").map(str::parse).transpose();
+        let last = last(head)?;
         let since = parameter(head, "since").unwrap_or_default();
         let since = percent_decode_str(since).decode_utf8_lossy();
         let start = query::time(&since);
@@ -105,15 +121,23 @@ impl Selection {
             .filter(|id| !id.is_empty() && start.is_none());
         let since: Option<Vec<_>> = since.map(EntryId::parse).collect();
         Ok(Self {
-            last: last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))?,
+            last,
             since: since.ok_or_else(|| Response::text(400, BAD_SINCE))?,
             start,
             stubs: query::stubs(head)?,
-            follows: parameter(head, "follow").is_some_and(|it| {
-                !["0", "false", "no", "off"].contains(&&*it.to_ascii_lowercase())
-            }),
+            follows: follows(head),
         })
     }
+}
+
+pub(super) fn last(head: &Head<'_>) -> Result<Option<u64>, Response> {
+    let last = parameter(head, "last").map(str::parse).transpose();
+    last.map_err(|_| Response::text(400, "Give ?last= a number, such as 10."))
+}
+
+pub(super) fn follows(head: &Head<'_>) -> bool {
+    let is_on = |it: &str| !["0", "false", "no", "off"].contains(&&*it.to_ascii_lowercase());
+    parameter(head, "follow").is_some_and(is_on)
 }
 
 /// The raw value of the first parameter with this name.
@@ -126,8 +150,7 @@ pub(super) fn parameter<'h>(head: &Head<'h>, name: &str) -> Option<&'h str> {
 }
 
 /// User and key in the header `Authorization`.
-fn authorization(head: &Head<'_>) -> Option<(Vec<u8>, Vec<u8>)> {
-    let value = head.values("authorization").next()?;
+fn credentials(value: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
     let (scheme, value) = value.split_at(value.iter().position(|byte| *byte == b' ')?);
     let value = value.trim_ascii();
     if scheme.eq_ignore_ascii_case(b"bearer") {
@@ -159,7 +182,7 @@ const UID_ROOM: usize = 6 * 64;
 
 const NO_CHANNEL: &str = "Name a channel: /mles/CHANNEL.";
 const SECOND_PART: &str = "A channel is one part of the path: write a slash in its name as %2F, and give curl -T an \
-    address without a slash at the end. Only /messages may follow it.";
+    address without a slash at the end. Only /messages, /feed or /webhook may follow it.";
 const BAD_CHANNEL: &str = "Write the channel in UTF-8 with percent-encoding, a percent sign as %25, and without a zero byte.";
 const BAD_NAME: &str = "Give ?name= 1 to 64 characters in UTF-8 with percent-encoding, without a line end, and without a \
     colon that a space follows.";

@@ -63,10 +63,6 @@ impl Uploads {
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
         reservation.complete().map_err(evicted)?;
         let mut bytes = read?;
-        if bytes.is_empty() {
-            let sentence = "The message is empty: send it as the body, as curl -d TEXT does.";
-            return Err(Response::text(400, sentence));
-        }
         bytes.shrink_to_fit(); // The history keeps it.
         Ok((bytes, reservation))
     }

@@ -4,15 +4,15 @@ use mles_connection::http::Head;
 
 /// The declared type of a body.
 #[derive(Debug)]
-pub(super) struct ContentType {
-    pub(super) category: Category,
+pub(in crate::web::channels) struct ContentType {
+    pub(in crate::web::channels) category: Category,
     /// The `charset` parameter, in lower case.
-    pub(super) charset: Option<String>,
+    pub(in crate::web::channels) charset: Option<String>,
 }
 
 /// The media types that the server tells apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Category {
+pub(in crate::web::channels) enum Category {
     /// The request has no media type, as with `curl -T`.
     Missing,
     /// `application/x-www-form-urlencoded`. Many tools, including `curl -d`, send this type with any body.
@@ -26,7 +26,7 @@ pub(super) enum Category {
 }
 
 impl ContentType {
-    pub(super) fn of(head: &Head<'_>) -> Self {
+    pub(in crate::web::channels) fn of(head: &Head<'_>) -> Self {
         let value = head.values("content-type").next().unwrap_or_default();
         let value = String::from_utf8_lossy(value).to_ascii_lowercase();
         let mut parts = value.split(';').map(str::trim);
@@ -50,12 +50,12 @@ impl ContentType {
     }
 
     /// Whether the body may be converted. Some libraries add a charset to every type, so a charset alone proves nothing.
-    pub(super) fn may_be_text(&self) -> bool {
+    pub(in crate::web::channels) fn may_be_text(&self) -> bool {
         !matches!(self.category, Category::Multipart | Category::Binary)
     }
 
     /// Whether the sender states that the body is text.
-    pub(super) fn is_text(&self) -> bool {
+    pub(in crate::web::channels) fn is_text(&self) -> bool {
         self.category == Category::Text || self.charset.is_some()
     }
 }

@@ -14,7 +14,7 @@ pub(super) fn warning(category: Category, body: &[u8]) -> Option<Warning> {
 
 /// `curl -d` declares every body as a form, so the content decides. A plain reading such as `temp=21` is readable as it
 /// is, and does not count.
-fn is_form(body: &[u8]) -> bool {
+pub(in crate::web::channels) fn is_form(body: &[u8]) -> bool {
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"_-.%[]".contains(byte);
     let is_field = |field: &[u8]| {
         let name = field.iter().take_while(|byte| is_name(byte)).count();

@@ -4,7 +4,7 @@ use std::fmt;
 
 use mles_connection::http::Head;
 
-use crate::web::channels::target::parameter;
+use crate::web::channels::fields::{Field, option};
 
 /// Why members may not see what the sender intended. A warning contains nothing that the client sent (X1.2), and no
 /// character that JSON would have to escape.
@@ -19,30 +19,29 @@ pub(in crate::web::channels) enum Warning {
     NoRoomForFileName,
     Multipart,
     UrlEncodedForm,
-    /// One of [`IGNORED_FIELDS`].
-    IgnoredField(&'static str),
+    /// One of [`UNSUPPORTED_OPTIONS`].
+    Unsupported(&'static str),
+    InvalidField(Field),
+    MessageBesideText,
+    FieldsOfForm,
+    FieldsNeedFileName,
+    NoRoomForFields,
+    InvalidJson,
+    NothingSelected,
+    TextWasCut,
+    FilesWereDropped,
     LinkAsChannel,
 }
 
 impl Warning {
     /// A warning for each header or query parameter that a notification service such as ntfy would have used.
-    pub(super) fn for_ignored_fields(head: &Head<'_>) -> impl Iterator<Item = Self> {
-        let is_sent = |field: &&str| {
-            let name = field.to_ascii_lowercase();
-            let prefixed = format!("x-{name}");
-            // Browsers send the `Priority` header of RFC 9218.
-            let is_standard =
-                |value: &[u8]| name == "priority" && (value == b"i" || value.contains(&b'='));
-            let headers = head.values(&name).filter(|value| !is_standard(value));
-            let mut values = headers
-                .chain(head.values(&prefixed))
-                .chain(parameter(head, &name).map(str::as_bytes));
-            values.any(|value| !value.is_empty())
-        };
-        IGNORED_FIELDS
-            .into_iter()
-            .filter(is_sent)
-            .map(Self::IgnoredField)
+    pub(in crate::web::channels) fn for_unsupported_options(
+        head: &Head<'_>,
+    ) -> impl Iterator<Item = Self> {
+        let options = UNSUPPORTED_OPTIONS.into_iter();
+        options
+            .filter(|name| option(head, &[name]).is_some())
+            .map(Self::Unsupported)
     }
 }
 
@@ -72,15 +71,33 @@ impl fmt::Display for Warning {
             }
             Self::NoRoomForFileName => "Filename was ignored: it would make the message too large.",
             Self::Multipart => {
-                "The multipart form was published with its boundaries and headers: send text with curl -d, or a \
-                 file with curl -T and ?filename=."
+                "The multipart form was published with its boundaries and headers: send the form to \
+                 /mles/CHANNEL/webhook, text with curl -d, or a file with curl -T and ?filename=."
             }
             Self::UrlEncodedForm => {
-                "The form was published with its field names and its encoding: send only the text as the body."
+                "The form was published with its field names and its encoding: send only the text as the body, or send \
+                 the form to /mles/CHANNEL/webhook."
             }
-            Self::IgnoredField(field) => {
-                return write!(f, "{field} was ignored: the server publishes only the body.");
+            Self::Unsupported(option) => {
+                return write!(f, "{option} was ignored: this server does not support it.");
             }
+            Self::InvalidField(field) => {
+                return write!(f, "{} was ignored: {}.", field.name(), field.advice());
+            }
+            Self::MessageBesideText => "Message was ignored: it is the caption of a file, and the body is a text.",
+            Self::FieldsOfForm => "Title, Message, Priority, Tags and Click were ignored, because the body is a form.",
+            Self::FieldsNeedFileName => {
+                "Title, Message, Priority, Tags and Click were ignored, because the body is binary: add ?filename=."
+            }
+            Self::NoRoomForFields => {
+                "Title, Message, Priority, Tags and Click were ignored: they would make the message too large."
+            }
+            Self::InvalidJson => "The body is not valid JSON, so it was published as a text.",
+            Self::NothingSelected => {
+                "The pointers in ?title= and ?message= have selected nothing, so the body was published as a text."
+            }
+            Self::TextWasCut => "The text was cut to 4,096 bytes.",
+            Self::FilesWereDropped => "Only the first file of the form was published.",
             Self::LinkAsChannel => {
                 "The name of the channel looks like a link: publish to /mles/CHANNEL, and send the key as ?key=."
             }
@@ -89,7 +106,6 @@ impl fmt::Display for Warning {
 }
 
 /// Each is recognized as a header, as a header with the prefix `X-`, and as a query parameter in lower case.
-const IGNORED_FIELDS: [&str; 13] = [
-    "Title", "Message", "Priority", "Tags", "Click", "Attach", "Actions", "Icon", "Markdown",
-    "Template", "Delay", "Email", "Call",
+const UNSUPPORTED_OPTIONS: [&str; 8] = [
+    "Attach", "Actions", "Icon", "Markdown", "Template", "Delay", "Email", "Call",
 ];

@@ -1,0 +1,142 @@
+//! A message of a channel as an event of ntfy.
+
+use mles_common::client::chat;
+use mles_connection::json;
+use mles_sansio::alert::{Alert, Priority, prefix};
+use mles_sansio::feed::Cursor;
+use mles_sansio::{EntryId, Kind};
+use serde_json::{Value, json};
+
+use crate::web::message::Request;
+
+/// A longer text becomes an attachment, and the event contains only its start. In bytes.
+const TEXT_MAX: usize = 64 << 10;
+const TEXT_START: usize = 4096;
+
+/// A message. A large payload may lack its middle.
+pub(super) struct Message<'a> {
+    pub(super) topic: &'a str,
+    pub(super) id: EntryId,
+    pub(super) ts: u64,
+    pub(super) uid: &'a str,
+    pub(super) kind: Kind,
+    pub(super) payload: &'a [u8],
+    /// The number of bytes that `payload` lacks.
+    pub(super) omitted: usize,
+}
+
+/// The file in a binary message.
+pub(super) struct Attachment<'a> {
+    pub(super) name: String,
+    /// Only for an image, which is safe to show.
+    pub(super) media_type: Option<&'static str>,
+    pub(super) caption: &'a str,
+    /// The number of bytes at the end of the payload that are not part of the file.
+    pub(super) trailer: usize,
+}
+
+impl<'a> Attachment<'a> {
+    /// `payload` may lack its middle.
+    pub(super) fn of(payload: &'a [u8]) -> Self {
+        let (file, image) = (chat::file(payload), chat::image(payload));
+        let media_type = image.map(|it| it.media_type);
+        let extension = media_type.and_then(|it| it.strip_prefix("image/"));
+        let name = file
+            .filter(|it| !it.file_name.is_empty())
+            .map(|it| it.safe_name());
+        let content = file.map(|it| it.content).or(image.map(|it| it.file));
+        Self {
+            name: name.unwrap_or_else(|| format!("attachment.{}", extension.unwrap_or("bin"))),
+            media_type,
+            caption: file.and_then(|it| it.caption).unwrap_or_default(),
+            trailer: content.map_or(0, |it| payload.len() - it.len()),
+        }
+    }
+}
+
+impl Message<'_> {
+    /// `origin` is the address of this server.
+    pub(super) fn to_event(&self, origin: &str) -> Value {
+        let size = self.payload.len() + self.omitted;
+        let mut event = match self.kind {
+            Kind::Text => self.text_event(size),
+            Kind::Binary => self.file_event(size),
+        };
+        if let Some(attachment) = event.get_mut("attachment") {
+            attachment["url"] = format!("{origin}/{}/file/{}", self.topic, self.id).into();
+        }
+        event["id"] = Cursor::of(self.topic, self.id, self.ts).to_string().into();
+        event["time"] = (self.ts / 1_000_000).into();
+        event["event"] = "message".into();
+        event["topic"] = self.topic.into();
+        event
+    }
+
+    fn text_event(&self, size: usize) -> Value {
+        let text = String::from_utf8_lossy(self.payload);
+        // Without a title, the name is the only sign of who has written a chat message.
+        let unnamed = chat::strip_name(&text, self.uid).map(Alert::parse);
+        let alert = unnamed
+            .filter(|it| it.title.is_some())
+            .unwrap_or_else(|| Alert::parse(&text));
+        if size <= TEXT_MAX {
+            return fields(&alert, alert.text);
+        }
+        let mut event = fields(&alert, &format!("{}…", prefix(alert.text, TEXT_START)));
+        event["attachment"] = json!({ "name": "message.txt", "type": "text/plain", "size": size });
+        event
+    }
+
+    fn file_event(&self, size: usize) -> Value {
+        let file = Attachment::of(self.payload);
+        let alert = Alert::parse(file.caption);
+        let mut event = match alert.text {
+            "" => fields(&alert, &format!("You received a file: {}", file.name)),
+            text => fields(&alert, text),
+        };
+        event["attachment"] = json!({ "name": file.name, "size": size - file.trailer });
+        if let Some(media_type) = file.media_type {
+            event["attachment"]["type"] = media_type.into();
+        }
+        event
+    }
+}
+
+fn fields(alert: &Alert<'_>, message: &str) -> Value {
+    let has_priority = alert.priority != Priority::Default;
+    let tags = Vec::from_iter(alert.tags());
+    let fields = [
+        ("title", alert.title.map(Value::from)),
+        ("message", Some(message.into())),
+        (
+            "priority",
+            has_priority.then(|| alert.priority.number().into()),
+        ),
+        ("tags", (!tags.is_empty()).then(|| tags.into())),
+        ("click", alert.link.map(Value::from)),
+    ];
+    Value::from_iter(
+        fields
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?))),
+    )
+}
+
+/// An event as one line, in which nothing can control a terminal.
+pub(super) fn to_line(event: &Value) -> String {
+    let mut line = String::new();
+    for part in event.to_string().split_inclusive(|c: char| c > '~') {
+        let special = part.char_indices().next_back().filter(|(_, c)| *c > '~');
+        let (plain, special) = part.split_at(special.map_or(part.len(), |(at, _)| at));
+        line += plain;
+        json::escape(special, &mut line);
+    }
+    line
+}
+
+/// The address under which the client has reached this server.
+pub(super) fn origin(request: &Request<'_, '_>) -> String {
+    let scheme = if request.encrypted { "https" } else { "http" };
+    let host = request.head.values("host").next().unwrap_or_default();
+    format!("{scheme}://{}", String::from_utf8_lossy(host))
+}

@@ -1,0 +1,33 @@
+//! Feeds: many channels over one connection (`spec/feeds.md`).
+//!
+//! A node serves feeds without any help from its runtime. This module contains their syntax, for
+//! clients and for runtimes that serve feeds over HTTP.
+//!
+//! ```
+//! use mles_sansio::feed::List;
+//!
+//! let list = List::parse("house.*,garden").unwrap();
+//! assert!(list.matches("house.pump") && !list.matches("garden.shed"));
+//! ```
+
+mod cursor;
+mod frames;
+mod list;
+mod scope;
+
+pub use cursor::Cursor;
+pub use frames::{Item, compose_header};
+pub(crate) use frames::{confirmation, deletion, entry};
+pub use list::{InvalidList, List};
+pub(crate) use scope::Scope;
+
+/// Limit on the messages in the replay of a feed (Z2.3).
+pub const REPLAY_MAX: usize = 10_000;
+
+/// The header fields of a feed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Request {
+    pub(crate) cursor: Option<Cursor>,
+    /// It is empty until the permissions are checked.
+    pub(crate) scope: Scope,
+}

@@ -1,0 +1,80 @@
+//! The place of a message among those of all channels.
+
+use core::fmt;
+use core::hash::Hasher;
+
+use siphasher::sip::SipHasher24;
+
+use crate::api::EntryId;
+use crate::api::limits::NUMBER_MAX;
+
+const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const BASE: u64 = DIGITS.len() as u64;
+const TIME_DIGITS: usize = 9;
+const HASH_DIGITS: usize = 3;
+
+/// Where a feed resumes. It is written as 12 letters and digits, and stays valid across restarts
+/// and on other servers of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Cursor {
+    ts: u64,
+    /// Tells apart the messages of one time, by their channel and origin. No message has 0.
+    hash: u64,
+}
+
+impl Cursor {
+    /// The cursor of a message with this time stamp.
+    #[must_use]
+    pub fn of(channel: &str, id: EntryId, ts: u64) -> Self {
+        let mut hasher = SipHasher24::new_with_keys(id.server, 0);
+        hasher.write(channel.as_bytes());
+        let hash = 1 + hasher.finish() % (BASE.pow(HASH_DIGITS as u32) - 1);
+        Self { ts, hash }
+    }
+
+    /// The cursor before the first message of a time, in microseconds since 1970.
+    #[must_use]
+    pub fn at_time(ts: u64) -> Self {
+        let ts = ts.min(NUMBER_MAX - 1);
+        Self { ts, hash: 0 }
+    }
+
+    /// Parses the written form.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let number = |digits: &[u8]| {
+            digits.iter().try_fold(0, |sum, digit| {
+                Some(sum * BASE + DIGITS.iter().position(|it| it == digit)? as u64)
+            })
+        };
+        let (ts, hash) = text.as_bytes().split_at_checked(TIME_DIGITS)?;
+        let hash = Some(hash).filter(|it| it.len() == HASH_DIGITS)?;
+        let (ts, hash) = (number(ts)?, number(hash)?);
+        (ts < NUMBER_MAX).then_some(Self { ts, hash })
+    }
+
+    /// Its time, in microseconds since 1970.
+    #[must_use]
+    pub fn ts(self) -> u64 {
+        self.ts
+    }
+
+    /// Whether it is the cursor of this message.
+    pub(crate) fn is_of(self, channel: &str, id: EntryId, ts: u64) -> bool {
+        self.ts == ts && self == Self::of(channel, id, ts)
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = [0; TIME_DIGITS + HASH_DIGITS];
+        let (time, hash) = text.split_at_mut(TIME_DIGITS);
+        for (digits, mut number) in [(time, self.ts), (hash, self.hash)] {
+            for digit in digits.iter_mut().rev() {
+                *digit = DIGITS[(number % BASE) as usize];
+                number /= BASE;
+            }
+        }
+        f.write_str(core::str::from_utf8(&text).map_err(|_| fmt::Error)?)
+    }
+}

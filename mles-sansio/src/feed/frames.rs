@@ -1,0 +1,139 @@
+//! The header of a feed, and the frames that it receives (spec: Z1.2, Z2).
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write;
+
+use super::{Cursor, List};
+use crate::api::limits::NUMBER_MAX;
+use crate::api::{Frame, Key, Name, Record};
+use crate::history::IdRange;
+use crate::wire::auth;
+use crate::wire::envelope::{self, Envelope};
+use crate::wire::header::{self, WATCHER_MARK};
+use crate::wire::json::{self, Value};
+
+/// The header of a feed whose replay has at most `last` messages of each channel, and ends with
+/// [`Item::Mark`]. Returns `None` if the header would be too long.
+#[must_use]
+pub fn compose_header(
+    (uid, key): (&str, Option<&Key>),
+    list: &List,
+    last: Option<u64>,
+    cursor: Option<Cursor>,
+) -> Option<Frame> {
+    let (list, last) = (format!("{list}"), last.unwrap_or(u64::MAX));
+    let last = last.min(NUMBER_MAX - 1);
+    let mut fields = format!(r#""feed":true,"watch":{last},"live":"{WATCHER_MARK}""#);
+    if key.is_some() {
+        let hash = auth::hash(&auth::feed_uid(uid), &list, key);
+        _ = write!(fields, r#","auth":"{hash:016x}""#);
+    }
+    if let Some(cursor) = cursor {
+        _ = write!(fields, r#","cursor":"{cursor}""#);
+    }
+    header::with_members(&header::announcement(uid, &list), &fields)
+}
+
+/// A frame that a feed receives after [`compose_header`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Item {
+    /// The server has opened the feed. The replay follows.
+    Confirmation {
+        /// Where the feed resumes once it has received the whole replay.
+        cursor: Cursor,
+        /// Whether messages may be missing before or in the replay.
+        gap: bool,
+    },
+    /// The replay has ended.
+    Mark,
+    /// A message.
+    Message {
+        /// Its channel.
+        channel: Name,
+        /// Where the feed resumes after it.
+        cursor: Cursor,
+        /// Its sender, time and id.
+        envelope: Envelope,
+        /// The frame as it was sent.
+        frame: Frame,
+    },
+    /// Messages were deleted.
+    Deleted {
+        /// Their channel.
+        channel: Name,
+        /// Their ids.
+        ranges: Vec<IdRange>,
+    },
+    /// Messages will never arrive.
+    Gap,
+}
+
+impl Item {
+    /// Returns `None` for a frame that this version does not know. The payload is not copied.
+    #[must_use]
+    pub fn parse(frame: &Frame) -> Option<Self> {
+        let Some(end) = frame.payload.iter().position(|byte| *byte == b'\n') else {
+            return (frame.payload == WATCHER_MARK).then_some(Self::Mark);
+        };
+        let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
+        let names = [
+            "uid", "ts", "at", "sent", "channel", "cursor", "feed", "gap", "deleted",
+        ];
+        let [of_entry @ .., channel, cursor, feed, gap, deleted] =
+            json::members(line, names).ok()?;
+        let cursor = cursor.and_then(|it| Cursor::parse(&it.into_string()?));
+        let gap = gap == Some(Value::Bool(true));
+        let Some(channel) = channel else {
+            return match (feed, cursor) {
+                (Some(Value::Bool(true)), Some(cursor)) => Some(Self::Confirmation { cursor, gap }),
+                (Some(_), _) => None,
+                (None, _) => gap.then_some(Self::Gap),
+            };
+        };
+        let channel = channel.into_string()?.into();
+        if let Some(Value::Other(ranges)) = deleted {
+            let ranges = IdRange::parse_all(ranges)?;
+            return Some(Self::Deleted { channel, ranges });
+        }
+        let (kind, payload) = (frame.kind, frame.payload.slice(end + 1..));
+        Some(Self::Message {
+            channel,
+            cursor: cursor?,
+            envelope: Envelope::from_fields(of_entry)?,
+            frame: Frame { kind, payload },
+        })
+    }
+}
+
+pub(crate) fn confirmation(cursor: Cursor, has_gap: bool) -> Frame {
+    let gap = if has_gap { r#","gap":true"# } else { "" };
+    Frame::text(format!("{{\"feed\":true,\"cursor\":\"{cursor}\"{gap}}}\n"))
+}
+
+/// A message with the envelope of a feed (Z2.2).
+pub(crate) fn entry(channel: &str, record: &Record) -> Frame {
+    let payload = &record.frame.payload;
+    let mut line = envelope::entry_fields(record, channel.len() + FIELDS_LENGTH + payload.len());
+    line.push_str(r#","channel":""#);
+    json::escape(channel, &mut line);
+    let cursor = Cursor::of(channel, record.id(), record.ts);
+    _ = writeln!(line, r#"","cursor":"{cursor}"}}"#);
+    let mut bytes = line.into_bytes();
+    bytes.extend_from_slice(payload);
+    let (kind, payload) = (record.frame.kind, bytes.into());
+    Frame { kind, payload }
+}
+
+/// The notice for a deletion (Z2.4).
+pub(crate) fn deletion(channel: &str, range: IdRange) -> Frame {
+    let mut line = String::from(r#"{"channel":""#);
+    json::escape(channel, &mut line);
+    _ = writeln!(line, r#"","deleted":[{range}]}}"#);
+    Frame::text(line)
+}
+
+/// Bytes that the fields of a feed add to an envelope, besides the channel.
+const FIELDS_LENGTH: usize = 40;

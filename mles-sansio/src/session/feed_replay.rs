@@ -1,0 +1,222 @@
+//! The replay of a feed, and its gaps (spec: Z2.3, Z3).
+
+use alloc::vec::Vec;
+
+use super::feed::Feed;
+use super::{DeliveryState, Sessions};
+use crate::api::{ConnId, Frame, LagCause, Output, Record, Timer};
+use crate::channel::observers::LostMessages;
+use crate::channel::{Channel, Place};
+use crate::context::Context;
+use crate::feed::{self, Cursor, REPLAY_MAX};
+use crate::wire::header::Extensions;
+
+/// A message of a matching channel.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    place: Place,
+    channel: &'a str,
+    record: &'a Record,
+}
+
+/// A matching channel, and the time before which its messages are hidden.
+type Source<'a> = (&'a Channel, u64);
+
+/// Where a replay begins.
+#[derive(Clone, Copy)]
+enum Start {
+    /// The feed has no cursor.
+    Anywhere,
+    /// After the message of this cursor.
+    After(Cursor, Place),
+    /// At the time of a cursor whose message the node lacks.
+    AtTime(Cursor),
+}
+
+impl Start {
+    fn find(cursor: Option<Cursor>, sources: &[Source<'_>]) -> Self {
+        let Some(cursor) = cursor else {
+            return Self::Anywhere;
+        };
+        let place_in = |(channel, _): &Source<'_>| {
+            let newest = channel.history.newest_messages();
+            let mut later = newest.take_while(|(_, it)| it.ts >= cursor.ts());
+            let found = later.find(|(_, it)| cursor.is_of(&channel.name, it.id(), it.ts));
+            Some(found?.0)
+        };
+        // If two messages have the same cursor, the earlier one loses nothing.
+        let place = sources.iter().filter_map(place_in).min();
+        place.map_or(Self::AtTime(cursor), |place| Self::After(cursor, place))
+    }
+
+    fn includes(self, place: Place, ts: u64) -> bool {
+        match self {
+            Self::Anywhere => true,
+            Self::After(_, start) => place > start,    // Z3.1
+            Self::AtTime(cursor) => ts >= cursor.ts(), // Z3.1
+        }
+    }
+
+    /// Whether a channel has lost a message that the replay would contain.
+    fn has_lost(self, (channel, from): Source<'_>) -> bool {
+        let history = &channel.history;
+        let mut losses = history.losses.iter().filter(|it| it.ts >= from).peekable();
+        match self {
+            _ if losses.peek().is_none() => false,
+            Self::Anywhere => {
+                let newest = history.newest_messages().next().map(|(_, it)| it.ts);
+                losses.any(|it| Some(it.ts) > newest)
+            }
+            Self::After(_, place @ Place::Accepted(_)) => history.latest_loss() > place,
+            Self::After(cursor, Place::Restored(..)) | Self::AtTime(cursor) => losses
+                .any(|it| it.ts >= cursor.ts() && !cursor.is_of(&channel.name, it.id(), it.ts)),
+        }
+    }
+
+    /// The same for a channel that the node has forgotten.
+    fn misses(self, lost: &LostMessages) -> bool {
+        match self {
+            Self::Anywhere => false,
+            Self::After(_, place @ Place::Accepted(_)) => lost.place > place,
+            Self::After(cursor, Place::Restored(..)) | Self::AtTime(cursor) => {
+                lost.ts > cursor.ts()
+            }
+        }
+    }
+}
+
+struct Replay {
+    /// The confirmation and the messages.
+    frames: Vec<Frame>,
+    /// The number of messages that were examined.
+    work: usize,
+}
+
+impl Feed {
+    fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
+        let matching = cx.channels.matching(&self.scope).into_iter();
+        let sources = matching.filter_map(|(group, from)| Some((cx.channels.get(group)?, from)));
+        let sources: Vec<Source<'_>> = sources.collect();
+        let start = Start::find(cursor, &sources);
+        let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
+        for (channel, from) in &sources {
+            let visible = channel.history.newest_messages();
+            let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
+            for (count, (place, record)) in (0..).zip(visible) {
+                let channel = &*channel.name;
+                let it = Candidate {
+                    place,
+                    channel,
+                    record,
+                };
+                work += 1;
+                newest = newest.filter(|newest| newest.place > place).or(Some(it));
+                // A message that has arrived while the feed waited is not part of the history.
+                let is_wanted = count < last || record.ts > self.opened && self.has_waited; // Z2.3
+                if is_wanted && start.includes(place, record.ts) {
+                    selected.push(it);
+                }
+            }
+        }
+        let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
+        let has_lost = || self.has_lost(cx, start, &sources);
+        let has_gap = is_cut || self.is_incomplete || last > 0 && has_lost(); // Z3.2
+        let cursor_of = |it: Candidate<'_>| Cursor::of(it.channel, it.record.id(), it.record.ts);
+        let cursor = newest.map_or(Cursor::at_time(cx.now.unix), cursor_of);
+        let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));
+        let frames = [feed::confirmation(cursor, has_gap)].into_iter();
+        let frames = frames.chain(messages).collect();
+        Replay { frames, work }
+    }
+
+    fn has_lost(&self, cx: &Context, start: Start, sources: &[Source<'_>]) -> bool {
+        let forgotten = &cx.channels.forgotten;
+        let lacks_latest = |name: &str, lost: &LostMessages| {
+            let is_kept = cx
+                .retentions
+                .as_ref()
+                .is_some_and(|it| it.kept(name).is_some());
+            let channel = cx.channels.by_name(name);
+            let has_message = channel.is_some_and(|it| it.history.messages().next().is_some());
+            matches!(start, Start::Anywhere) && !has_message && (is_kept || !lost.has_expired)
+        };
+        let mut recent = forgotten.recent.iter().filter(|(name, lost)| {
+            let from = self.scope.hidden_before(name);
+            from.is_some_and(|from| from <= lost.ts)
+        });
+        // Without a store, an earlier run has taken its messages with it.
+        let is_of_earlier_run =
+            matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started);
+        is_of_earlier_run && !cx.config.store_history
+            || sources.iter().any(|it| start.has_lost(*it))
+            || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
+            || forgotten.earlier.is_some_and(|it| start.misses(&it))
+    }
+}
+
+/// Sorts messages by arrival, and drops the oldest ones beyond the limits. Returns whether it has
+/// dropped any.
+fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
+    let count = messages.len();
+    if let Some(excess) = count.checked_sub(REPLAY_MAX).filter(|it| *it > 0) {
+        messages.select_nth_unstable_by_key(excess, |it| it.place);
+        messages.drain(..excess);
+    }
+    messages.sort_unstable_by_key(|it| it.place);
+    let mut bytes = 0;
+    let too_much = messages.iter().rposition(|it| {
+        bytes += it.record.cost() + it.channel.len() as u64;
+        bytes > most_bytes
+    });
+    // The newest message fits into its channel, so it is never left out.
+    messages.drain(..too_much.map_or(0, |at| (at + 1).min(messages.len() - 1)));
+    messages.len() < count
+}
+
+impl Sessions {
+    /// Sends a feed its confirmation and its replay. From then on it also gets live messages.
+    pub(super) fn start_feed_replay(&mut self, cx: &mut Context, conn: ConnId, asked: Extensions) {
+        let cursor = asked.feed.and_then(|it| it.cursor);
+        let last = asked.watch.unwrap_or_default();
+        let Some(session) = self.session_mut(conn) else {
+            return;
+        };
+        let Some(Replay { frames, work }) =
+            session.feed.as_ref().map(|it| it.replay(cx, cursor, last))
+        else {
+            return;
+        };
+        let (group, deadline) = (session.group, cx.now.mono + cx.config.replay_timeout);
+        session.delivery = DeliveryState::Replaying { id: 0, deadline };
+        cx.out.timers.arm(deadline, Timer::Replay(conn));
+        let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
+        let token = asked.entries.map(|it| Frame::text(it.token));
+        let frames = token.into_iter().chain(frames).chain(asked.mark).collect();
+        cx.out.emit(Output::Replay { conn, frames }); // Z2.1
+        cx.out.emit(Output::Join { conn, group }); // Z2.1
+        self.frames_replayed += work;
+        self.limit_feed_replays(cx, conn, bytes);
+    }
+
+    /// A replay is a copy of its messages. If all copies together are larger than the history may be,
+    /// the feeds that have been reading for the longest time count as lagging.
+    fn limit_feed_replays(&mut self, cx: &mut Context, new: ConnId, bytes: u64) {
+        let mut replays = core::mem::take(&mut self.feeds.replays);
+        replays.retain(|(conn, _)| {
+            let delivery = self.session(*conn).map(|it| &it.delivery);
+            matches!(delivery, Some(DeliveryState::Replaying { .. }))
+        });
+        let mut total = bytes + replays.iter().map(|(_, bytes)| bytes).sum::<u64>();
+        while total > cx.config.history_bytes.max(REPLAYS_MIN)
+            && let Some((oldest, bytes)) = replays.pop_front()
+        {
+            total -= bytes;
+            self.mark_lagging(cx, oldest, LagCause::HistoryBudget);
+        }
+        replays.push_back((new, bytes));
+        self.feeds.replays = replays;
+    }
+}
+
+/// The replays of feeds may have this many bytes, even if the history is smaller.
+const REPLAYS_MIN: u64 = 1 << 20;

@@ -1,0 +1,281 @@
+//! The watched channels and their deadlines.
+//!
+//! Deadlines use the monotonic clock, so a jump of the date raises no alarm. A message only moves
+//! its channel's deadline. The queue learns of that when the earlier deadline is due.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
+use core::time::Duration;
+
+use super::{Expectations, Input, Output, WATCHES_MAX, Watch, text};
+use crate::access::Channels;
+use crate::api::limits::{BATCH, NUMBER_MAX};
+use crate::api::{self, Frame, GroupId, Instant, Name, Timer};
+use crate::context::Context;
+use crate::feed::Scope;
+
+/// A sender gets this long to reconnect after a start, unless its messages are more frequent.
+const GRACE: Duration = Duration::from_secs(10 * 60);
+
+/// The least time between two messages on the alarm channel.
+const SPACING: Duration = Duration::from_millis(100);
+
+const WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Watches {
+    /// `None` until the runtime enables alarms.
+    expectations: Option<Expectations>,
+    by_name: BTreeMap<Name, Watched>,
+    /// When to look at each channel that is not silent.
+    queue: BTreeSet<(Instant, Name)>,
+    /// The silent channels that a prefix has matched, by their last message. They make room for others.
+    expendable: BTreeSet<(u64, Name)>,
+    /// A timer is armed for this time.
+    armed: Option<Instant>,
+    next_message: Instant,
+    next_warning: Instant,
+    /// Channels that were held or released. The node takes them.
+    pub(crate) changed_channels: Vec<GroupId>,
+}
+
+#[derive(Clone, Debug)]
+struct Watched {
+    expected: Duration,
+    /// A rule names it. Otherwise a prefix has matched it.
+    is_exact: bool,
+    state: State,
+    /// The time of its newest message.
+    newest: Option<u64>,
+    deadline: Instant,
+    /// Its key in the queue, unless it is silent.
+    queued: Instant,
+}
+
+/// The times are those of the last message before the alarm.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum State {
+    Fine,
+    Silent(u64),
+    /// The recovery is not published yet.
+    Back(u64),
+}
+
+impl Watches {
+    pub(crate) fn handle(&mut self, cx: &mut Context, input: Input) {
+        match input {
+            Input::Enable(_) if self.expectations.is_some() => {
+                cx.out.report_breach("silence alarms are enabled once");
+            }
+            Input::Enable(expectations) => self.enable(cx, expectations),
+            Input::Restore(watch) => self.restore(cx, watch),
+            Input::Forget(name) => {
+                if self.by_name.get(&name).is_some_and(|it| !it.is_exact) {
+                    self.remove(cx, name);
+                }
+            }
+        }
+    }
+
+    fn enable(&mut self, cx: &mut Context, expectations: Expectations) {
+        let watched = expectations.rules.iter().filter(|(_, it)| it.is_some());
+        let scope = Scope::new(watched.map(|(it, _)| (it.clone(), 0)).collect());
+        self.expectations = Some(expectations);
+        cx.channels.observe(GroupId::SILENCE, &scope);
+        for name in scope.exact_names() {
+            self.changed_channels.extend(cx.channels.id(name));
+            self.add(cx, name);
+        }
+    }
+
+    fn restore(&mut self, cx: &mut Context, watch: Watch) {
+        let name = watch.channel;
+        if name.is_empty() || !self.by_name.contains_key(&name) && !self.add(cx, &name) {
+            return;
+        }
+        let since = watch.silent_since.map(|since| since.min(NUMBER_MAX));
+        let (Some(since), Some(it)) = (since, self.by_name.get(&name)) else {
+            return;
+        };
+        if it.state == State::Fine {
+            let state = match it.newest > Some(since) {
+                true => State::Back(since),
+                false => State::Silent(since),
+            };
+            self.set_state(cx, &name, state);
+        }
+    }
+
+    /// Starts a watch, unless no rule or no room allows that.
+    fn add(&mut self, cx: &mut Context, name: &Name) -> bool {
+        let rule = self.expectations.as_ref().and_then(|it| it.rule_for(name));
+        let Some((pattern, Some(expected))) = rule else {
+            return false;
+        };
+        let (expected, is_exact) = (*expected, matches!(pattern, Channels::One(_)));
+        if self.by_name.len() >= WATCHES_MAX && !self.make_room(cx) {
+            return false;
+        }
+        if !is_exact {
+            self.changed_channels.push(cx.channels.hold(name));
+        }
+        let deadline = cx.now.mono + expected;
+        let watched = Watched {
+            expected,
+            is_exact,
+            state: State::Fine,
+            newest: None,
+            deadline,
+            queued: deadline,
+        };
+        self.by_name.insert(name.clone(), watched);
+        self.enqueue(cx, name, deadline);
+        true
+    }
+
+    fn make_room(&mut self, cx: &mut Context) -> bool {
+        if let Some((_, oldest)) = self.expendable.first().cloned() {
+            self.remove(cx, oldest);
+            return true;
+        }
+        if self.next_warning <= cx.now.mono {
+            self.next_warning = cx.now.mono + WARNING_INTERVAL;
+            emit(cx, Output::TooMany);
+        }
+        false
+    }
+
+    /// Ends the watch of a channel that a prefix has matched.
+    fn remove(&mut self, cx: &mut Context, name: Name) {
+        let Some(it) = self.by_name.remove(&name) else {
+            return;
+        };
+        self.queue.remove(&(it.queued, name.clone()));
+        match it.state {
+            State::Silent(since) => _ = self.expendable.remove(&(since, name.clone())),
+            State::Fine | State::Back(_) => {
+                self.changed_channels.extend(cx.channels.release(&name))
+            }
+        }
+        emit(cx, Output::Forgotten(name));
+    }
+
+    /// A channel that the rules may match has a message of this time. The message may be old.
+    pub(crate) fn note_message(&mut self, cx: &mut Context, name: &Name, ts: u64) {
+        if !self.by_name.contains_key(name) && self.add(cx, name) {
+            emit(cx, Output::Watching(Watch::new(name.clone(), None)));
+        }
+        let Some(it) = self.by_name.get_mut(name).filter(|it| it.newest < Some(ts)) else {
+            return;
+        };
+        let age = Duration::from_micros(cx.now.unix.saturating_sub(ts));
+        let left = it.expected.saturating_sub(age);
+        it.deadline = match it.newest.replace(ts) {
+            None => cx.now.mono + left.max(it.expected.min(GRACE)),
+            Some(_) => it.deadline.max(cx.now.mono + left),
+        };
+        let (deadline, is_early) = (it.deadline, it.deadline < it.queued);
+        match it.state {
+            State::Silent(since) if ts > since && !left.is_zero() => {
+                self.set_state(cx, name, State::Back(since));
+            }
+            State::Fine if is_early => self.enqueue(cx, name, deadline),
+            State::Fine | State::Silent(_) | State::Back(_) => {}
+        }
+    }
+
+    /// Returns the alarm channel and a message for it, if one is due.
+    pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, Frame)> {
+        let now = cx.now.mono;
+        self.armed.take_if(|at| *at <= now);
+        let mut message = None;
+        for _ in 0..BATCH {
+            let first = self.queue.first().filter(|(at, _)| *at <= now);
+            let Some((_, name)) = first.filter(|_| self.next_message <= now).cloned() else {
+                break;
+            };
+            message = self.examine(cx, &name);
+            if message.is_some() {
+                self.next_message = now + SPACING;
+            }
+        }
+        self.arm(cx);
+        Some((self.expectations.as_ref()?.alarm_channel.clone(), message?))
+    }
+
+    fn examine(&mut self, cx: &mut Context, name: &Name) -> Option<Frame> {
+        let it = &self.by_name[name];
+        let (silent_since, frame) = match it.state {
+            State::Back(since) => (None, text::recovery(name, since)),
+            State::Fine | State::Silent(_) if it.deadline > cx.now.mono => {
+                self.enqueue(cx, name, it.deadline);
+                return None;
+            }
+            State::Fine | State::Silent(_) => {
+                let began = cx.now.unix.saturating_sub(api::micros(it.expected));
+                let since = it.newest.unwrap_or(began.min(NUMBER_MAX));
+                (Some(since), text::alarm(name, since, it.expected))
+            }
+        };
+        self.set_state(cx, name, silent_since.map_or(State::Fine, State::Silent));
+        emit(cx, Output::Watching(Watch::new(name.clone(), silent_since)));
+        Some(frame)
+    }
+
+    /// A channel that a prefix has matched is held unless it is silent, so a dead one can expire.
+    fn set_state(&mut self, cx: &mut Context, name: &Name, state: State) {
+        let Some(it) = self.by_name.get_mut(name) else {
+            return;
+        };
+        let (former, deadline) = (core::mem::replace(&mut it.state, state), it.deadline);
+        self.queue.remove(&(it.queued, name.clone()));
+        match (former, state) {
+            _ if it.is_exact => {}
+            (State::Silent(since), _) => {
+                self.expendable.remove(&(since, name.clone()));
+                self.changed_channels.push(cx.channels.hold(name));
+            }
+            (_, State::Silent(since)) => {
+                self.expendable.insert((since, name.clone()));
+                self.changed_channels.extend(cx.channels.release(name));
+            }
+            (State::Fine | State::Back(_), State::Fine | State::Back(_)) => {}
+        }
+        match state {
+            State::Fine => self.enqueue(cx, name, deadline),
+            State::Back(_) => self.enqueue(cx, name, cx.now.mono),
+            State::Silent(_) => {}
+        }
+    }
+
+    fn enqueue(&mut self, cx: &mut Context, name: &Name, at: Instant) {
+        if let Some(it) = self.by_name.get_mut(name) {
+            let former = core::mem::replace(&mut it.queued, at);
+            self.queue.remove(&(former, name.clone()));
+            self.queue.insert((at, name.clone()));
+            self.arm(cx);
+        }
+    }
+
+    /// The timer is shared with other work, so it is never disarmed. An early timeout does no harm.
+    fn arm(&mut self, cx: &mut Context) {
+        let next = self.queue.first().map(|(at, _)| self.next_message.max(*at));
+        if let Some(at) = next.filter(|at| self.armed.is_none_or(|armed| *at < armed)) {
+            self.armed = Some(at);
+            cx.out.timers.arm(at, Timer::Relief);
+        }
+    }
+
+    /// Hashes the state, with deadlines relative to `now`.
+    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
+        (&self.expectations, self.next_message.micros_since(now)).hash(state);
+        for (name, it) in &self.by_name {
+            (name, it.state, it.newest, it.deadline.micros_since(now)).hash(state);
+        }
+    }
+}
+
+fn emit(cx: &mut Context, output: Output) {
+    cx.out.emit(api::Output::Silence(output));
+}

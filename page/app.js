@@ -199,7 +199,7 @@ function followStorage() {
     const record = records.get(channel.name);
     if (record === undefined && channel.isKept) remove(channel);
     if (record !== undefined && channel.state.status === 'elsewhere') {
-      channel.bell = record.bell;
+      Object.assign(channel, { bell: record.bell, onlyMentions: record.onlyMentions === true });
       if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
       channel.model.conversation.reading.adopt(storedMark(record, Date.now()));
       if (channel !== visible) Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });

@@ -3,6 +3,7 @@
 // One channel of this window. It has a connection, a conversation and a draft, whether it is shown or not.
 
 import { HERE, PATH, secrets } from './address.js';
+import { readReaction, writeReaction } from './alerts.js';
 import { isDerivedName, looksSealed } from './binary-message.js';
 import { emitSoon } from './changes.js';
 import { channels, deleteCopy, invitations, openCopy, owners, save, saveSoon, saved } from './channel-store.js';
@@ -13,7 +14,7 @@ import { emit, toast } from './dom.js';
 import { Attachments } from './files.js';
 import { latestOf } from './model/channel-list.js';
 import { ChatModel } from './model/chat-model.js';
-import { isAmendment } from './model/entry.js';
+import { isAmendment, isReaction } from './model/entry.js';
 import { stateOf, storedItems } from './model/outbox.js';
 import { DEVICE, loadPairing } from './person.js';
 import { closeProblem } from './problems.js';
@@ -41,6 +42,7 @@ export class Channel {
   remembersKey = false;
   refusal = null; // the close reason, while the server does not know the key. Only the user starts another try.
   bell = load('localStorage', 'mles.notify') === true || undefined; // earlier pages had one bell; undefined if it never rang
+  onlyMentions = false; // the bell rings only for mentions and alarms
   shownAt = 0; // Unix time in ms
   draft = '';
   context = null; // what the draft replies to or corrects: { kind, id, name, summary, draft: the one before }
@@ -73,7 +75,7 @@ export class Channel {
     try {
       const channel = record.private ? new secrets.page.PrivateChannel(record.channel, record) : new Channel(record.channel);
       const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
-      Object.assign(channel, { isKept, needsKey, remembersKey, bell, shownAt, draft: String(draft) });
+      Object.assign(channel, { isKept, needsKey, remembersKey, bell, onlyMentions: record.onlyMentions === true, shownAt, draft: String(draft) });
       channel.context = typeof record.context?.summary === 'string' ? record.context : null;
       channel.#latestAt = Number(record.latestAt) || 0;
       // A device that had to be `Bob-2` tries `Bob` again, unless its waiting texts begin with the old name.
@@ -174,10 +176,10 @@ export class Channel {
   /** Updates the record in localStorage, unless another window has the channel. */
   keep(members = {}) {
     if (!this.isKept || this.state.status === 'elsewhere') return;
-    const { needsKey, bell, latestAt, shownAt, draft, context, refusal } = this;
+    const { needsKey, bell, onlyMentions, latestAt, shownAt, draft, context, refusal } = this;
     const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, { key, needsKey, bell, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    saved.keep(this.name, { key, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
   }
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */
@@ -256,8 +258,13 @@ export class Channel {
   send(frame) {
     this.people.note(this.client.name, 'wrote', Date.now());
     const item = this.model.outbox.add(this.client.name, frame);
-    emit('sent', this, isAmendment(item.entry));
+    emit('sent', this, isAmendment(item.entry) || isReaction(item.entry));
     return item;
+  }
+
+  /** Replaces the user's reaction to a message. An empty text removes it. */
+  react(id, text) {
+    this.send(writeText(this.client.name, writeReaction({ id, text })));
   }
 
   /** Whether the menu of a Message offers Delete. The server decides whether the user may do more than retract it. */
@@ -414,7 +421,7 @@ export class Channel {
     const unsent = outbox.items.filter((item) => stateOf(item) === 'pending');
     for (const item of unsent) outbox.remove(item);
     const frames = unsent.map(({ data }) => data);
-    const texts = frames.filter((frame) => typeof frame === 'string').map((frame) => readText(frame, null, name).text);
+    const texts = frames.filter((frame) => typeof frame === 'string').map((frame) => readText(frame, null, name).text).filter((text) => readReaction(text) === null);
     this.draft = [...texts.map((text) => readReference(text)?.text ?? text), this.draft].filter((text) => text !== '').join('\n');
     for (const frame of frames) if (typeof frame !== 'string') this.attachments.addFrame(frame);
   }

@@ -2,11 +2,12 @@
 //
 // The field for a message. It edits the draft of the shown channel.
 
+import { escapeText } from './alerts.js';
 import { saveSoon } from './channel.js';
-import { readReference, writeReference, writeText } from './chat.js';
+import { writeReference, writeText } from './chat.js';
 import { $, element, isTouch, isWebKit, nameElement, on, onSubmit, toast } from './dom.js';
 import { t } from './strings.js';
-import { bytesText } from './text.js';
+import { bytesText, isProgram } from './text.js';
 import { scrollConversation } from './views/conversation-view.js';
 import { quoteParts } from './views/elements.js';
 
@@ -39,6 +40,7 @@ function showDraft() {
   $('context').hidden = context === null;
   $('context-quote').replaceChildren(...(context === null ? [] : quoteParts(context.kind === 'reply' ? context.name : t('correct'), context.summary)));
   say.value = draft;
+  $('mentions').replaceChildren();
   grow();
   saveSoon();
 }
@@ -53,12 +55,12 @@ export function edit(shown) {
 }
 
 /** Makes the draft a 'reply' to a Message, or its 'correction'. */
-export function referTo(kind, { id, firstId, author: name, summary }) {
+export function referTo(kind, { id, firstId, author: name, summary, body }) {
   channel.endContext();
   channel.context = { kind, id, name, summary: summary.slice(0, SUMMARY_MAX) };
   if (kind === 'correction') {
     Object.assign(channel.context, { id: firstId, draft: channel.draft });
-    channel.draft = summary;
+    channel.draft = body;
   }
   showDraft();
   say.focus();
@@ -78,10 +80,20 @@ function cancel() {
   goOnWriting();
 }
 
-/** The text as it is sent. An ordinary one never passes for a reference (spec/chat.md). */
+/** The text as it is sent. An ordinary one never passes for an alert, a reference or a reaction (spec/chat.md). */
 function withContext(text, context) {
-  if (context === null) return readReference(text) === null ? text : `${text} `;
+  if (context === null) return escapeText(text);
   return writeReference({ ...context, text, quote: context.name === null ? context.summary : writeText(context.name, context.summary) });
+}
+
+/** Offers names while the user types a mention. */
+async function offerNames() {
+  if (!say.value.includes('@')) return $('mentions').replaceChildren();
+  const view = await import('./views/mention-view.js').catch(() => null); // the user can still type the name
+  if (channel === null) return;
+  const { ownerOf } = channel.model.conversation.messages;
+  const names = channel.people.list().map(({ name }) => ownerOf(name));
+  view?.offerNames(names.filter((name) => name !== ownerOf(channel.ownName) && !isProgram(name)));
 }
 
 /** On a touch screen, the keyboard would cover what is being read. */
@@ -149,6 +161,7 @@ say.addEventListener('input', (event) => {
   if (!event.isComposing) grow(); // Safari drops a word whose field changes its size
   if (channel !== null) channel.draft = say.value;
   saveSoon();
+  offerNames();
 });
 say.addEventListener('compositionstart', () => { isComposing = true; });
 say.addEventListener('compositionend', () => {

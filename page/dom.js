@@ -112,6 +112,7 @@ export function showStrings() {
 // amended   messages were edited or deleted       removed   it has left this window
 // blank     the user wants the form for open channels; the Channel is null
 // readElsewhere   the user has read all of it on another device
+// react     the user chooses a reaction to a Message
 // unpair    this device stops sharing its channels; the Channel is null
 
 const listeners = {};

@@ -5,8 +5,8 @@
 import { HERE, secrets } from './address.js';
 import { channels } from './channel.js';
 import { confirmStep } from './confirm.js';
-import { $, element, emit, face, label, nameElement, on, setText } from './dom.js';
-import { offersBell, rings, toggleBell } from './notifications.js';
+import { $, arrows, element, emit, face, label, nameElement, on, setText } from './dom.js';
+import { bellOf, offersBell, setBell } from './notifications.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';
@@ -16,6 +16,7 @@ import { closeMenu } from './views/message-menu.js';
 const PEOPLE_SHOWN = 50;
 const MEMBERS_SHOWN = 8; // below the title
 const TICK_MS = 250;
+const BELL_TEXTS = { all: 'bellAll', mentions: 'bellMentions', off: 'bellNone' };
 
 let channel = null;
 let ticking = 0; // the timer of the countdown
@@ -39,7 +40,8 @@ export function showHeader(shown) {
   setText($('unreadable'), channel.warning ?? '');
   for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
   setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
-  $('bell').setAttribute('aria-pressed', String(rings(channel)));
+  $('bell').dataset.choice = bellOf(channel);
+  label($('bell'), `${t('notifyMe')}: ${t(BELL_TEXTS[bellOf(channel)])}`);
   const hasNews = channels.unread(channel).count > 0;
   $('back').classList.toggle('news', hasNews);
   label($('back'), t(hasNews ? 'channelsWithNews' : 'channels'));
@@ -55,6 +57,7 @@ export function showStatus(isSwitch) {
   if (isSwitch) {
     $('offer').hidden = true;
     closeMenu(); // its message is of the other channel
+    $('bell-menu').close();
   }
   clearInterval(ticking);
   setText($('status'), status === 'joined' || status === 'idle' ? '' : t(status === 'connecting' ? 'connecting' : 'disconnected'));
@@ -89,6 +92,15 @@ function showPeople() {
   $('people').showModal();
 }
 
+/** The server cannot read the mentions and priorities of a private channel. */
+function showBellMenu() {
+  $('offer').hidden = true;
+  $('bell-mentions').hidden = channel.private !== null;
+  for (const choice of Object.keys(BELL_TEXTS)) $(`bell-${choice}`).setAttribute('aria-pressed', String(choice === bellOf(channel)));
+  $('bell-menu').showModal();
+  $(`bell-${bellOf(channel)}`).focus();
+}
+
 function copyLink() {
   if (channel.private !== null) return secrets.page.invite(channel);
   const isClosed = (server.hasKeys || channel.invitation !== null) && channel.needsKey;
@@ -112,13 +124,16 @@ for (const id of ['link', 'empty-link']) $(id).addEventListener('click', copyLin
 on('sent', (to) => {
   if (to === channel && to.client.rights !== 'write' && offersBell()) $('offer').hidden = false;
 });
-for (const id of ['bell', 'offer-yes', 'offer-no']) {
+for (const id of ['offer-yes', 'offer-no']) {
   $(id).addEventListener('click', () => {
     $('offer').hidden = true;
-    if (id !== 'offer-no') toggleBell(channel);
-    if (id !== 'bell') emit('write', channel);
+    if (id === 'offer-yes') setBell(channel, 'all');
+    emit('write', channel);
   });
 }
+$('bell').addEventListener('click', showBellMenu);
+for (const choice of Object.keys(BELL_TEXTS)) $(`bell-${choice}`).addEventListener('click', () => setBell(channel, choice));
+arrows($('bell-menu'), 'button');
 $('people-open').addEventListener('click', showPeople);
 $('leave').addEventListener('click', () => {
   const left = channel;

@@ -3,9 +3,11 @@
 // The bell of each channel. The open page shows notifications itself; while it is closed, the server pushes them.
 
 import { FOLDER } from './address.js';
+import { Alarms } from './alarms.js';
 import { channels, save } from './channel.js';
 import { emit, isTouch, on, toast } from './dom.js';
 import { Client } from './mles.js';
+import { noticeOf } from './model/notices.js';
 import { Push } from './push.js';
 import { load, store } from './storage.js';
 import { t } from './strings.js';
@@ -18,11 +20,15 @@ const ASKED = 'mles.asked'; // in localStorage: the page has offered notificatio
 const push = new Push(FOLDER);
 const notices = new WeakMap(); // Channel -> its Notification
 const alerts = new WeakMap(); // Channel -> { at: performance.now() of its last alert, message: the one that its notification shows }
+const alarms = new WeakMap(); // Channel -> Alarms
 const suspended = new WeakSet(); // channels that the hidden page has left to the server's notifications
 const unchecked = new WeakSet(); // channels that are connecting, perhaps to a server that has restarted
 const rejoining = new WeakSet(); // channels that connect because of a check, and so need no further check
 
 export const rings = (channel) => channel.bell === true && globalThis.Notification?.permission === 'granted';
+
+/** The choice in the menu of the bell: 'all', 'mentions' or 'off'. */
+export const bellOf = (channel) => (!rings(channel) ? 'off' : channel.onlyMentions ? 'mentions' : 'all');
 
 export const isAway = () => document.hidden || !document.hasFocus();
 
@@ -35,16 +41,25 @@ export const offersBell = () => globalThis.Notification?.permission === 'default
 
 // --- While the page is open ---
 
+function open(channel) {
+  window.focus();
+  emit('open', channel);
+}
+
+function alarmsOf(channel) {
+  if (!alarms.has(channel)) alarms.set(channel, new Alarms(channel.name, () => push.registration(), () => open(channel)));
+  return alarms.get(channel);
+}
+
+const titleOf = (channel, message) => (channel.private ? 'Mles' : [shortName(channel.name), message?.alert?.title].filter(Boolean).join(': '));
+
 /** Shows a notification, which replaces the one of the same channel. Returns whether the browser can. */
-async function notify(channel, body, isSilent = false) {
-  const [title, options] = [channel.private ? 'Mles' : shortName(channel.name), { body, tag: channel.name, data: channel.name, renotify: !isSilent, silent: isSilent, icon: 'icon-192.png' }];
+async function notify(channel, body, isSilent = false, message = undefined) {
+  const [title, options] = [titleOf(channel, message), { body, tag: channel.name, data: channel.name, renotify: !isSilent, silent: isSilent, icon: 'icon-192.png' }];
   try {
     notices.get(channel)?.close(); // Safari ignores the tag
     const notice = new Notification(title, options);
-    notice.addEventListener('click', () => {
-      window.focus();
-      emit('open', channel);
-    });
+    notice.addEventListener('click', () => open(channel));
     notices.set(channel, notice);
     return true;
   } catch { // phones have notifications only through a worker
@@ -53,11 +68,25 @@ async function notify(channel, body, isSilent = false) {
   }
 }
 
-const bodyOf = (channel, { author, summary }) => (
-  channel.private ? t('aMessage') : `${author === null ? '' : `${shortName(author)}: `}${summary.slice(0, TEXT_MAX)}`);
+function bodyOf(channel, { author, summary, alert, body }) {
+  if (channel.private) return t('aMessage');
+  return [author !== null && shortName(author), (alert?.title ? body : summary).slice(0, TEXT_MAX)].filter(Boolean).join(': ');
+}
+
+/** The server pushes a missed alarm, and the user may have dismissed that notification. */
+function showAlarm(channel, message) {
+  if (!message.entry.isLive && isPushed(channel)) return;
+  const isUrgent = message.alert.priority === 'urgent';
+  alarmsOf(channel).show({ id: message.id, title: titleOf(channel, message), body: bodyOf(channel, message), isUrgent });
+}
 
 /** The user looks at the channel. */
 export function closeNotifications(channel) {
+  if (rings(channel)) alarmsOf(channel).close();
+  return closeOrdinary(channel);
+}
+
+function closeOrdinary(channel) {
   alerts.delete(channel);
   return closeShown(channel);
 }
@@ -74,7 +103,8 @@ async function closeShown(channel) {
 const memberOf = (channel) => {
   const { subscription } = push;
   if (subscription === null) return undefined;
-  return rings(channel) ? { ...subscription, for: 'all' } : { endpoint: subscription.endpoint, for: 'none' };
+  if (!rings(channel)) return { endpoint: subscription.endpoint, for: 'none' };
+  return { ...subscription, for: 'all', ...(channel.onlyMentions && { only: 'mentions' }) };
 };
 
 /** Joins again where the server has to learn of a change, or where the page has to notify by itself. */
@@ -148,10 +178,11 @@ async function switchOn(channel) {
   return !channel.bell ? 'bellImpossible' : push.works ? 'bellTooLong' : 'bellOpen';
 }
 
-export async function toggleBell(channel) {
-  const wasOn = rings(channel);
-  if (wasOn) channel.bell = false;
-  toast(t(wasOn ? 'bellOff' : await switchOn(channel)));
+/** `choice`: as bellOf() returns it. */
+export async function setBell(channel, choice) {
+  channel.onlyMentions = choice === 'mentions';
+  if (choice === 'off') channel.bell &&= false;
+  toast(t(choice === 'off' ? 'bellOff' : await switchOn(channel)));
   tellServer();
   save();
   emit('change', channel);
@@ -172,18 +203,24 @@ on('status', (channel) => {
 });
 on('message', (channel, message) => {
   if (!rings(channel) || !isAway()) return;
+  const notice = noticeOf(message, { isPrivate: channel.private !== null, onlyMentions: channel.onlyMentions });
+  if (notice === 'alarm') showAlarm(channel, message);
+  if (notice !== 'ordinary') return;
   const { at = -Infinity } = alerts.get(channel) ?? {};
   const isSilent = performance.now() - at < QUIET_MS;
   alerts.set(channel, { at: isSilent ? at : performance.now(), message, summary: message.summary });
-  notify(channel, bodyOf(channel, message), isSilent);
+  notify(channel, bodyOf(channel, message), isSilent, message);
 });
 on('amended', (channel) => {
+  const { timeline, deletions, messages } = channel.model.conversation;
+  const isGone = (id) => deletions.has(id) || (timeline.get(id) !== undefined && messages.resolveAlone(timeline.get(id)).state !== 'shown');
+  if (rings(channel)) alarmsOf(channel).close(isGone);
   const shown = alerts.get(channel);
   const message = shown && channel.model.conversation.messages.resolveAlone(shown.message.entry);
   if (shown === undefined ? channel.model.conversation.latest?.state === 'shown' : message.summary === shown.summary) return;
-  if (message?.state !== 'shown') return closeNotifications(channel);
+  if (message?.state !== 'shown') return closeOrdinary(channel);
   shown.summary = message.summary;
-  notify(channel, bodyOf(channel, message), true);
+  notify(channel, bodyOf(channel, message), true, message);
 });
 on('leave', (channel) => {
   push.notePlain(channel.name, false);

@@ -5,7 +5,7 @@
 const VERSION = 'Mles-Page';
 
 /** Files that an open page does not load. The browser stores the workers itself. */
-const NOT_NEEDED = /^(?:manifest\.json|icon-\d+\.png|(?:offline-)?worker\.js)$/;
+const NOT_NEEDED = /^(?:manifest\.json|icon-\d+\.png|feed\.js|(?:offline-)?worker\.js)$/;
 
 /** @type {string[]} */
 let languagesInUse = [];

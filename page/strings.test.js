@@ -12,7 +12,8 @@ const read = (name) => readFileSync(new URL(name, here), 'utf8');
 const files = readdirSync(here, { recursive: true }).filter((name) =>
   /\.(js|css|html)$/.test(name),
 );
-const isLibrary = (name) => ['mles.js', 'chat.js', 'private.js'].includes(name);
+const isLibrary = (name) =>
+  ['mles.js', 'alerts.js', 'chat.js', 'feed.js', 'private.js'].includes(name);
 const isSource = (name) => !/\.test\.js$|testing\.js$|^languages/.test(name) && !isLibrary(name);
 const source = files.filter(isSource).map(read).join('\n');
 

@@ -8,7 +8,10 @@ self.importScripts('offline-worker.js');
 const { scope } = self.registration;
 const texts = new URLSearchParams(self.location.search);
 
-/** { channel, uid, text, count, subscription }, of which all may be missing. */
+const ALARMS_MAX = 10; // notifications of one channel's high and urgent messages
+const ID = /^[0-9a-f]{12}\.\d+$/;
+
+/** { channel, uid, title, text, count, id, priority, subscription }, of which all may be missing. */
 function read(data) {
   try {
     return data.json() ?? {};
@@ -28,7 +31,7 @@ const REFERENCE = /(?:^| )\((replies to|corrects|takes back) [0-9a-f]{12}\.\d+\)
 
 /** What the sender has written, without the name before it, a quotation, and the id that it refers to (spec/chat.md). */
 function wordsOf(uid, text) {
-  const words = text.startsWith(`${uid}: `) ? text.slice(uid.length + 2) : text;
+  const words = `${text} `.startsWith(`${uid}: `) ? text.slice(uid.length + 2) : text;
   return words.replace(/^> .*\n/, '').replace(REFERENCE, '').replace(TERMINAL_CODE, '');
 }
 
@@ -40,7 +43,21 @@ async function replace(title, options) {
   try {
     for (const old of await self.registration.getNotifications({ tag: options.tag })) old.close();
   } catch { /* the new notification matters more */ }
-  return self.registration.showNotification(title, { ...options, renotify: !options.silent, icon: 'icon-192.png' });
+  return self.registration.showNotification(title, { renotify: !options.silent, ...options, icon: 'icon-192.png' });
+}
+
+/**
+ * An alarm has its message's id as the tag, so that no other message replaces it (N2.7). An open page uses the same tag (alarms.js),
+ * and may have made the sound already.
+ */
+async function showAlarm(title, options) {
+  let shown = [];
+  try {
+    shown = (await self.registration.getNotifications()).filter(({ tag, data }) => data === options.data && tag !== data && ID.test(tag));
+  } catch { /* the new notification matters more */ }
+  const others = shown.filter(({ tag }) => tag !== options.tag).sort((a, b) => (a.timestamp ?? 0) - (b.timestamp ?? 0));
+  for (const old of others.slice(0, 1 - ALARMS_MAX)) old.close();
+  return replace(title, { ...options, renotify: false, silent: others.length < shown.length });
 }
 
 /** Asks the user to open the page (N3.5). The notification has a tag of its own, so that it hides no message. */
@@ -52,12 +69,17 @@ async function warn(channel, state) {
 /** Every push shows a notification: Safari withdraws the permission otherwise. */
 async function show({ channel = '', subscription, ...told }) {
   if (subscription === 'expiring' || subscription === 'ended') return warn(channel, subscription);
-  const { title = '', uid, text, count } = await isPlain(channel) ? { ...told, title: channel } : {};
+  const { name = '', uid, title, text, count, id, priority } = await isPlain(channel) ? { ...told, name: channel } : {};
   const [written, verb] = typeof text === 'string' ? [wordsOf(uid, text), REFERENCE.exec(text)?.[1]] : [];
   const isRetraction = verb === 'takes back' && written === '';
-  const words = written || (isRetraction && texts.get('deleted')) || texts.get('text');
-  return replace(`${tame(title) || 'Mles'}${count > 1 ? ` (${count})` : ''}`, {
-    body: uid === undefined ? words : `${tame(uid)}: ${words}`,
+  const words = written || (isRetraction && texts.get('deleted')) || (title ? '' : texts.get('text'));
+  const heading = `${tame(name) || 'Mles'}${count > 1 ? ` (${count})` : ''}${title ? `: ${tame(title)}` : ''}`;
+  const body = [uid !== undefined && tame(uid), words].filter(Boolean).join(': ');
+  if (['high', 'urgent'].includes(priority) && ID.test(id)) {
+    return showAlarm(heading, { body, tag: id, data: channel, requireInteraction: priority === 'urgent' });
+  }
+  return replace(heading, {
+    body,
     silent: (isRetraction || verb === 'corrects') && !(count > 1), // of several messages, the others may be new
     tag: channel || 'Mles',
     data: channel,

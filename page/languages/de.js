@@ -110,6 +110,10 @@ export default {
 
   // Notifications
   notifyMe: 'Benachrichtigen',
+  notifications: 'Benachrichtigungen',
+  bellAll: 'Alle Nachrichten',
+  bellMentions: 'Erwähnungen und dringende Nachrichten',
+  bellNone: 'Aus',
   bellOpen: 'Du wirst benachrichtigt, solange diese Seite geöffnet ist.',
   bellClosed: 'Du wirst benachrichtigt, auch wenn diese Seite geschlossen ist.',
   bellTooLong:
@@ -191,6 +195,13 @@ export default {
     'Die Suche auf dem Server ist fehlgeschlagen. Diese Ergebnisse stammen von diesem Gerät.',
   searchPrivate: 'Private Kanäle werden nur auf diesem Gerät durchsucht.',
   actions: 'Antworten und mehr',
+  react: 'Reagieren',
+  reactions: 'Reaktionen',
+  reactionRemoved: 'Reaktion entfernt',
+  mentionsYou: 'Erwähnt dich',
+  priorityUrgent: 'Dringend',
+  priorityHigh: 'Hohe Priorität',
+  tags: 'Schlagwörter',
   reply: 'Antworten',
   copy: 'Text kopieren',
   copied: 'Kopiert.',

@@ -108,6 +108,10 @@ export default {
 
   // Notifications
   notifyMe: 'Notify me',
+  notifications: 'Notifications',
+  bellAll: 'All messages',
+  bellMentions: 'Mentions and urgent messages',
+  bellNone: 'Off',
   bellOpen: 'You will be notified while this page is open.',
   bellClosed: 'You will be notified, even while this page is closed.',
   bellTooLong:
@@ -188,6 +192,13 @@ export default {
   searchFailed: 'The server could not be searched. These results are from this device.',
   searchPrivate: 'Private channels are searched only on this device.',
   actions: 'Reply, and more',
+  react: 'React',
+  reactions: 'Reactions',
+  reactionRemoved: 'Reaction removed',
+  mentionsYou: 'Mentions you',
+  priorityUrgent: 'Urgent',
+  priorityHigh: 'High priority',
+  tags: 'Tags',
   reply: 'Reply',
   copy: 'Copy text',
   copied: 'Copied.',

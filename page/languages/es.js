@@ -108,6 +108,10 @@ export default {
 
   // Notifications
   notifyMe: 'Avisarme',
+  notifications: 'Notificaciones',
+  bellAll: 'Todos los mensajes',
+  bellMentions: 'Menciones y mensajes urgentes',
+  bellNone: 'Desactivadas',
   bellOpen: 'Recibirás notificaciones mientras esta página esté abierta.',
   bellClosed: 'Recibirás notificaciones, aunque esta página esté cerrada.',
   bellTooLong:
@@ -188,6 +192,13 @@ export default {
   searchFailed: 'No se ha podido buscar en el servidor. Estos resultados son de este dispositivo.',
   searchPrivate: 'En los canales privados solo se busca en este dispositivo.',
   actions: 'Responder y más',
+  react: 'Reaccionar',
+  reactions: 'Reacciones',
+  reactionRemoved: 'Reacción eliminada',
+  mentionsYou: 'Te menciona',
+  priorityUrgent: 'Urgente',
+  priorityHigh: 'Prioridad alta',
+  tags: 'Etiquetas',
   reply: 'Responder',
   copy: 'Copiar texto',
   copied: 'Copiado.',

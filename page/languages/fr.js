@@ -113,6 +113,10 @@ export default {
 
   // Notifications
   notifyMe: 'Me prévenir',
+  notifications: 'Notifications',
+  bellAll: 'Tous les messages',
+  bellMentions: 'Mentions et messages urgents',
+  bellNone: 'Désactivées',
   bellOpen: 'Vous recevrez des notifications tant que cette page est ouverte.',
   bellClosed: 'Vous recevrez des notifications, même si cette page est fermée.',
   bellTooLong:
@@ -194,6 +198,13 @@ export default {
   searchFailed: 'La recherche sur le serveur a échoué. Ces résultats viennent de cet appareil.',
   searchPrivate: 'La recherche dans les canaux privés se fait uniquement sur cet appareil.',
   actions: 'Répondre, et plus',
+  react: 'Réagir',
+  reactions: 'Réactions',
+  reactionRemoved: 'Réaction retirée',
+  mentionsYou: 'Vous mentionne',
+  priorityUrgent: 'Urgent',
+  priorityHigh: 'Priorité haute',
+  tags: 'Étiquettes',
   reply: 'Répondre',
   copy: 'Copier le texte',
   copied: 'Copié.',

@@ -21,8 +21,8 @@ const PAYLOAD_TIMEOUT_MS = 600_000;
 /** Pages without a readable message that one call skips. */
 const EMPTY_PAGES_MAX = 20;
 const PROBES_MAX = 60;
-/** The end of a payload, which contains the name of a file (spec/chat.md). */
-const TRAILER_BYTES = 1024;
+/** The end of a payload, which contains the name and the caption of a file (spec/chat.md). */
+const TRAILER_BYTES = 1024 + 12_288;
 
 export class ArchiveError extends Error {
   /** @param {number} status The HTTP status, or 0 without a usable response. */

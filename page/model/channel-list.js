@@ -3,6 +3,7 @@
 // The channels of this window, and what the list shows for each of them.
 
 import { t } from '../strings.js';
+import { isReaction } from './entry.js';
 
 /**
  * @typedef {object} Listed The part of a channel that the list uses.
@@ -64,7 +65,7 @@ export const unreadText = ({ count, hasMore }) =>
  * @param {Listed['model']} model
  */
 export function latestOf({ conversation, outbox }) {
-  const waiting = outbox.items.at(-1)?.entry;
+  const waiting = outbox.items.filter(({ entry }) => !isReaction(entry)).at(-1)?.entry;
   return waiting === undefined ? conversation.latest : conversation.messages.resolveAlone(waiting);
 }
 

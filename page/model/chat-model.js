@@ -6,7 +6,7 @@ import { messagesUrl } from '../mles.js';
 import { Archive } from './archive.js';
 import { Conversation } from './conversation.js';
 import { History } from './history.js';
-import { Outbox, storedItems } from './outbox.js';
+import { Outbox, hasFailed, storedItems } from './outbox.js';
 import { storedMark } from './reading.js';
 import { Session, replayOptions } from './session.js';
 import { Viewport } from './viewport.js';
@@ -55,6 +55,8 @@ export class ChatModel {
     this.history = new History(this.conversation);
     this.outbox = new Outbox(this.conversation);
     const { conversation, history, outbox } = this;
+    conversation.messages.reactions.waiting = () =>
+      outbox.items.filter((item) => !hasFailed(item)).map(({ entry }) => entry);
     this.viewport = new Viewport({ conversation, history, outbox, isFull: options.isFull });
   }
 

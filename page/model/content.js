@@ -2,8 +2,9 @@
 //
 // Interprets the payload of an entry, as spec/chat.md describes.
 
+import { escapeText, findMentions, readAlert, readCaptioned } from '../alerts.js';
 import { guessText } from '../binary-message.js';
-import { isSender, readFile, readImage, readReference, readText } from '../chat.js';
+import { imageType, isSender, readFile, readImage, readReference, readText } from '../chat.js';
 import { bridgeOf } from '../names.js';
 
 /**
@@ -12,12 +13,14 @@ import { bridgeOf } from '../names.js';
  * @typedef {object} Content
  * @property {'text' | 'image' | 'file' | 'binary' | 'stub'} type A stub has no payload yet.
  * @property {string | null} name The sender's name, which is only a claim without an envelope.
- * @property {string} [text] Without the reference.
+ * @property {string} [text] Without the reference, the title and the markers.
  * @property {string} [wholeText] With the reference.
  * @property {string} [quote] The quotation in a reply.
  * @property {Uint8Array} [bytes] The file, or the original of a text whose encoding was guessed.
  * @property {string} [mediaType] Of an image.
  * @property {string} [fileName]
+ * @property {import('../alerts.js').Alert} [alert] Of a text with a title or markers, or a caption.
+ * @property {Set<string>} [mentions] The mentioned words, in lower case.
  */
 
 /** @type {WeakMap<Entry, { data: Entry['data'], content: Content }>} */
@@ -56,6 +59,8 @@ export function forgetContent(entry) {
  */
 export function fileNameOf(data) {
   if (data === null || typeof data === 'string') return undefined;
+  const captioned = readCaptioned(data);
+  if (captioned !== null) return imageType(data) === null ? captioned.fileName || undefined : '';
   return readFile(data)?.fileName ?? (readImage(data) === null ? undefined : '');
 }
 
@@ -81,8 +86,24 @@ function read({ data, uid }, names) {
     const guessed = guessText(bytes);
     if (guessed !== null) return { type: 'text', name, text: guessed, bytes };
   }
-  const quote = reference?.quote;
-  return { type: 'text', name, text: reference?.text ?? text, wholeText: text, quote };
+  const parts = reference === null ? readParts(text) : { text: reference.text };
+  const mentions = findMentions(text);
+  return { type: 'text', name, ...parts, wholeText: text, quote: reference?.quote, mentions };
+}
+
+/**
+ * An ordinary text keeps its indentation, which aligns the columns of a command's output.
+ *
+ * @param {string} text
+ */
+function readParts(text) {
+  const alert = readAlert(text);
+  const { title, link, tags, priority } = alert;
+  if (title !== null || link !== null || tags.length > 0 || priority !== 'default') {
+    return { text: alert.text, alert };
+  }
+  const isEscaped = /^ \S/.test(text) && escapeText(text.slice(1)).startsWith(' ');
+  return { text: isEscaped ? text.slice(1) : text };
 }
 
 /**
@@ -91,6 +112,14 @@ function read({ data, uid }, names) {
  * @returns {Content}
  */
 function readBinary(data, uid) {
+  const captioned = readCaptioned(data, uid);
+  if (captioned !== null) {
+    const { name, fileName, file: bytes, caption: alert } = captioned;
+    const common = { name, bytes, alert, mentions: findMentions(alert.text) };
+    const mediaType = imageType(bytes);
+    if (mediaType !== null) return { type: 'image', mediaType, ...common };
+    return fileName === '' ? { type: 'binary', ...common } : { type: 'file', fileName, ...common };
+  }
   const file = readFile(data, uid);
   if (file !== null) {
     return { type: 'file', name: file.name, bytes: file.file, fileName: file.fileName };

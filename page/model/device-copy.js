@@ -306,7 +306,7 @@ export class ChannelCopy {
     );
   }
 
-  /** @returns {Promise<Entry[]>} All replies, edits and retractions. */
+  /** @returns {Promise<Entry[]>} All replies, edits, retractions and reactions. */
   referring() {
     return this.#device.transact('readonly', ({ entries }) =>
       resultOf(entries.index('target').getAll(keysOf(this.#channel))),

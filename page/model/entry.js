@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// An entry is one message as the server has it. Edits and retractions are entries, too.
+// An entry is one message as the server has it. Edits, retractions and reactions are entries, too.
 
+import { readAlert, readCaptioned, readReaction } from '../alerts.js';
 import { isSender, readReference, readText, writeReference, writeText } from '../chat.js';
 
 /**
@@ -29,7 +30,7 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  *   numbers say how much it had.
  * @property {'lost' | 'skipped'} [gap] The server has lost messages before this one, or the
  *   numbers of a private sender skip some.
- * @property {'reply' | 'correction' | 'takeBack'} [role]
+ * @property {'reply' | 'correction' | 'takeBack' | 'reaction'} [role]
  * @property {string} [target] The ID that the role refers to.
  * @property {string} [sent] The sender's number for the message (E3.3).
  * @property {string} [key] The key that an own message had in the outbox.
@@ -82,6 +83,9 @@ export const hasId = ({ id }) => !id.startsWith('local-');
 /** @param {Entry} entry */
 export const isAmendment = ({ role }) => role === 'correction' || role === 'takeBack';
 
+/** @param {Entry} entry */
+export const isReaction = ({ role }) => role === 'reaction';
+
 /** @param {Payload} data */
 export const sizeOf = (data) =>
   typeof data === 'string' ? new TextEncoder().encode(data).length : data.length;
@@ -129,13 +133,28 @@ export function setPayload(entry, data) {
   entry.kind = typeof data === 'string' ? 'text' : 'binary';
   const reference = referenceOf(entry);
   if (reference !== null) [entry.role, entry.target] = [reference.kind, reference.id];
+  const reaction = reactionOf(entry);
+  if (reaction !== null) [entry.role, entry.target] = ['reaction', reaction.id];
+  const alert =
+    typeof data === 'string'
+      ? readAlert(readText(data, new Set(), entry.uid).text)
+      : readCaptioned(data)?.caption;
+  if (alert?.priority === 'min' || alert?.priority === 'low') entry.isQuiet = true;
 }
 
+/**
+ * Only a text with a known sender can refer to another message.
+ *
+ * @param {Entry} entry
+ */
+const sendersTextOf = ({ data, uid }) =>
+  typeof data === 'string' && isSender(uid) ? readText(data, new Set(), uid).text : '';
+
 /** @param {Entry} entry */
-function referenceOf({ data, uid }) {
-  if (typeof data !== 'string' || !isSender(uid)) return null;
-  return readReference(readText(data, new Set(), uid).text);
-}
+const referenceOf = (entry) => readReference(sendersTextOf(entry));
+
+/** @param {Entry} entry */
+export const reactionOf = (entry) => readReaction(sendersTextOf(entry));
 
 /**
  * Removes what a deletion covers: the entry's payload, the text of an edit, or a reply's quotation.

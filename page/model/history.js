@@ -2,6 +2,7 @@
 //
 // Loads the parts of a conversation that are not in memory: from the copy, or else from the server.
 
+import { readCaptioned } from '../alerts.js';
 import { readFile } from '../chat.js';
 import { isGone } from './archive.js';
 import { PAYLOAD_BYTES_MAX } from './conversation.js';
@@ -19,8 +20,8 @@ const COPY_PAGE_SIZE = 100;
 const SCREEN_ROWS = 50;
 /** A larger file is downloaded only on request. */
 export const AUTOMATIC_BYTES_MAX = 2 * 2 ** 20;
-/** Searches that find all edits and retractions (spec/chat.md). */
-const AMENDMENT_SEARCHES = ['(corrects', '(takes back'];
+/** Searches that find all edits, retractions and reactions (spec/chat.md). */
+const AMENDMENT_SEARCHES = ['(corrects', '(takes back', '(reacts to'];
 const AMENDMENT_PAGES_MAX = 50;
 /** Pages that the search for one message of a private channel loads. */
 const REACH_PAGES_MAX = 20;
@@ -146,7 +147,7 @@ export class History {
   }
 
   /**
-   * Finds the edits and retractions from a time on, so that older messages are shown correctly.
+   * Finds the edits, retractions and reactions from a time on, which older messages need.
    *
    * @param {number} ts
    */
@@ -176,7 +177,8 @@ export class History {
       const stored = await conversation.fromCopy((copy) => copy.payload(entry.id));
       if (stored === undefined && !isWanted && entry.fileName === undefined) {
         const archive = this.#server();
-        if (archive.canSearch) entry.fileName = readFile(await archive.trailer(entry))?.fileName;
+        const trailer = archive.canSearch ? await archive.trailer(entry) : new Uint8Array();
+        entry.fileName = (readCaptioned(trailer) ?? readFile(trailer))?.fileName;
       }
       const data = stored ?? (isWanted ? await this.#server().payload(entry) : undefined);
       this.#inspected.add(entry);
@@ -273,7 +275,7 @@ export class History {
    */
   async #fillScreenFrom(entry) {
     const timeline = this.#timeline;
-    for (let loaded = 0; ; ) {
+    for (let loaded = 0; ;) {
       const index = timeline.indexOf(entry);
       const following = index === -1 ? [] : timeline.entries.slice(index + 1, index + SCREEN_ROWS);
       const count = following.findIndex(({ isDetached }) => isDetached) + 1;

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// Turns entries into the messages that a user sees, with edits, retractions and quotations applied.
+// Turns entries into the messages that a user sees, with edits, quotations and reactions applied.
 
+import { mentionWordOf } from '../alerts.js';
 import { isSender } from '../chat.js';
 import { stripTerminalCodes } from '../formatting.js';
 import { bridgeOf } from '../names.js';
 import { t } from '../strings.js';
 import { contentOf } from './content.js';
-import { compareEntries, hasId, isAmendment, serverIdOf } from './entry.js';
+import { compareEntries, hasId, isAmendment, isReaction, reactionOf, serverIdOf } from './entry.js';
+import { Reactions } from './reactions.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -36,6 +38,10 @@ export class Message {
   quote = null;
   /** @type {Entry[]} The entry and its edits, as far as the server may still have them. */
   versions = [];
+  /** @type {import('./reactions.js').Tally[]} */
+  reactions = [];
+  /** Someone else's message mentions the user, or replies to the user. */
+  mentionsUser = false;
 
   /**
    * @param {Entry} entry
@@ -51,6 +57,31 @@ export class Message {
     this.isOwn = isOwn;
     /** @type {string | null} Null if the message is not a text, or is no longer shown. */
     this.text = content.text ?? null;
+    /** The title and the markers, or a caption. An edit replaces only the text. */
+    this.alert = content.alert ?? null;
+  }
+
+  /** The priority is high or urgent. */
+  get isAlarm() {
+    return this.alert?.priority === 'high' || this.alert?.priority === 'urgent';
+  }
+
+  /** The text or the caption, without the title. Empty if there is none. */
+  get body() {
+    return stripTerminalCodes(this.text ?? this.alert?.text ?? '');
+  }
+
+  /** What the user copies: the title, the text and the link. */
+  get copyText() {
+    return [this.alert?.title, this.body, this.alert?.link].filter(Boolean).join('\n');
+  }
+
+  /** The summary, and the other parts that a search finds. */
+  get searchText() {
+    const { summary, alert } = this;
+    if (alert === null) return summary;
+    const others = [this.content.fileName, alert.link, ...alert.tags];
+    return [summary, ...others.filter((it) => it && it !== summary)].join(' ');
   }
 
   /** Stays the same when the server confirms an own message. */
@@ -88,10 +119,13 @@ export class Message {
     return this.versions.flatMap((entry) => entry.outgoing ?? serverIdOf(entry) ?? []);
   }
 
-  /** The text, or a description of the message. */
+  /** The title and the text, or a description of the message. */
   get summary() {
     if (this.state !== 'shown') return t(this.state === 'deleted' ? 'deleted' : 'takenBack');
-    if (this.text !== null) return stripTerminalCodes(this.text);
+    if (isReaction(this.entry)) return this.text || t('reactionRemoved');
+    const words = [this.alert?.title, this.body].filter(Boolean).join(' – ');
+    if (words !== '') return words;
+    if (this.text !== null) return this.alert?.link ?? this.alert?.tags.join(', ') ?? '';
     const fileName = this.content.fileName ?? this.source.fileName;
     if (fileName) return isVoiceMessage(fileName) ? t('voiceMessage') : fileName;
     if (this.content.type === 'image' || fileName === '') return t('image');
@@ -120,19 +154,21 @@ export class Messages {
   constructor(timeline, deletions) {
     this.#timeline = timeline;
     this.#deletions = deletions;
+    this.reactions = new Reactions(timeline);
   }
 
-  /** @returns {Entry[]} */
+  /** @returns {Entry[]} The edits, retractions and reactions in memory. */
   get amendments() {
-    return [...this.#amendments.values()].flat();
+    return [...this.#amendments.values(), this.reactions.entries].flat();
   }
 
   /**
-   * Remembers an edit or a retraction. Paging backwards finds it before its original.
+   * Remembers an edit, a retraction or a reaction. Paging backwards finds it before its original.
    *
    * @param {Entry} entry
    */
   note(entry) {
+    this.reactions.note(entry);
     if (!isAmendment(entry) || entry.target === undefined) return;
     const known = this.#amendments.get(entry.target) ?? [];
     const inTimeline = known.some((it) => it.id === entry.id && this.#timeline.get(it.id) === it);
@@ -156,7 +192,8 @@ export class Messages {
    * @param {Entry} entry
    */
   isNews(entry) {
-    if (entry.isQuiet || entry.isDeleted || isAmendment(entry) || this.isOwn(entry)) return false;
+    if (isAmendment(entry) || isReaction(entry)) return false;
+    if (entry.isQuiet || entry.isDeleted || this.isOwn(entry)) return false;
     return !this.#amendmentsBy(entry.uid, entry.id).some(({ role }) => role === 'takeBack');
   }
 
@@ -167,6 +204,7 @@ export class Messages {
    * @returns {Message | null}
    */
   resolve(entry) {
+    if (isReaction(entry)) return null;
     if (!isAmendment(entry)) return this.#withQuote(this.#amended(entry));
     const original = this.#timeline.get(entry.target);
     if (original !== undefined) {
@@ -197,6 +235,7 @@ export class Messages {
     if (entry.uid !== undefined && message.name === entry.uid) {
       [message.name, message.hasBadge] = [this.ownerOf(entry.uid), this.hasBadge(entry.uid)];
     }
+    if (isReaction(entry)) message.text = reactionOf(entry)?.text ?? null;
     if (entry.isDeleted) [message.state, message.text] = ['deleted', null];
     else message.versions = [entry];
     return message;
@@ -232,7 +271,21 @@ export class Messages {
       message.content = contentOf(message.source, this.member.names);
       [message.text, message.isEdited] = [message.content.text ?? null, true];
     }
+    if (message.state !== 'shown') return Object.assign(message, { alert: null });
+    message.reactions = this.reactions.tally(message.firstId, this.member.name, this.ownerOf);
+    message.mentionsUser = !message.isOwn && this.#mentionsUser(message);
     return message;
+  }
+
+  /**
+   * An edited reply still quotes the user.
+   *
+   * @param {Message} message
+   */
+  #mentionsUser({ entry, content }) {
+    const word = mentionWordOf(this.member.name).toLowerCase();
+    const reply = entry.role === 'reply' ? contentOf(entry, this.member.names) : undefined;
+    return [content, reply].some((it) => it?.mentions?.has(word));
   }
 
   /** @param {Message} message */

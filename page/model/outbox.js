@@ -52,6 +52,13 @@ export function stateOf({ outgoing, isDoubtful, wasTried }) {
 }
 
 /**
+ * Whether the user has to decide what happens to a message.
+ *
+ * @param {Item} item
+ */
+export const hasFailed = (item) => ['doubt', 'large'].includes(stateOf(item));
+
+/**
  * Returns the items in a record of sessionStorage. Release 0.1.0 stored `unsent` and `unsure`.
  *
  * @param {Record<string, any>} record
@@ -315,8 +322,7 @@ export class Outbox {
    */
   cancel(item) {
     const { outgoing } = item;
-    const hasEnded = ['doubt', 'large'].includes(stateOf(item));
-    if (outgoing !== undefined && !hasEnded && !this.#client?.cancel(outgoing)) return false;
+    if (outgoing !== undefined && !hasFailed(item) && !this.#client?.cancel(outgoing)) return false;
     this.remove(item);
     return true;
   }

@@ -3,7 +3,7 @@
 // Searches all channels: in memory, in the device's copy, and on the server.
 
 import { finderOf } from '../text.js';
-import { isAmendment, scrub } from './entry.js';
+import { isAmendment, isReaction, scrub } from './entry.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -106,6 +106,7 @@ export class Search {
   #match(channel, given) {
     const { timeline, messages, deletions } = channel.model.conversation;
     const entry = timeline.get(given.id) ?? given;
+    if (isReaction(entry)) return null;
     if (entry === given) scrub(entry, deletions);
     const hasOriginal = isAmendment(entry) && timeline.get(entry.target) !== undefined;
     const message = hasOriginal ? messages.resolve(entry) : messages.resolveAlone(entry);
@@ -115,7 +116,7 @@ export class Search {
       const isFound = entry.kind === 'text' && this.#states.get(channel)?.found.has(entry.id);
       return isFound ? { channel, message, excerpt: [message.summary, '', ''] } : null;
     }
-    const excerpt = this.#find?.(message.summary, message.name ?? '') ?? null;
+    const excerpt = this.#find?.(message.searchText, message.name ?? '') ?? null;
     return excerpt === null ? null : { channel, message, excerpt };
   }
 

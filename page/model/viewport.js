@@ -3,6 +3,8 @@
 // The part of a conversation that is in the document, as a list of rows.
 
 import { dayOf } from '../text.js';
+import { isReaction } from './entry.js';
+import { hasFailed } from './outbox.js';
 import { covers } from './reading.js';
 
 /**
@@ -123,6 +125,7 @@ export class Viewport {
       if (timeline.gapAtEnd) list.addGap('end', timeline.gapAtEnd === 'skipped');
       const keys = new Set(list.rows.map(({ key }) => key)); // the history may contain an item
       for (const item of outbox.items.filter(({ key }) => !keys.has(key))) {
+        if (isReaction(item.entry) && !hasFailed(item)) continue; // it appears with its message
         list.addMessage(conversation.messages.resolveAlone(item.entry), { item });
       }
     }

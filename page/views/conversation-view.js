@@ -52,6 +52,7 @@ const list = new RowList(root, sizeObserver, {
   openMenu: (message, button) => emit('menu', channel, message, button),
   openImage: (picture) => emit('image', channel, picture),
   goTo: (id) => goTo(id),
+  react: (message, text) => emit('react', channel, message, text),
   load: ({ source }) => channel?.model.history.loadPayload(source, true),
   loadWhenVisible(view) {
     waitingForPayload.set(view.element, view);
@@ -342,9 +343,9 @@ export function scrollConversation(pages) {
 for (const type of ['change', 'status']) {
   on(type, (/** @type {Channel} */ changed) => changed === channel && draw());
 }
-on('sent', (/** @type {Channel} */ to, /** @type {boolean} */ isAmendment) => {
+on('sent', (/** @type {Channel} */ to, /** @type {boolean} */ changesMessage) => {
   if (to !== channel) return;
-  if (isAmendment) return draw(); // the reader stays at the message that changes
+  if (changesMessage) return draw(); // the reader stays at the message that changes
   to.model.conversation.reading.isLineDue = false;
   goToEnd();
 });

@@ -7,9 +7,11 @@ import { extensionOf } from '../binary-message.js';
 import { button, element, icon, make } from '../dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from '../files.js';
 import { parseFormatting } from '../formatting.js';
+import { isReaction } from '../model/entry.js';
 import { isVoiceMessage } from '../model/messages.js';
 import { t } from '../strings.js';
 import { bytesText, isEmoji, shortName } from '../text.js';
+import { drawAlertFoot, drawAlertHead } from './alert-parts.js';
 
 /**
  * @typedef {import('../model/messages.js').Message} Message
@@ -92,6 +94,11 @@ export class MessageContent {
   constructor(message, actions) {
     this.#actions = actions;
     this.elements = this.#draw(message);
+    if (message.alert === null) return;
+    const caption = message.text === null && message.body !== '' ? [drawText(message.body)] : [];
+    const [head, foot] = [drawAlertHead(message), drawAlertFoot(message)];
+    this.elements = [...head, ...this.elements, ...caption, ...foot];
+    this.style = this.style === 'media' || this.style === 'saved' ? 'saved' : '';
   }
 
   /** Releases the memory of images and files. */
@@ -103,6 +110,8 @@ export class MessageContent {
   #draw(message) {
     const { type, bytes, fileName = '' } = message.content;
     if (message.state !== 'shown') return [element('p', 'text odd', message.summary)];
+    if (message.text === '' && message.alert !== null) return [];
+    if (message.text === '' && isReaction(message.entry)) return [drawText(message.summary)];
     if (message.text !== null) {
       if (isEmoji(message.text)) this.style = 'emoji';
       const text = drawText(message.text);

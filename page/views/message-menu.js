@@ -35,8 +35,8 @@ const ITEMS = [
   {
     id: 'copy',
     icon: 'copy',
-    isOffered: (message) => message.text !== null,
-    run: (message) => copyText(message.summary, t('copied')),
+    isOffered: (message) => message.copyText !== '',
+    run: (message) => copyText(message.copyText, t('copied')),
   },
   {
     id: 'correct',
@@ -61,6 +61,8 @@ const ITEMS = [
   },
 ];
 
+const REACTIONS = ['👍', '❤️', '😂', '😮', '😢', '🙏'];
+
 /** Between the menu and the edge of the window, in pixels. */
 const MARGIN = 8;
 
@@ -78,7 +80,34 @@ const buttons = ITEMS.map((item) => {
   made.id = item.id;
   return made;
 });
-byId('menu-quote').after(...buttons);
+const picker = byId('picker');
+picker.after(...buttons);
+
+const reactionButtons = REACTIONS.map((text) => {
+  const choose = () => {
+    const chosen = subject;
+    closeMenu();
+    if (chosen !== null) react(chosen.channel, chosen.message, text);
+  };
+  return button('plain', choose, text);
+});
+picker.append(...reactionButtons);
+
+/**
+ * Adds the user's reaction, or removes it if the user has already reacted with this text.
+ *
+ * @param {Channel} channel
+ * @param {Message} message
+ * @param {string} text
+ */
+function react(channel, message, text) {
+  const current = channel.model.conversation.messages.resolveAlone(message.entry);
+  if (!canRefer(current, channel)) return;
+  channel.react(current.firstId, text === ownReaction(current) ? '' : text);
+}
+
+/** @param {Message} message */
+const ownReaction = ({ reactions }) => reactions.find(({ isOwn }) => isOwn)?.text;
 
 export function closeMenu() {
   subject = null;
@@ -96,7 +125,12 @@ function openMenu(channel, message, opener) {
   if (buttons.every(({ hidden }) => hidden)) return;
   subject = { message, channel };
   byId('menu-quote').replaceChildren(...quoteParts(message.author, message.summary));
+  picker.hidden = !canRefer(message, channel);
+  REACTIONS.forEach((text, at) =>
+    reactionButtons[at].setAttribute('aria-pressed', String(text === ownReaction(message))),
+  );
   menu.showModal();
+  buttons.find(({ hidden }) => !hidden).focus();
   const { left, bottom } = opener.getBoundingClientRect();
   const within = (/** @type {number} */ place, /** @type {number} */ room) =>
     `${Math.max(MARGIN, Math.min(place, room - MARGIN))}px`;
@@ -117,6 +151,7 @@ function lastVisible(messages, target) {
 }
 
 on('menu', openMenu);
+on('react', react);
 on('amended', (/** @type {Channel} */ channel) => {
   if (subject?.channel !== channel) return;
   const { entry, summary, state } = subject.message;
@@ -125,6 +160,11 @@ on('amended', (/** @type {Channel} */ channel) => {
 });
 menu.addEventListener('close', () => menu.open || closeMenu());
 arrows(menu, 'button');
+picker.addEventListener('keydown', ({ key, target }) => {
+  const step = Number(key === 'ArrowRight') - Number(key === 'ArrowLeft');
+  const at = reactionButtons.indexOf(target) + (document.dir === 'rtl' ? -step : step);
+  reactionButtons[at]?.focus();
+});
 arrows(byId('scroll'), '.message', lastVisible);
 byId('scroll').addEventListener('keydown', (event) => {
   const target = /** @type {HTMLElement} */ (event.target);

@@ -8,6 +8,7 @@ import { parts, t } from '../strings.js';
 import { bytesText } from '../text.js';
 import { changeDetector, quoteParts } from './elements.js';
 import { MessageContent } from './message-content.js';
+import { ReactionsView } from './reactions-view.js';
 
 /**
  * @typedef {import('../model/viewport.js').MessageRow} MessageRow
@@ -17,6 +18,7 @@ import { MessageContent } from './message-content.js';
  * @property {(message: Message, button: HTMLElement) => void} openMenu
  * @property {(picture: import('./message-content.js').Picture) => void} openImage
  * @property {(id: string) => void} goTo
+ * @property {(message: Message, text: string) => void} react
  * @property {(message: Message) => void} load
  * @property {(view: MessageView) => void} loadWhenVisible
  * @property {(row: MessageRow) => void} resend
@@ -43,6 +45,8 @@ export class MessageView {
   #sending = element('p', 'sending');
   /** @type {MessageContent | null} */
   #content = null;
+  /** @type {ReactionsView | null} */
+  #reactions = null;
   #progressTimer = 0;
   #hasChanged = {
     name: changeDetector(),
@@ -50,6 +54,7 @@ export class MessageView {
     content: changeDetector(),
     footer: changeDetector(),
     sending: changeDetector(),
+    reactions: changeDetector(),
   };
 
   /**
@@ -93,10 +98,15 @@ export class MessageView {
     classList.toggle('more', continues);
     classList.toggle('taken-back', message.state !== 'shown');
     classList.toggle('gone', message.versions.length === 0 && item === undefined);
+    classList.toggle('mention', message.mentionsUser);
+    for (const priority of ['high', 'urgent']) {
+      classList.toggle(priority, message.alert?.priority === priority);
+    }
     this.#drawName(message);
     this.#drawQuote(message);
     this.#drawContent(message);
     this.#drawFooter(row);
+    this.#drawReactions(message);
     this.#drawSending(row);
   }
 
@@ -147,11 +157,12 @@ export class MessageView {
   }
 
   /** @param {MessageRow} row */
-  #drawFooter({ message: { entry, isOwn, isEdited }, item, isDated }) {
+  #drawFooter({ message: { entry, isOwn, isEdited, mentionsUser }, item, isDated }) {
     const hasArrived = entry.server !== '' || entry.outgoing?.accepted;
     const mark = !isOwn ? null : item ? 'waits' : hasArrived ? 'arrived' : '';
-    if (!this.#hasChanged.footer(entry.time, isDated, isEdited, mark)) return;
+    if (!this.#hasChanged.footer(entry.time, isDated, isEdited, mentionsUser, mark)) return;
     this.#footer.replaceChildren(
+      ...(mentionsUser ? [icon('at', t('mentionsYou'))] : []),
       ...(isEdited ? [element('span', 'corrected', t('corrected'))] : []),
     );
     if (entry.time !== null) {
@@ -170,6 +181,17 @@ export class MessageView {
     tick.setAttribute('role', 'img');
     tick.dataset.mark = mark;
     this.#footer.append(tick);
+  }
+
+  /** @param {Message} message */
+  #drawReactions({ reactions }) {
+    if (this.#reactions === null && reactions.length === 0) return;
+    if (!this.#hasChanged.reactions(JSON.stringify(reactions))) return;
+    if (this.#reactions === null) {
+      this.#reactions = new ReactionsView((text) => this.#actions.react(this.row.message, text));
+      this.element.append(this.#reactions.element);
+    }
+    this.#reactions.update(reactions);
   }
 
   /** @param {MessageRow} row */

@@ -1,0 +1,1 @@
+../javascript/alerts.js

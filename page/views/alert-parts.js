@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// Draws the parts of an alert that stand above and below its text.
+
+import { element, icon, make } from '../dom.js';
+import { stripTerminalCodes } from '../formatting.js';
+import { t } from '../strings.js';
+
+/** @typedef {import('../model/messages.js').Message} Message */
+
+/**
+ * @param {Message} message
+ * @returns {HTMLElement[]} The priority and the title.
+ */
+export function drawAlertHead({ alert, isAlarm }) {
+  const parts = [];
+  if (isAlarm) {
+    const isUrgent = alert?.priority === 'urgent';
+    const words = t(isUrgent ? 'priorityUrgent' : 'priorityHigh');
+    parts.push(element('p', 'priority', icon(isUrgent ? 'warning' : 'notice'), words));
+  }
+  if (alert?.title) {
+    const title = element('strong', '', stripTerminalCodes(alert.title));
+    parts.push(make('p', { className: 'alert-title', dir: 'auto' }, title));
+  }
+  return parts;
+}
+
+/**
+ * Shows the host as the browser reads it, so that a link cannot hide where it leads.
+ *
+ * @param {string} link
+ */
+function drawLink(link) {
+  try {
+    const { href, host } = new URL(link);
+    const target = { href, title: href, target: '_blank', rel: 'noopener noreferrer nofollow' };
+    return make('a', { className: 'alert-link', ...target }, icon('link'), host);
+  } catch {
+    return element('p', 'odd', element('bdi', '', link));
+  }
+}
+
+/**
+ * @param {Message} message
+ * @returns {HTMLElement[]} The link and the tags.
+ */
+export function drawAlertFoot({ alert }) {
+  if (alert === null) return [];
+  const parts = alert.link === null ? [] : [drawLink(alert.link)];
+  if (alert.tags.length === 0) return parts;
+  const tags = alert.tags.map((tag) => element('li', '', element('bdi', '', tag)));
+  const list = element('ul', 'tags', ...tags);
+  list.setAttribute('aria-label', t('tags'));
+  return [...parts, list];
+}

@@ -1,9 +1,11 @@
 //! The page in a real browser: Chromium, or what `MLES_BROWSER` says. The tests of all topics are listed here, so that
 //! `browser::smol::` selects them all.
 
+mod alerts;
 mod archive;
 mod channels;
 mod conversation;
+mod dashboard;
 mod deletion;
 mod device_copy;
 mod devices;
@@ -23,9 +25,9 @@ mod replies;
 mod user;
 
 use self::{
-    archive::*, channels::*, conversation::*, deletion::*, device_copy::*, devices::*, images::*,
-    invitations::*, joining::*, media::*, offline_start::*, outages::*, phone::*, pictures::*,
-    private::*, reading::*, released::*, replies::*,
+    alerts::*, archive::*, channels::*, conversation::*, dashboard::*, deletion::*, device_copy::*,
+    devices::*, images::*, invitations::*, joining::*, media::*, offline_start::*, outages::*,
+    phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
 };
 
 black_box::suite! {
@@ -36,6 +38,11 @@ black_box::suite! {
     who_is_here,
     names_that_imitate,
     notifications,
+    alerts_and_mentions,
+    reactions_between_two_pages,
+    the_bell_for_mentions,
+    an_urgent_notification_stays,
+    the_dashboard_plots_readings,
     a_photo,
     a_screenshot,
     a_film,
@@ -114,4 +121,5 @@ black_box::suite! {
 black_box::once! {
     #![ignore = "needs chromium-driver: run by .ci/run"]
     pictures,
+    dashboard_picture,
 }

@@ -3,7 +3,8 @@
 use black_box::{Binary, Browser, Message, Server};
 
 use super::user::{
-    ALICE_JOINED, CONNECTION_REFUSED, IMAGE, ROWS, alice_alone, assert_clean, has, join, say,
+    ALICE_JOINED, CONNECTION_REFUSED, IMAGE, ROWS, alice_alone, assert_clean, choose_bell, has,
+    join, say,
 };
 
 /// Two pages join, talk, exchange an image, one is reloaded, and the server restarts.
@@ -241,11 +242,11 @@ pub(super) fn notifications(binary: &Binary) {
     bob.send("bob: one");
     tab.wait_for(&has("bob", "one"));
     tab.run("window.fetch = async () => new Response('', { status: 404 })"); // a server without push
-    tab.run("document.getElementById('bell').click()");
+    choose_bell(&tab, "all");
     tab.wait_for(
         "document.getElementById('toast').textContent.includes('while this page is open')",
     );
-    tab.expect("document.getElementById('bell').ariaPressed", "true");
+    tab.wait_for("document.getElementById('bell').dataset.choice === 'all'");
     bob.send("bob: two");
     tab.wait_for(&has("bob", "two"));
     tab.run("document.hasFocus = () => false");
@@ -254,7 +255,7 @@ pub(super) fn notifications(binary: &Binary) {
     let notices = tab.value("notices");
     assert_eq!(notices.as_array().unwrap().len(), 2, "{notices}");
     assert_eq!(notices[1], "example: bob: <b>three</b>");
-    tab.run("document.getElementById('bell').click()");
+    choose_bell(&tab, "off");
     bob.send("bob: four");
     tab.wait_for("document.title.startsWith('(2) ')");
     tab.expect("notices.length", 2);

@@ -5,12 +5,14 @@ use serde_json::{Value, json};
 
 use super::private::{CHANNEL, FORM, SECRET, command};
 use super::proxy::Proxy;
-use super::user::{JOINED, ORDER, ROWS, add, assert_clean, follow, has, leave, pick, say};
+use super::user::{
+    JOINED, ORDER, ROWS, add, assert_clean, choose_bell, follow, has, leave, pick, say,
+};
 use crate::push::service::Service;
 
-/// Gives the page a touch screen, and the subscription `device`. `data-pushes` of the body has the `push.for` of the last header for
-/// each channel.
-const PHONE: &str = r#"
+/// Gives the page a touch screen, and the subscription `device`. `data-pushes` of the body has `push.for` and `push.only` of the
+/// last header for each channel.
+pub(super) const PHONE: &str = r#"
     window.matchMedia = () => ({ matches: true });
     let subscription = null;
     const toJSON = () => ({ endpoint: device.endpoint, keys: device });
@@ -24,7 +26,7 @@ const PHONE: &str = r#"
       send.call(this, frame);
       if (!frame.startsWith('{')) return;
       const { channel, push } = JSON.parse(frame);
-      pushes[channel] = push?.endpoint === toJSON().endpoint ? push.for : '-';
+      pushes[channel] = push?.endpoint === toJSON().endpoint ? `${push.for} ${push.only ?? ''}`.trim() : '-';
       document.body.dataset.pushes = Object.values(pushes).join();
     };
     window.look = (hidden) => {
@@ -39,7 +41,7 @@ fn wait_for_pushes(tab: &Tab, pushes: &str) {
 }
 
 /// The user allows notifications when the page asks.
-fn allow_notifications(tab: &Tab) {
+pub(super) fn allow_notifications(tab: &Tab) {
     if tab.is_chromium() {
         let granted = json!({ "permissions": ["notifications"] });
         tab.devtools("Browser.grantPermissions", &granted);
@@ -117,7 +119,7 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     phone.wait_for("document.getElementById('toast').textContent.includes('is closed')");
     add(&phone, "shed");
     wait_for_pushes(&phone, "all,none");
-    phone.click("#bell");
+    choose_bell(&phone, "all");
     wait_for_pushes(&phone, "all,all");
 
     // The phone leaves when it is locked, after it has sent what it has.
@@ -142,7 +144,7 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     ));
 
     // The bell ends the subscription, and so does leaving.
-    phone.click("#bell");
+    choose_bell(&phone, "off");
     wait_for_pushes(&phone, "none,all");
     pick(&phone, "shed");
     leave(&phone);
@@ -162,7 +164,7 @@ pub(super) fn a_phone_that_the_server_cannot_notify(binary: &Binary) {
     allow_notifications(&phone);
     phone.type_into("#name", "alice\u{e007}");
     phone.wait_for(JOINED);
-    phone.click("#bell");
+    choose_bell(&phone, "all");
     wait_for_pushes(&phone, "all");
     phone.run(
         "window.Notification = class extends Notification {
@@ -198,7 +200,7 @@ pub(super) fn a_private_channel_on_a_phone(binary: &Binary) {
     allow_notifications(&phone);
     phone.type_into("#private-name", "Rosalind\u{e007}");
     phone.wait_for(JOINED);
-    phone.click("#bell");
+    choose_bell(&phone, "all");
     wait_for_pushes(&phone, "all");
     phone.run("document.getElementById('name').value = 'somebody'");
     add(&phone, "shed");

@@ -67,10 +67,13 @@ pub(super) fn shoot(tab: &Tab, name: &str) {
         }
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
         fs::write(folder.join(format!("{name}-{scheme}.png")), &png).unwrap();
-        if (name, scheme) == ("desktop", "light") {
-            let readme = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/page.png");
-            fs::write(readme, png).unwrap();
-        }
+        let file = match (name, scheme) {
+            ("desktop", "light") => "page.png",
+            ("dashboard", "light") => "dashboard.png",
+            _ => continue,
+        };
+        let docs = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs"));
+        fs::write(docs.join(file), png).unwrap();
     }
 }
 

@@ -5,8 +5,8 @@ use mles_client::Secret;
 
 use super::pictures::{set_screen, shoot};
 use super::user::{
-    CONNECTION_REFUSED, JOINED, ORDER, ROWS, WITHOUT_ENTRIES, assert_clean, has, is_shown, leave,
-    next_day, page_of, say,
+    CONNECTION_REFUSED, JOINED, ORDER, ROWS, WITHOUT_ENTRIES, assert_clean, choose_bell, has,
+    is_shown, leave, next_day, page_of, say,
 };
 
 pub(super) const SECRET: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
@@ -53,7 +53,7 @@ fn switch_bell_on(tab: &Tab) {
          document.hasFocus = () => false;
          navigator.serviceWorker.register = () => Promise.reject()",
     );
-    tab.click("#bell");
+    choose_bell(tab, "all");
     tab.wait_for("document.body.dataset.notices");
     tab.run("document.body.dataset.notices = ''");
 }

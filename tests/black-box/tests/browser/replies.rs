@@ -70,7 +70,7 @@ pub(super) fn replies_and_corrections(binary: &Binary) {
     wait_until_shown(&tab, &format!("{first}; {rest}"));
     tab.run("document.querySelectorAll('.message .do')[0].click()");
     tab.expect(&is_shown("delete"), false);
-    tab.click("#menu button:last-child");
+    tab.click("#menu form > button:last-child");
     // What is typed stays text.
     tab.run("document.getElementById('say').value = ''");
     say(&tab, &forged);

@@ -96,6 +96,12 @@ pub(super) fn pick(tab: &Tab, channel: &str) {
     wait_for_channel(tab, channel);
 }
 
+/// Chooses `all`, `mentions` or `off` in the menu of the bell.
+pub(super) fn choose_bell(tab: &Tab, choice: &str) {
+    tab.click("#bell");
+    tab.click(&format!("#bell-{choice}"));
+}
+
 /// Closes the page, and opens it at a path as a browser does that was closed `meanwhile`.
 pub(super) fn next_day(tab: &Tab, server: &Server, path: &str, meanwhile: impl FnOnce()) {
     tab.go(&format!("{}healthz", page_of(server)));

@@ -1,0 +1,197 @@
+//! Alerts, reactions, mentions, and the choices of the bell.
+
+use black_box::{Binary, Browser, Message, Server, Tab};
+use serde_json::{Value, json};
+
+use super::phone::{PHONE, allow_notifications};
+use super::pictures::{set_screen, shoot};
+use super::private::{FORM, SECRET};
+use super::proxy::Proxy;
+use super::replies::{ENTER, UP, choose, press};
+use super::user::{
+    ALICE_JOINED, IMAGE, JOINED, ROWS, add, alice_alone, assert_clean, choose_bell, follow, has,
+    is_shown, page_of, pick, say,
+};
+use crate::push::service::Service;
+
+const LEFT: &str = "\u{e012}";
+
+/// The reactions in the conversation. `!` marks those of the user.
+const REACTIONS: &str = "[...document.querySelectorAll('.reaction:not(.waiting)')].map((it) => \
+    it.textContent + (it.getAttribute('aria-pressed') === 'true' ? '!' : '')).join()";
+
+pub(super) fn alerts_and_mentions(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    add(&tab, "shed");
+    let mut bob = server.join("bob", "example");
+    bob.expect([ALICE_JOINED]);
+    bob.send("bob: Backup done (priority low)");
+    bob.send("bob: Dinner, @Alice!");
+    let caption = b"\0\0bob\0Front door (priority high)\0note";
+    bob.send_and_settle(Message::binary([IMAGE, caption].concat()));
+    let alarm = "POST /mles/example?name=NAS HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
+        Title: Smoke <b>alarm</b>\r\nPriority: urgent\r\nTags: fire,cellar\r\n\
+        Click: https://bank.example@example.org/cam\r\nContent-Length: 8\r\n\r\nSensor 3";
+    server.request(alarm);
+    tab.wait_for(&format!(
+        "{ROWS}.includes('example|NAS: Smoke <b>alarm</b> – Sensor 3|3')"
+    ));
+    pick(&tab, "example");
+    let parts = |class: &str| {
+        format!(
+            "[...document.querySelectorAll('.{class} :is(.priority, strong, .text, a, li)')]\
+             .map((it) => it.textContent).join('|')"
+        )
+    };
+    let expected = "Urgent|Smoke <b>alarm</b>|Sensor 3|example.org|fire|cellar";
+    tab.wait_for(&format!("{} === '{expected}'", parts("urgent")));
+    tab.wait_for("document.querySelector('.high img')?.naturalWidth === 2");
+    tab.expect(&parts("high"), "High priority|Front door");
+    tab.expect(&parts("mention"), "Dinner, @Alice!");
+    tab.expect(&has("bob", "Backup done"), true);
+
+    // What a person types is never a marker. Tab completes a name.
+    tab.type_into("#say", "**Hi**");
+    say(&tab, "");
+    bob.recv_until("alice:  **Hi**");
+    tab.type_into("#say", "@b");
+    tab.wait_for("document.getElementById('mentions').textContent === '@bob'");
+    say(&tab, "\u{e004}(priority urgent)");
+    bob.expect(["alice: @bob (priority urgent) "]);
+    choose(&tab, 3, "#picker button:nth-child(4)");
+    choose(&tab, 1, "#picker button");
+    tab.wait_for(&format!("{REACTIONS} === '👍1!,😮1!'"));
+    if tab.is_chromium() && std::env::var_os("WRITE_PICTURES").is_some() {
+        set_screen(&tab, 1100, false);
+        shoot(&tab, "alerts");
+        tab.run("document.querySelector('.mention .do').click()");
+        shoot(&tab, "reactions");
+        tab.click("#menu form > button:last-child");
+        tab.click("#bell");
+        shoot(&tab, "bell");
+    }
+    assert_clean(&tab, &[]);
+}
+
+/// The pages use a private channel, whose ids and senders the server does not know.
+pub(super) fn reactions_between_two_pages(binary: &Binary) {
+    let (server, browser) = (Server::start(binary, ""), Browser::start());
+    let open = |host: &str, name: &str| {
+        let (tab, page) = (browser.open(), page_of(&server).replace("localhost", host));
+        tab.go(&format!("{page}#secret={SECRET}"));
+        tab.wait_for(FORM);
+        tab.type_into("#private-name", &format!("{name}{ENTER}"));
+        tab.wait_for(JOINED);
+        tab
+    };
+    let (alice, bob) = (open("localhost", "alice"), open("127.0.0.1", "bob"));
+    let wait_for = |of_alice: &str, of_bob: &str| {
+        alice.wait_for(&format!("{REACTIONS} === '{of_alice}'"));
+        bob.wait_for(&format!("{REACTIONS} === '{of_bob}'"));
+    };
+    say(&alice, "Cake?");
+    bob.wait_for(&has("alice", "Cake?"));
+    choose(&bob, 0, "#picker button");
+    wait_for("👍1", "👍1!");
+    alice.click(".reaction");
+    wait_for("👍2!", "👍2!");
+    let names = "document.querySelector('.reaction').getAttribute('aria-label')\
+        .replace(/[\\u2068\\u2069]/g, '')";
+    alice.expect(names, "👍 2: bob, alice");
+    bob.run("document.querySelector('.message').focus()");
+    press(&bob, &[ENTER, UP, LEFT, ENTER]);
+    wait_for("👍1!,😢1", "👍1,😢1!");
+    alice.click(".reaction");
+    wait_for("😢1", "😢1!");
+    alice.reload();
+    alice.wait_for(&format!("{JOINED} && {REACTIONS} === '😢1'"));
+    alice.expect("document.querySelectorAll('.message').length", 1);
+    alice.click("#bell");
+    alice.expect(&is_shown("bell-all"), true);
+    alice.expect(&is_shown("bell-mentions"), false);
+    assert_clean(&alice, &[]);
+}
+
+/// Returns a page on which alice has joined, with a subscription at the service.
+fn phone_of_alice(proxy: &Proxy, service: &Service) -> Tab {
+    let phone = Browser::start().open();
+    follow(&phone, &proxy.url());
+    let device = service.member("phone");
+    phone.run(&format!("const device = {device};{PHONE}"));
+    allow_notifications(&phone);
+    phone.type_into("#name", &format!("alice{ENTER}"));
+    phone.wait_for(JOINED);
+    phone
+}
+
+fn switch_bell(phone: &Tab, choice: &str, header: &str) {
+    choose_bell(phone, choice);
+    phone.wait_for(&format!(
+        "document.body.dataset.pushes === '{header}' && {JOINED}"
+    ));
+}
+
+pub(super) fn the_bell_for_mentions(binary: &Binary) {
+    let service = Service::new();
+    let server = service.launch(binary).start();
+    let proxy = Proxy::new(&server);
+    let phone = phone_of_alice(&proxy, &service);
+    switch_bell(&phone, "all", "all");
+    switch_bell(&phone, "mentions", "all mentions");
+    phone.wait_for("Object.values(localStorage).some((it) => it.includes('Mentions\":true'))");
+    phone.run("look(true)");
+    server.wait_for_number("sessions", 0, "while the phone sleeps");
+    let mut bob = server.join("bob", "example");
+    bob.send_all(["bob: Anyone?", "bob: @alice?"]);
+    let push = service.accept("phone");
+    assert!(
+        push["text"].as_str().unwrap().ends_with("@alice?"),
+        "{push}"
+    );
+    assert_eq!(push["count"], 1);
+    phone.run("look(false)");
+    phone.wait_for(&format!("{JOINED} && {}", has("bob", "@alice?")));
+    switch_bell(&phone, "off", "none");
+    assert_clean(&phone, &[]);
+}
+
+/// The server pushes an alarm even to an open page (N2.7). Only Chromium lets a test deliver a push.
+pub(super) fn an_urgent_notification_stays(binary: &Binary) {
+    let service = Service::new();
+    let server = service.launch(binary).start();
+    let proxy = Proxy::new(&server);
+    let phone = phone_of_alice(&proxy, &service);
+    if !phone.is_chromium() {
+        return;
+    }
+    switch_bell(&phone, "all", "all");
+    phone.run(
+        "document.hasFocus = () => false;
+         const watch = async () => {
+           const shown = await (await navigator.serviceWorker.getRegistration('mles/')).getNotifications();
+           const describe = (it) => `${it.title}|${it.body}|${it.requireInteraction}`;
+           document.body.dataset.shown = shown.map(describe).sort().join('; ');
+           setTimeout(watch, 50);
+         };
+         watch()",
+    );
+    let wait_for =
+        |shown: &str| phone.wait_for(&format!("document.body.dataset.shown === {shown:?}"));
+    let deliver = |push: &Value| {
+        let origin = phone.value("location.origin");
+        let push = json!({ "origin": origin, "registrationId": "0", "data": push.to_string() });
+        phone.devtools("ServiceWorker.deliverPushMessage", &push);
+    };
+    phone.devtools("ServiceWorker.enable", &json!({}));
+    let mut sensor = server.join("NAS", "example");
+    sensor.send("NAS: **Smoke**\nSensor 3 (priority urgent)");
+    wait_for("example: Smoke|NAS: Sensor 3|true");
+    // Another text shows when the worker has handled the push.
+    let mut push = service.accept("phone");
+    push["text"] = "Pushed".into();
+    deliver(&push);
+    wait_for("example: Smoke|NAS: Pushed|true");
+    deliver(&json!({ "channel": "example", "uid": "bob", "text": "bob: Lunch?", "count": 1 }));
+    wait_for("example: Smoke|NAS: Pushed|true; example|bob: Lunch?|false");
+    assert_clean(&phone, &[]);
+}

@@ -48,8 +48,11 @@ impl Rules {
                 return Err(Refusal::new(why_no_list(key, own, unix), who));
             }
         }
+        // A block of the key has to apply even if an open rule covers the first pattern (A9.2).
+        let is_own = |who: &&Name| own.iter().any(|rule| rule.who == **who);
+        let who = sources.iter().map(|(who, _)| who).find(is_own);
         let grant = Grant {
-            who: sources[0].0.clone(),
+            who: who.unwrap_or(&sources[0].0).clone(),
             rights: Rights::Read,
             end: sources.iter().filter_map(|(_, end)| *end).min(),
             may_moderate: false,

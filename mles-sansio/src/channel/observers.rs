@@ -24,6 +24,11 @@ pub(crate) struct Observer {
 }
 
 impl Channel {
+    /// Whether it exists only because an observer names it.
+    pub(crate) fn is_merely_held(&self) -> bool {
+        self.holds > 0 && self.members.is_empty() && self.history.is_empty()
+    }
+
     /// The groups of the feeds that may read a message of this time.
     pub(crate) fn feeds(&self, ts: u64) -> impl Iterator<Item = GroupId> {
         let reads = move |it: &&Observer| it.id != GroupId::SILENCE && it.from <= ts; // Z2.1
@@ -150,6 +155,7 @@ impl Forgotten {
         {
             let sum = self.earlier.get_or_insert(oldest);
             (sum.place, sum.ts) = latest((sum.place, sum.ts), (oldest.place, oldest.ts));
+            sum.has_expired &= oldest.has_expired;
         }
     }
 }

@@ -19,6 +19,9 @@ const PREFIX_GROUPS_MAX: usize = 256;
 /// Limit on the exact names in all scopes, each of which may keep an empty channel (Z1.5).
 const EXACT_NAMES_MAX: usize = 20_000;
 
+/// A scope with this many exact names is always admitted, so that long lists cannot lock out others.
+const FEW_NAMES: usize = 4;
+
 /// What only the session of a feed has.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Feed {
@@ -54,8 +57,9 @@ struct Group {
 
 impl Feeds {
     fn has_room_for(&self, scope: &Scope) -> bool {
+        let names = scope.exact_names().count();
         let has_room = (!scope.has_prefix() || self.prefix_groups < PREFIX_GROUPS_MAX)
-            && self.exact_names + scope.exact_names().count() <= EXACT_NAMES_MAX;
+            && (names <= FEW_NAMES || self.exact_names + names <= EXACT_NAMES_MAX);
         has_room || self.groups.contains_key(scope) // Z1.5
     }
 

@@ -19,7 +19,7 @@ struct Candidate<'a> {
     record: &'a Record,
 }
 
-/// A matching channel, and the time before which its messages are hidden.
+/// A matching channel, and the time before which its messages are hidden or expired (V4.2, V4.5).
 type Source<'a> = (&'a Channel, u64);
 
 /// Where a replay begins.
@@ -95,7 +95,13 @@ struct Replay {
 impl Feed {
     fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
         let matching = cx.channels.matching(&self.scope).into_iter();
-        let sources = matching.filter_map(|(group, from)| Some((cx.channels.get(group)?, from)));
+        let sources = matching.filter_map(|(group, from)| {
+            let expired_before = cx.retention(group).map(|it| it.expired_before(cx.now.unix));
+            Some((
+                cx.channels.get(group)?,
+                from.max(expired_before.unwrap_or(0)),
+            ))
+        });
         let sources: Vec<Source<'_>> = sources.collect();
         let start = Start::find(cursor, &sources);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
@@ -144,13 +150,19 @@ impl Feed {
             let from = self.scope.hidden_before(name);
             from.is_some_and(|from| from <= lost.ts)
         });
+        // The node no longer knows the names of these channels.
+        let may_lack_earlier = |lost: &LostMessages| {
+            let is_empty = |(it, _): &Source<'_>| it.history.messages().next().is_none();
+            let may_match = self.scope.has_prefix() || sources.iter().any(is_empty);
+            start.misses(lost) || matches!(start, Start::Anywhere) && !lost.has_expired && may_match
+        };
         // Without a store, an earlier run has taken its messages with it.
         let is_of_earlier_run =
             matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started);
         is_of_earlier_run && !cx.config.store_history
             || sources.iter().any(|it| start.has_lost(*it))
             || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
-            || forgotten.earlier.is_some_and(|it| start.misses(&it))
+            || forgotten.earlier.as_ref().is_some_and(may_lack_earlier)
     }
 }
 

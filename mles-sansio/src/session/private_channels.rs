@@ -24,8 +24,9 @@ impl PrivateChannels {
             return false;
         };
         let created = self.0.get(&key.digest()).into_iter().flatten();
-        let existing = created.filter(|it| cx.channels.get(**it).is_some());
-        cx.channels.id(channel).is_none() && existing.count() >= limit as usize
+        let own = cx.channels.id(channel);
+        let others = created.filter(|it| Some(**it) != own && cx.channels.get(**it).is_some());
+        created_channel(cx, channel).is_none() && others.count() >= limit as usize
     }
 
     /// Returns the id of a channel. If a client has to create the channel, that may count against
@@ -46,10 +47,10 @@ impl PrivateChannels {
         else {
             return cx.channels.get_or_create(channel);
         };
-        cx.channels.id(channel).unwrap_or_else(|| {
+        created_channel(cx, channel).unwrap_or_else(|| {
             let created = self.0.entry(key.digest()).or_default();
-            created.retain(|it| cx.channels.get(*it).is_some());
             let group = cx.channels.get_or_create(channel);
+            created.retain(|it| *it != group && cx.channels.get(*it).is_some());
             created.push(group);
             group
         })
@@ -58,4 +59,14 @@ impl PrivateChannels {
     pub(super) fn forget_other_keys(&mut self, rules: &Rules) {
         self.0.retain(|it, _| rules.key_by_digest(it).is_some());
     }
+}
+
+/// A channel that only a feed has asked for does not count as created.
+fn created_channel(cx: &Context, name: &str) -> Option<GroupId> {
+    let is_created = |group: &GroupId| {
+        cx.channels
+            .get(*group)
+            .is_some_and(|it| !it.is_merely_held())
+    };
+    cx.channels.id(name).filter(is_created)
 }

@@ -120,10 +120,16 @@ impl<'a> Driver<'a> {
     /// [`Connections::execute`](mles_connection::connections::Connections::execute) on the thread of each session.
     fn step(
         &mut self,
-        now: Now,
+        mut now: Now,
         input: Input,
         execute: &mut impl FnMut(Instruction),
     ) -> Option<Output> {
+        if matches!(
+            input,
+            Input::Event(Event::Frame { .. }) | Input::Publish { .. }
+        ) {
+            now.unix = self.history.date_of_message(now.unix);
+        }
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let (mut answer, mut for_push) = (None, Vec::new());
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);

@@ -26,6 +26,8 @@ pub struct Recorder {
     inbox: Inbox,
     /// The log mentions no further hole before this time.
     quiet_until: Option<Instant>,
+    /// What [`date_of_message`](Self::date_of_message) has returned last.
+    last_date: u64,
 }
 
 #[derive(Debug)]
@@ -105,6 +107,21 @@ impl Recorder {
             writer: Some(writer),
             ..Self::default()
         }
+    }
+
+    /// A runtime reads its clock once for many messages. Each of them gets a later date than the one
+    /// before, because only the dates keep the order among channels across a restart (Z2.3).
+    pub(crate) fn date_of_message(&mut self, unix: u64) -> u64 {
+        let is_ahead = self
+            .last_date
+            .checked_sub(unix)
+            .is_some_and(|it| it < LEAD_MAX);
+        self.last_date = if is_ahead {
+            self.last_date.saturating_add(1)
+        } else {
+            unix
+        };
+        self.last_date
     }
 
     /// The handle for other threads. `inbox` is that of the node.
@@ -330,11 +347,23 @@ const MARK_TIMEOUT: Duration = Duration::from_millis(200);
 /// Least time between two warnings about missing messages.
 const HOLE_INTERVAL: Duration = Duration::from_secs(60);
 
+/// A larger lead over the clock means that the clock was set back. In microseconds.
+const LEAD_MAX: u64 = 1_000_000;
+
 const FINISH_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Z2.3
+    #[test]
+    fn the_messages_of_a_burst_get_increasing_dates() {
+        let (mut recorder, noon) = (Recorder::default(), 5 * LEAD_MAX);
+        let clock = [noon, noon, noon + 1, noon + 9, 7];
+        let dates = clock.map(|it| recorder.date_of_message(it));
+        assert_eq!(dates, [noon, noon + 1, noon + 2, noon + 9, 7]);
+    }
 
     #[test]
     fn a_slow_disk_is_reported_once() {

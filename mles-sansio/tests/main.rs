@@ -21,6 +21,7 @@ mod digest;
 mod engine;
 mod entries;
 mod eviction;
+mod feeds;
 mod fuzz_bodies;
 mod history;
 mod large_networks;

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mles_sansio::access::Rules;
+use mles_sansio::access::{Channels, Rules};
 use mles_sansio::header::announcement;
 use mles_sansio::publish::Caller;
+use mles_sansio::silence::{self, Expectations};
 use mles_sansio::{
     Config, ConnId, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node, NodeId, Now,
     Output, Seed, Timer, push,
@@ -112,6 +113,7 @@ impl<'a> Life<'a> {
         life.node = Recorder::new(config);
         life.choose_retention();
         life.enable_history();
+        life.enable_silence_alarms();
         life.handle(life.node.enable_push());
         life
     }
@@ -158,6 +160,7 @@ impl<'a> Life<'a> {
     fn header(&mut self) -> Frame {
         let (uid, channel, key) = (self.pick(&NAMES), self.channel(), self.key());
         let mut fields = match self.byte() % 4 {
+            1 if self.opened % 4 == 0 => return inputs::feed_header(uid, channel, key),
             2 => inputs::entries_fields(&self.node, None),
             3 => inputs::entries_fields(&self.node, Some(self.opened % 8)),
             _ => String::new(),
@@ -207,14 +210,29 @@ impl<'a> Life<'a> {
         let losses = self.node.losses().collect();
         let inputs = self.node.restart(has_push);
         self.enable_history();
+        self.enable_silence_alarms();
         for input in inputs {
             self.handle(input);
         }
         self.restore_losses(losses);
     }
 
+    /// Half of the nodes watch the main channel and a prefix.
+    fn enable_silence_alarms(&mut self) {
+        let watched = [Channels::One(NAMES[0].into()), Channels::Prefix("".into())];
+        let rules = watched.map(|it| (it, Some(Duration::from_secs(10))));
+        if self.node.config().store_history {
+            self.names.insert(NAMES[1]);
+            let expectations = Expectations::new(rules.into(), NAMES[1].into());
+            self.handle(silence::Input::Enable(expectations));
+        }
+    }
+
     fn payload(&mut self) -> Frame {
         let len = usize::from(self.byte());
+        if len % 16 == 2 {
+            return Frame::text("fire (priority urgent)");
+        }
         let text = len % 2 == 0;
         let payload = vec![b'x'; len * len / 16];
         if text {
@@ -391,6 +409,7 @@ impl<'a> Life<'a> {
                 Output::CorrectDates(_)
                 | Output::Decision(_)
                 | Output::Push(_)
+                | Output::Silence(_)
                 | Output::Identified(_)
                 | Output::Published(_)
                 | Output::Notice(_) => {}

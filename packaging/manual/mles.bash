@@ -113,7 +113,7 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --max-sessions --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub invite secret history status who channels messages kick revoke restart erase help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --max-sessions --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub invite secret history status who channels messages kick revoke restart erase help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -388,6 +388,18 @@ _mles() {
                     return 0
                     ;;
                 --push-service)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --ntfy)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --expect)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --alarm-channel)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -741,7 +753,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__invite)
-            opts="-c -u -h --channel --until --from --rate --moderate --read --write --name --show --config --keys --url --help"
+            opts="-c -u -h --channel --until --from --rate --moderate --list --read --write --name --show --config --keys --url --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -883,7 +895,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__pub)
-            opts="-c -u -m -l -f -b -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --names --message --lines --file --filename --binary --timeout --help"
+            opts="-c -u -m -l -f -b -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --names --message --lines --file --filename --title --priority --tags --click --caption --binary --timeout --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -938,6 +950,26 @@ _mles() {
                     return 0
                     ;;
                 --filename)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --title)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --priority)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tags)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --click)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --caption)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1065,7 +1097,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__sub)
-            opts="-c -u -n -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --history --timeout --count --raw --json --names --live --last --since --state-file --help"
+            opts="-c -u -n -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --feed --history --timeout --count --raw --json --names --live --last --since --state-file --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1100,6 +1132,10 @@ _mles() {
                     return 0
                     ;;
                 -u)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --feed)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

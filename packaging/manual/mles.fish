@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -81,6 +81,9 @@ complete -c mles -n "__fish_mles_needs_command" -l peer-ca -d 'PEM file with the
 complete -c mles -n "__fish_mles_needs_command" -l peer-fingerprint -d 'SHA-256 fingerprint of a peer\'s certificate, as the peer prints it' -r
 complete -c mles -n "__fish_mles_needs_command" -l bridge -d 'Mles server without peering support to share channels with' -r
 complete -c mles -n "__fish_mles_needs_command" -l push-service -d 'Additional push service that devices may use for notifications' -r
+complete -c mles -n "__fish_mles_needs_command" -l ntfy -d 'Serve the HTTP API of ntfy at the root of this server' -r
+complete -c mles -n "__fish_mles_needs_command" -l expect -d 'Publish an alarm if a channel has no message for this time' -r
+complete -c mles -n "__fish_mles_needs_command" -l alarm-channel -d 'Channel that receives the alarms of --expect' -r
 complete -c mles -n "__fish_mles_needs_command" -l log-format -d 'Format of the log' -r
 complete -c mles -n "__fish_mles_needs_command" -l metrics -d 'Address on which the server provides Prometheus metrics, over plain HTTP at /metrics' -r
 complete -c mles -n "__fish_mles_needs_command" -l control -d 'Unix socket through which commands such as mles status reach the running server' -r
@@ -123,6 +126,11 @@ complete -c mles -n "__fish_mles_using_subcommand pub" -s u -l name -d 'Sender\'
 complete -c mles -n "__fish_mles_using_subcommand pub" -s m -l message -d 'Send this message, which may begin with a hyphen' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s f -l file -d 'Send a file as one message. UTF-8 text is sent as text. Members receive any other content as an image or a named file.' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l filename -d 'Send the message as a file with this name, even if it is text' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l title -d 'Give the message a title' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l priority -d 'Priority: min, low, default, high or urgent. Devices get no notification for min and low, and an immediate one for high and urgent.' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l tags -d 'Label the message with up to 10 tags, separated by commas' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l click -d 'Add a link to the message' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l caption -d 'Send this text together with the file of --file or --filename' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l timeout -d 'Give up if the server is unreachable for this long, or has not accepted every message this long after the end of the input. Give seconds, or use ms, s, m or h, from 10ms to 24h. You can also set MLES_TIMEOUT. [default: no limit]' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l insecure -d 'Accept any certificate. Anyone on the network path can then read and change messages'
 complete -c mles -n "__fish_mles_using_subcommand pub" -l retry -d 'Keep trying if the first connection attempt fails'
@@ -136,6 +144,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l secret-file -d 'File t
 complete -c mles -n "__fish_mles_using_subcommand sub" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Name to join with. The default is USER@HOST, plus -2, -3 … if the name is in use' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l feed -d 'Read several channels over one connection, in place of --channel.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s n -l count -d 'Exit after this many messages' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l last -d 'Start with the newest N messages. --last 1 --history prints the latest value and exits' -r
@@ -158,6 +167,7 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The serv
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page, if the configuration does not show it, as behind a proxy' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'

@@ -222,12 +222,23 @@ mod tests {
         Some(bytes.to_vec())
     }
 
+    fn binary() -> MessageFormat {
+        MessageFormat {
+            is_binary: true,
+            ..MessageFormat::default()
+        }
+    }
+
     #[test]
     fn forms() {
-        let mut feed = MessageSource::new(MessageFormat::Binary, 0);
+        let mut feed = MessageSource::new(binary(), 0);
         let odd = Frame::binary(&b"\xff"[..]);
         assert_eq!(feed.line(whole(b"\xff")), Ok(Some(odd)));
-        let mut feed = MessageSource::new(MessageFormat::Named("backup".into()), 0);
+        let named = MessageFormat {
+            name: Some("backup".into()),
+            ..MessageFormat::default()
+        };
+        let mut feed = MessageSource::new(named, 0);
         let expected = Frame::text("backup: done");
         assert_eq!(feed.line(whole(b"done")), Ok(Some(expected.clone())));
         let marked = feed.line(whole(b"\xef\xbb\xbfdone"));
@@ -240,11 +251,11 @@ mod tests {
     #[test]
     fn byte_order_marks() {
         let mark = b"\xef\xbb\xbfa";
-        let marked = MessageSource::new(MessageFormat::Text, 0).line(whole(mark));
+        let marked = MessageSource::new(MessageFormat::default(), 0).line(whole(mark));
         assert_eq!(marked, Ok(Some(Frame::text("a"))));
-        let binary = MessageSource::new(MessageFormat::Binary, 0).line(whole(mark));
+        let binary = MessageSource::new(binary(), 0).line(whole(mark));
         assert_eq!(binary, Ok(Some(Frame::binary(&mark[..]))));
-        let error = MessageSource::new(MessageFormat::Text, 0)
+        let error = MessageSource::new(MessageFormat::default(), 0)
             .line(whole(b"\xff\xfea\0"))
             .unwrap_err();
         assert!(error.contains("UTF-16"), "{error}");
@@ -252,7 +263,7 @@ mod tests {
 
     #[test]
     fn counts_omitted_and_changed_lines() {
-        let mut feed = MessageSource::new(MessageFormat::Text, 0);
+        let mut feed = MessageSource::new(MessageFormat::default(), 0);
         assert_eq!(feed.line(whole(b"a")), Ok(Some(Frame::text("a"))));
         assert_eq!(feed.outcome(), Ok(()));
         assert_eq!(feed.line(None), Ok(None));

@@ -3,6 +3,7 @@
 mod bridges;
 mod catch_up;
 mod deletion;
+mod feeds;
 mod gaps;
 mod harness;
 mod links;

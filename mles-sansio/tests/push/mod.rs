@@ -1,5 +1,6 @@
 //! Notifications (`spec/push.md`).
 
+mod alerts;
 mod lifetime;
 mod limits;
 mod random_runs;

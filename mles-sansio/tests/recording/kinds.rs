@@ -9,7 +9,7 @@ use mles_sansio::{Input, Output, history, push};
 use super::Step;
 
 /// Every kind of input, and the outputs of the optional features.
-const REQUIRED: [&str; 39] = [
+const REQUIRED: [&str; 41] = [
     "Event",
     "Restore",
     "SetRules",
@@ -49,6 +49,8 @@ const REQUIRED: [&str; 39] = [
     "Notify",
     "Notify with rules",
     "UnknownService",
+    "Silence",
+    "Silence of a published message",
 ];
 
 /// The required kinds that none of the runs contains.

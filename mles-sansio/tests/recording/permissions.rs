@@ -33,7 +33,12 @@ impl User {
     fn of_header(frame: &Frame) -> Option<Self> {
         let header = header::parse(frame).ok()?;
         let (uid, channel) = (header.uid, header.channel);
-        let fits = |key: &Key| auth::check(&uid, &channel, header.auth.as_ref(), Some(key)).is_ok();
+        // The hash of a feed has a zero byte after the uid (Z1.2).
+        let hashed = [uid.to_string(), format!("{uid}\0")];
+        let fits = |key: &Key| {
+            let check = |uid| auth::check(uid, &channel, header.auth.as_ref(), Some(key));
+            hashed.iter().any(|uid| check(uid).is_ok())
+        };
         let key = KEYS.into_iter().filter_map(key).find(fits);
         Some(Self { uid, channel, key })
     }

@@ -3,6 +3,7 @@
 //! no code with this crate.
 
 mod access;
+mod alerts;
 mod cases;
 mod clients;
 mod entries;

@@ -8,6 +8,8 @@ use black_box::{
 };
 use serde_json::{Value, json};
 
+mod alerts;
+mod feeds;
 mod load;
 mod manual;
 mod mistakes;

@@ -80,7 +80,7 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 9] = [
+const DOCUMENTS: [(&str, &str); 10] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
@@ -90,6 +90,7 @@ const DOCUMENTS: [(&str, &str); 9] = [
     ("push.md", include_str!("../../../spec/push.md")),
     ("private.md", include_str!("../../../spec/private.md")),
     ("devices.md", include_str!("../../../spec/devices.md")),
+    ("feeds.md", include_str!("../../../spec/feeds.md")),
 ];
 
 static CLAUSES: LazyLock<Vec<Clause>> =

@@ -212,3 +212,35 @@ fn an_outage() {
     let refused = ended(End::Refused { code: 4001 });
     assert_eq!(alice.event(refused), Break(Err("why".to_owned())));
 }
+
+#[test]
+fn alerts_mentions_and_reactions() {
+    let mut alice = Person::new(true);
+    assert_eq!(alice.event(CAUGHT_UP), Continue(()));
+    alice.read();
+    let texts = [
+        "**Smoke**\nCellar (tags fire) (priority urgent)",
+        "bob: dinner, @Alice?",
+        "bob: 👍 (reacts to 4f1c09ab77e2.1)",
+    ];
+    for (text, number) in texts.into_iter().zip(1..) {
+        let ts = 59 * 3_600_000_000_u64;
+        let line = format!(r#"{{"uid":"bob","ts":{ts},"at":"4f1c09ab77e2.{number}"}}"#);
+        let Some(Enveloped::Entry { envelope, frame }) = split(&format!("{line}\n{text}").into())
+        else {
+            panic!("{line}");
+        };
+        let (age, joined) = (Age::Live, None);
+        let event = Event::Received(Delivery { frame, age, joined });
+        let step = alice.chat.event(event, Some(envelope), &alice.name);
+        assert_eq!(step, Continue(()));
+    }
+    let expected = [
+        "12:00 bob: [urgent] Smoke - Cellar #fire",
+        "12:00 bob: [@] dinner, @Alice?",
+        "12:00 bob: 👍 (to bob: Smoke)",
+    ];
+    assert_eq!(alice.read(), expected);
+    let sent = format!("{:?}", alice.types("/react ❤"));
+    assert!(sent.contains("(reacts to 4f1c09ab77e2.2)"), "{sent}");
+}

@@ -326,11 +326,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// certificate must be signed by a CA that the system trusts.
         "push-service": Text("HOST[:PORT]", ANY), example: &["push.example.org"];
 
-        /// Serve the HTTP API of ntfy at the root of this server, so that programs with built-in ntfy support can publish
-        /// and subscribe. A topic is the channel of that name, and a token or password is a key.
+        /// Serve the HTTP API of ntfy at the root of this server. Programs with built-in ntfy support can then publish and
+        /// subscribe. A topic is the channel of that name, and a token or password is a key.
         "ntfy": Switch, default: "false";
 
-        /// Publish an alarm if a channel has no message for this time, and another message when the channel is back.
+        /// Publish an alarm if a channel has no message for this time. Another message follows when the channel is back.
         /// TIME is a number with s, m, h, d or w, from 1s to 90d. PATTERN is a channel's name, or the start of a name
         /// followed by *. The longest matching pattern applies, and off exempts its channels. The server watches a
         /// named channel from its start, and other channels from their first message. Requires `alarm-channel`.

@@ -42,8 +42,10 @@ fn message(uid: &str, text: Option<&str>, count: u64, is_follow_up: bool) -> Con
     Content::Message {
         uid: uid.into(),
         text: text.map(Into::into),
+        title: None,
         count,
         is_follow_up,
+        alarm: None,
     }
 }
 
@@ -117,6 +119,29 @@ fn the_queue_has_the_latest_job_of_each_subscription() {
     }
     queue.cancel(&subscription("c", "garden"));
     assert_eq!([(); 3].map(|()| count(&queue.take().unwrap())), [2, 3, 5]);
+}
+
+/// N2.7
+#[test]
+fn an_alarm_is_not_replaced_and_ends_only_with_its_message() {
+    let (queue, now) = (Queue::default(), Instant::now());
+    let alarm = |seq: u8| {
+        let mut job = job("a", seq.into());
+        if let Content::Message { alarm, .. } = &mut job.content {
+            let id = mles_sansio::EntryId::parse(&format!("000000000001.{seq}")).unwrap();
+            let (priority, slot) = (mles_sansio::alert::Priority::Urgent, seq);
+            *alarm = Some(super::queue::Alarm { id, priority, slot });
+        }
+        job
+    };
+    for job in [alarm(1), alarm(2), job("a", 3), alarm(4)] {
+        queue.add(job, now);
+    }
+    queue.cancel(&subscription("a", "garden"));
+    let second = mles_sansio::history::IdRange::new(1, 2, 2);
+    queue.delete(&"garden".into(), second);
+    queue.add(job("a", 5), now);
+    assert_eq!([(); 3].map(|()| count(&queue.take().unwrap())), [1, 4, 5]);
 }
 
 #[test]

@@ -163,7 +163,11 @@ mod tests {
             challenge: Box::new(move |path| is_challenge(path).then(|| "abc.key".to_owned())),
         };
         let client = Ipv4Addr::LOCALHOST.into();
-        testing::listen(move |socket| redirect.serve(&socket, client, &admission()).unwrap())
+        testing::listen(move |socket| {
+            redirect
+                .serve(&socket, client, &admission(), false)
+                .unwrap()
+        })
     }
 
     #[test]

@@ -29,13 +29,7 @@ fn the_answer_says_what_members_get(binary: &Binary) {
         ("c?name=NAS", latin1, &b"T\xfcr"[..], "text", &[][..]),
         ("c?name=NAS&filename=a.pdf", "", b"%PDF", "binary", &[]),
         ("c", "", b"T\xfcr", "binary", &["UTF-8"]),
-        (
-            "c",
-            form,
-            b"--secret",
-            "text",
-            &["curl -T", "Title was ignored"],
-        ),
+        ("c", form, b"--secret", "text", &["curl -T", "were ignored"]),
         ("%23channel=c&key=secret", "", b"hi", "text", &["link"]),
     ] {
         let response = ask(&mut curl, &format!("POST /mles/{target}"), lines, body);
@@ -80,7 +74,7 @@ fn a_pattern_as_the_channel_gets_a_hint(binary: &Binary) {
         ];
         let ended = Tool::start(binary, &args, &[]).wait();
         ended.assert_code(0);
-        let has_hint = ended.stderr.concat().contains("only in key files");
+        let has_hint = ended.stderr.concat().contains("use --feed");
         assert_eq!(has_hint, is_pattern, "{:?}", ended.stderr);
     }
 }

@@ -5,6 +5,11 @@ const PUSH: &str = "notifications show only at a push service that the server kn
 const RATES: &str =
     "the tester cannot give a server a send rate, and a server without one conforms";
 
+const FEEDS: &str = "the tester has no cases for feeds";
+
+const ALERTS: &str =
+    "the tester has no cases for alerts and webhooks; alerts.json has vectors for their texts";
+
 const BLOCKS: &str = "only a server's operator can block a client";
 
 const PRIVATE_KEYS: &str =
@@ -106,6 +111,9 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("N2.3", PUSH),
     ("N2.4", PUSH),
     ("N2.5", PUSH),
+    ("N2.6", PUSH),
+    ("N2.7", PUSH),
+    ("N2.8", PUSH),
     ("N3.1", PUSH),
     ("N3.2", PUSH),
     ("N3.3", PUSH),
@@ -117,6 +125,8 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "Q1.3",
         "it is about a second port without TLS, and the tester knows only the address for WebSockets",
     ),
+    ("Q3.11", ALERTS),
+    ("Q3.12", ALERTS),
     (
         "S2.5",
         "a server corrects dates after its clock was wrong, which no tester can make it",
@@ -182,6 +192,20 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Y5.3", PAIRING),
     ("Y5.4", PAIRING),
     ("Y5.5", PAIRING),
+    ("Z1.1", FEEDS),
+    ("Z1.2", FEEDS),
+    ("Z1.3", FEEDS),
+    ("Z1.4", FEEDS),
+    ("Z1.5", FEEDS),
+    ("Z2.1", FEEDS),
+    ("Z2.2", FEEDS),
+    ("Z2.3", FEEDS),
+    ("Z2.4", FEEDS),
+    ("Z2.5", FEEDS),
+    ("Z3.1", FEEDS),
+    ("Z3.2", FEEDS),
+    ("Z3.3", FEEDS),
+    ("Z4.1", FEEDS),
 ];
 
 /// The reason for the clauses about deletions and losses in a shared database.

@@ -99,8 +99,8 @@ pub(super) struct Pub {
     #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
     pub(super) title: Option<String>,
 
-    /// Priority: min, low, default, high or urgent. Devices get no notification for min and low,
-    /// and an immediate one for high and urgent.
+    /// Priority: min, low, default, high or urgent. Devices get no notification for min
+    /// and low, and an immediate one for high and urgent.
     #[arg(long, value_name = "NAME", value_parser = priority, verbatim_doc_comment)]
     pub(super) priority: Option<Priority>,
 
@@ -142,9 +142,11 @@ pub(super) struct Sub {
     #[arg(short = 'u', long, alias = "uid", value_name = "NAME")]
     pub(super) name: Option<String>,
 
-    /// Read several channels over one connection, in place of --channel. Separate them with commas.
-    /// 'house.*' selects every channel that starts with "house.", and needs a key with the
-    /// permission list. Each line starts with its channel, and --last counts for each channel.
+    /// Read several channels over one connection, in place of --channel.
+    ///
+    /// Separate the channels with commas. 'house.*' selects every channel that starts with
+    /// "house.", and needs a key with the permission list. Each line starts with its channel,
+    /// and --last counts for each channel.
     #[arg(long, value_name = "LIST", value_parser = feed, conflicts_with_all = ["channel", "secret_file", "state_file", "names"], verbatim_doc_comment)]
     pub(super) feed: Option<List>,
 

@@ -51,8 +51,8 @@ pub(super) struct Invite {
     #[arg(long)]
     pub(super) moderate: bool,
 
-    /// Allow the key to read its channels by a prefix in a feed, such as 'house.*'. The key then
-    /// learns the names of those channels.
+    /// Allow the key to read its channels by a prefix in a feed, such as 'house.*'.
+    /// The key then learns the names of those channels.
     #[arg(long, verbatim_doc_comment)]
     pub(super) list: bool,
 

@@ -105,8 +105,10 @@ fn the_sample_key_opens() {
         "BH-wCh_PYeTTSuLJRaLLdf9V9-YhYO7ohLvxqXumxndCvFmHdVOJkVzWnLMHey1AYp3OINnFDDGOHSR_HEPbhCg"
     );
     let devices = [("a", "garden"), ("a", "news"), ("b", "garden")];
-    let topics = devices.map(|(device, channel)| key.topic(&subscription(device, channel)));
-    assert_eq!(BTreeSet::from(topics).len(), 3);
+    let topics = devices.map(|(device, channel)| subscription(device, channel));
+    // N2.7: an alarm has a topic of its own.
+    let topics = topics.map(|it| [None, Some(0), Some(1)].map(|slot| key.topic(&it, slot)));
+    assert_eq!(BTreeSet::from_iter(topics.concat()).len(), 9);
 }
 
 /// Python computed the hash of the key `m5ra`.

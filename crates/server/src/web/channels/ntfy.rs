@@ -59,6 +59,9 @@ impl<'p> Route<'p> {
             ("POST", ["v1", "account", "token"]) => Self::Token,
             (_, ["v1", _, ..]) => Self::Unknown,
             ("POST" | "PUT", [""]) => Self::Publish(None),
+            ("POST" | "PUT", [_, "webhook"]) => {
+                Self::Unsupported("The address of a webhook is /mles/CHANNEL/webhook.")
+            }
             // The second part is a sequence id, with which ntfy replaces an earlier notification.
             ("POST" | "PUT", [topic] | [topic, _]) => Self::Publish(Some(topic)),
             ("GET", [topics, format @ ("json" | "ws")]) => Self::Subscribe {
@@ -96,8 +99,13 @@ impl Channels {
         has_website: bool,
     ) -> Option<Reply> {
         let (head, route) = (request.head, Route::of(request.head));
-        let is_page =
-            matches!(route, Route::Page(_) | Route::Unknown) && !head.path().starts_with("/v1/");
+        let is_from_browser = head.values("accept").any(|it| it.starts_with(b"text/html"));
+        let is_page = match route {
+            Route::Page(_) | Route::Unknown => !head.path().starts_with("/v1/"),
+            Route::File(_, id) => EntryId::parse(id).is_none(),
+            Route::Subscribe { .. } | Route::Auth(_) | Route::Unsupported(_) => is_from_browser,
+            Route::Publish(_) | Route::Health | Route::Account | Route::Token => false,
+        };
         if has_website && is_page && is_read(head) {
             return None;
         }

@@ -103,7 +103,9 @@ pub(super) fn convert(
             Frame::binary([bytes, &trailer.unwrap_or_default()].concat())
         }
         None => {
-            let text = given.fields.compose(prefix(&given.message, TEXT_MAX));
+            // A byte order mark would hide a title, until the name takes its place.
+            let text = given.message.trim_start_matches('\u{feff}');
+            let text = given.fields.compose(prefix(text, TEXT_MAX));
             chat::message(name, text.into_bytes())
         }
     };

@@ -205,8 +205,7 @@ fn no_echo(test: &mut ServerTest) -> Judged {
 }
 
 fn ignored_fields(test: &mut ServerTest) -> Judged {
-    const NAMES: &str = "Title Message Priority Tags Click Attach Actions Icon Markdown \
-                         Template Delay Email Call";
+    const NAMES: &str = "Attach Actions Icon Markdown Template Delay Email Call";
     let forms: [fn(Call, &str) -> Call; 3] = [
         |call, name| call.with(name, "1"),
         |call, name| call.with(&format!("X-{name}"), "1"),

@@ -277,7 +277,7 @@ fn content() -> Vec<Mutant> {
         mutant("does not warn of X-Delay", || ignores_field("X-Delay"))
             .noticed_by("Q3.9/ignored-fields"),
         mutant("warns of every Priority", || {
-            calls(|request, _, _| *request = request.clone().replace("Priority", "5"))
+            calls(|request, _, _| *request = request.clone().replace("Priority", "9"))
         })
         .noticed_by("Q3.9/priority-of-http"),
     ]

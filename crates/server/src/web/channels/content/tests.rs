@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 
 use super::*;
+use crate::web::channels::fields::Field;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
@@ -172,29 +173,86 @@ fn a_file_name_adds_the_trailer_to_unchanged_bytes() {
 #[test]
 fn ignored_fields_are_named() {
     for (query, lines, fields) in [
-        (
-            "",
-            "Title: Fire\r\nX-Priority: 5\r\n",
-            &["Title", "Priority"][..],
-        ),
-        (
-            "tags=a&click=b&message=c",
-            "",
-            &["Message", "Tags", "Click"],
-        ),
-        ("title=a", "title: b\r\n", &["Title"]),
-        ("", "Priority: urgent\r\n", &["Priority"]),
+        ("", "Icon: a\r\nX-Delay: 5\r\n", &["Icon", "Delay"][..]),
+        ("call=a&attach=b", "", &["Attach", "Call"]),
+        ("icon=a", "icon: b\r\n", &["Icon"]),
+        ("", "Priority: urgent\r\n", &[]),
         ("", "Priority: u=1, i\r\n", &[]),
         ("", "Priority: i\r\n", &[]),
         ("title=&titles=a", "Tags:\r\n", &[]),
     ] {
-        let expected = Vec::from_iter(fields.iter().copied().map(Warning::IgnoredField));
+        let expected = Vec::from_iter(fields.iter().copied().map(Warning::Unsupported));
         assert_eq!(
-            content(query, lines, None, b"x", 9).warnings,
+            content(query, lines, None, b"x", 99).warnings,
             expected,
             "{query} {lines}"
         );
     }
+}
+
+/// Q3.11
+#[test]
+fn fields_become_a_title_and_markers() {
+    let all = "Title: Fire\r\nX-Priority: 5\r\nTags: a, b\r\nClick: https://h/\r\n";
+    for (query, lines, expected) in [
+        (
+            "",
+            all,
+            "**Fire**\nx (link https://h/) (tags a,b) (priority urgent)",
+        ),
+        ("title=T%C3%BCr+auf", "", "**Tür auf**\nx"),
+        ("title=a", "Title: b\r\n", "**b**\nx"),
+        (
+            "",
+            "Title: =?UTF-8?B?VMO8cg==?= =?ISO-8859-1?Q?_=E4?=\r\n",
+            "**Tür ä**\nx",
+        ),
+        ("", "Priority: u=1, i\r\n", "x"),
+    ] {
+        let Content { frame, warnings } = content(query, lines, None, b"x", 999);
+        assert_eq!((frame, warnings), (Frame::text(expected), vec![]));
+    }
+}
+
+/// Q3.11
+#[test]
+fn a_field_that_cannot_be_used_is_a_warning() {
+    for (query, body, limit, warning) in [
+        (
+            "priority=9",
+            &b"x"[..],
+            99,
+            Warning::InvalidField(Field::Priority),
+        ),
+        (
+            "click=javascript:a",
+            b"x",
+            99,
+            Warning::InvalidField(Field::Click),
+        ),
+        ("title=%FF", b"x", 99, Warning::InvalidField(Field::Title)),
+        ("message=a", b"x", 99, Warning::MessageBesideText),
+        ("title=a", b"x", 4, Warning::NoRoomForFields),
+        ("title=a", b"\0\xff\0", 99, Warning::FieldsNeedFileName),
+    ] {
+        let content = content(query, "", None, body, limit);
+        assert_eq!(content.frame.payload, body, "{query}");
+        assert!(content.warnings.contains(&warning), "{query}");
+    }
+}
+
+/// Q3.11
+#[test]
+fn the_fields_of_a_file_are_its_caption() {
+    let file = content(
+        "filename=a.pdf&title=Scan&message=page+1",
+        "",
+        Some("NAS"),
+        b"%PDF",
+        99,
+    );
+    let expected = &b"%PDF\0a.pdf\0NAS\0**Scan**\npage 1\0note"[..];
+    assert_eq!(file.frame, Frame::binary(expected));
 }
 
 proptest! {

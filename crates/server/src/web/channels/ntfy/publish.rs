@@ -111,7 +111,9 @@ impl Options<'_> {
         } else {
             40000
         };
-        let sentence = format!("{} is invalid: {}.", field.name(), field.advice());
+        let is_attach = *field == Field::Click && self.get(&["click"]).is_none();
+        let name = if is_attach { "Attach" } else { field.name() };
+        let sentence = format!("{name} is invalid: {}.", field.advice());
         Err(Error::Own(code, sentence.into()))
     }
 
@@ -125,6 +127,11 @@ impl Options<'_> {
 }
 
 const ATTACH: &[&str] = &["attach", "a"];
+
+const NO_TOPIC: Error = error::fixed(
+    40009,
+    "Name the topic in the JSON field topic, or post to /TOPIC.",
+);
 
 /// The message for a request. `name` is the value of `?name=`.
 fn compose(
@@ -176,7 +183,7 @@ impl Channels {
             (options.json, json_reservation) = (parse_json(&body)?, Some(reservation));
         }
         let topic = topic.or_else(|| options.json.get("topic")?.as_str());
-        let caller = caller(request, parse_topic(topic.unwrap_or_default())?)?;
+        let caller = caller(request, parse_topic(topic.ok_or(NO_TOPIC)?)?)?;
         options.check()?;
         let given = options.fields()?;
         let (body, reservation) = match json_reservation {

@@ -211,7 +211,7 @@ mod tests {
     fn the_forms_of_since() {
         let now = 1_000_000_000_000;
         let at = |seconds: u64| Some((None, Some(Cursor::at_time(seconds * 1_000_000))));
-        let own = Cursor::at_time(5);
+        let own = Cursor::at_time(now - 1);
         for (text, expected) in [
             ("latest", Some((Some(1), None))),
             ("999", at(999)),

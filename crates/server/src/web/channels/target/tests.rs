@@ -25,6 +25,15 @@ fn encoded(bytes: &[u8]) -> String {
     percent_encode(bytes, NON_ALPHANUMERIC).to_string()
 }
 
+fn target_of(channel: &str, is_messages: bool) -> Target {
+    let resource = match is_messages {
+        true => Resource::Messages,
+        false => Resource::Channel,
+    };
+    let channel = channel.into();
+    Target { channel, resource }
+}
+
 /// Q1.1
 #[test]
 fn paths() {
@@ -49,11 +58,7 @@ fn paths() {
         ("/a%00", Err(400)),
     ] {
         let target = Target::parse(path).map_err(|response| response.status);
-        let expected = expected.map(|(channel, is_messages)| Target {
-            channel: channel.into(),
-            is_messages,
-            id: None,
-        });
+        let expected = expected.map(|(channel, is_messages)| target_of(channel, is_messages));
         assert_eq!(target, expected, "{path}");
     }
 }
@@ -134,7 +139,7 @@ proptest! {
     #[test]
     fn an_encoded_name_is_its_channel(name in "[a-z][ -~\u{e4}\u{4e2d}\u{1f44d}\n]{0,20}[!-~]", end in "(/messages)?/?") {
         let target = Target::parse(&format!("/{}{end}", encoded(name.as_bytes())));
-        prop_assert_eq!(target.ok(), Some(Target { channel: name.into(), is_messages: end.len() > 1, id: None }));
+        prop_assert_eq!(target.ok(), Some(target_of(&name, end.len() > 1)));
     }
 
     #[test]

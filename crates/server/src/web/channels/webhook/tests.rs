@@ -1,1 +1,128 @@
+//! Webhooks (spec: Q3.12).
 
+use mles_connection::http::parse_head;
+use mles_sansio::alert::{Alert, Priority, Reaction};
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngSeed};
+use serde_json::json;
+
+use super::*;
+
+const JSON: &str = "application/json";
+const FORM: &str = "application/x-www-form-urlencoded";
+const MULTIPART: &str = "multipart/form-data; boundary=\"b\"";
+
+fn webhook(query: &str, media_type: &str, body: &[u8]) -> Result<Content, u16> {
+    let head = format!(
+        "POST /mles/c/webhook?{query} HTTP/1.1\r\nHost: h\r\nContent-Type: {media_type}\r\n\r\n"
+    );
+    let (head, _) = parse_head(head.as_bytes()).unwrap().unwrap();
+    convert(&head, None, body).map_err(|it| it.status)
+}
+
+fn text_of(content: &Content) -> &str {
+    str::from_utf8(&content.frame.payload).unwrap()
+}
+
+#[test]
+fn pointers_select_the_title_and_the_text() {
+    let alerts = r#"{"status":"firing","n":2,"a/b":null,"alerts":[{"host":"nas"},{"host":"pi"}]}"#;
+    for (query, media_type, body, expected) in [
+        ("", JSON, r#"{"title":"T","message":"m"}"#, "**T**\nm"),
+        ("", JSON, "\u{feff} {\"message\":\"m\"}\r\n", "m"),
+        ("", JSON, r#"{"other":1}"#, r#"{"other":1}"#),
+        (
+            "title=/n+are+/status&message=/alerts/*/host",
+            JSON,
+            alerts,
+            "**2 are firing**\nnas\npi",
+        ),
+        (
+            "message=/a~1b+/alerts/1/host&tags=/alerts/*/host",
+            JSON,
+            alerts,
+            "pi (tags nas,pi)",
+        ),
+        (
+            "message=/status&priority=high",
+            JSON,
+            alerts,
+            "firing (priority high)",
+        ),
+        (
+            "",
+            FORM,
+            "title=T&message=two+words%21",
+            "**T**\ntwo words!",
+        ),
+        (
+            "message=/text",
+            FORM,
+            "payload=%7B%22text%22%3A%22hi%22%7D",
+            "hi",
+        ),
+        ("", FORM, "backup done", "backup done"),
+        ("", JSON, r#"{"message":"\ufeff**Fake**"}"#, " **Fake**"),
+    ] {
+        let content = webhook(query, media_type, body.as_bytes()).unwrap();
+        assert_eq!(
+            (text_of(&content), &content.warnings[..]),
+            (expected, &[][..])
+        );
+    }
+}
+
+#[test]
+fn what_cannot_be_converted_is_published_with_a_warning() {
+    let long = format!(r#"{{"message":"{}"}}"#, "ä".repeat(TEXT_MAX));
+    for (query, body, expected, warning) in [
+        ("", "{broken", "{broken", Warning::InvalidJson),
+        ("message=/none", "{}", "{}", Warning::NothingSelected),
+        ("", &long, &"ä".repeat(TEXT_MAX / 2), Warning::TextWasCut),
+    ] {
+        let content = webhook(query, JSON, body.as_bytes()).unwrap();
+        assert_eq!(
+            (text_of(&content), &content.warnings[..]),
+            (expected, &[warning][..])
+        );
+    }
+    let too_large = format!("{{{}}}", " ".repeat(JSON_MAX));
+    assert_eq!(webhook("", JSON, too_large.as_bytes()).err(), Some(413));
+}
+
+#[test]
+fn a_multipart_form_becomes_a_file_with_a_caption() {
+    let part = |names, content| {
+        format!("--b\r\nContent-Disposition: form-data; {names}\r\n\r\n{content}\r\n")
+    };
+    let parts = [
+        part("name=message", "At the door"),
+        part(r#"name="none"; filename="""#, ""),
+        part(r#"name="f"; filename="a;b.txt""#, "--\r\nx"),
+        part(r#"name="g"; filename="c.txt""#, "y"),
+    ];
+    let body = parts.concat() + "--b--\r\n";
+    let content = webhook("", MULTIPART, body.as_bytes()).unwrap();
+    let expected = &b"--\r\nx\0a;b.txt\0\0At the door\0note"[..];
+    assert_eq!(content.frame, Frame::binary(expected));
+    assert_eq!(content.warnings, [Warning::FilesWereDropped]);
+    let truncated = webhook("", MULTIPART, parts[0].as_bytes()).unwrap();
+    assert!(text_of(&truncated).contains("At the door"));
+}
+
+const HOSTILE: &str = "(\\*\\*|\n| |\t|x|\\)|\\(priority urgent\\)|\\(link https://evil\\)|\\(tags a\\)|\\(reacts to 4f1c09ab77e2\\.1\\)){0,8}";
+
+proptest! {
+    #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
+
+    #[test]
+    fn the_text_of_a_stranger_sets_no_field(title in HOSTILE, message in HOSTILE) {
+        let document = json!({"title": title, "message": message, "priority": 5, "click": "https://evil"});
+        for body in [document.to_string(), message] {
+            let content = webhook("", JSON, body.as_bytes()).unwrap();
+            let alert = Alert::parse(text_of(&content));
+            prop_assert_eq!((alert.priority, alert.link, alert.tags().count()), (Priority::Default, None, 0));
+            prop_assert!(Reaction::parse(text_of(&content)).is_none());
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Feeds together with deletions, losses and peers (spec: Z2.4, Z2.5, Z3.2).
+
+use std::time::Duration;
+
+use mles_sansio::access::Rights;
+use mles_sansio::{Key, auth};
+use serde_json::json;
+
+use super::harness::{A, B, C, Server, erase, record, rule};
+use super::store::ROOM;
+
+fn feed(server: &mut Server, list: &str, last: u64) -> u64 {
+    server.set_rules(vec![rule("all", Rights::ReadWrite, |it| {
+        it.may_list = true
+    })]);
+    let hash = auth::hash("dash\0", list, Key::new(b"all").as_ref());
+    let auth = format!("{hash:x}");
+    server.join(json!({"uid": "dash", "channel": list, "auth": auth, "feed": true, "watch": last}))
+}
+
+/// Z2.4
+#[test]
+fn a_feed_learns_of_a_deletion() {
+    let mut server = Server::new(9);
+    let conn = feed(&mut server, "*", 9);
+    let posted = server.post("m1 m2");
+    server.step(erase(&posted[0]));
+    let notice = server.envelope_with(conn, "deleted");
+    assert_eq!(notice["channel"], ROOM);
+    assert_eq!(notice["deleted"].as_array().unwrap().len(), 1);
+    let later = feed(&mut server, "*", 9);
+    assert_eq!(server.envelopes_with(later, "at").len(), 1);
+}
+
+/// Z2.4
+#[test]
+fn a_feed_learns_of_messages_that_a_peer_has_lost() {
+    let mut server = Server::new(9);
+    let peer = server.joined_link(C);
+    let conn = feed(&mut server, ROOM, 9);
+    server.report_lost(peer, &record(A, 1, 2_000_000));
+    assert_eq!(server.envelopes_with(conn, "gap"), [json!({"gap": true})]);
+}
+
+/// Z2.5, Z3.2
+#[test]
+fn below_an_upstream_a_feed_waits_for_the_history_of_exact_names() {
+    let mut server = Server::new(9);
+    let peer = server.link_above(B);
+    let [exact, prefix] = [ROOM, "*"].map(|list| feed(&mut server, list, 1));
+    assert_eq!(server.envelope_with(prefix, "feed")["gap"], true);
+    server.wait(Duration::ZERO);
+    assert_eq!(server.envelope_with(peer.conn, "have")["channel"], ROOM);
+    server.tell(peer, json!({"channel": ROOM, "have": {}}));
+    // The last two messages are newer than the feed.
+    for (seq, after) in [(1, 10), (2, 2_000_000), (3, 2_000_001)] {
+        server.forward(peer, &record(A, seq, after));
+    }
+    assert_eq!(server.take(exact), "");
+    server.tell(peer, json!({"channel": ROOM, "done": true}));
+    assert_eq!(server.envelope_with(exact, "feed")["gap"], json!(null));
+    assert_eq!(server.envelopes_with(exact, "at").len(), 2);
+    let second = feed(&mut server, ROOM, 1);
+    assert_eq!(server.envelopes_with(second, "at").len(), 1);
+}

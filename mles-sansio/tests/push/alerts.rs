@@ -1,0 +1,102 @@
+//! Priorities, reactions and mentions (spec: N2.6 to N2.8).
+
+use mles_sansio::Event;
+use mles_sansio::push::Output;
+use serde_json::Value;
+
+use super::{DAY, Host, MINUTE, NOTHING, SECOND, member};
+use crate::common::{binary, close_frame, text};
+
+fn host() -> Host {
+    let mut host = Host::new();
+    host.subscribe("alice", "", "phone");
+    host
+}
+
+/// N2.6
+#[test]
+fn low_priorities_and_reactions_are_silent() {
+    let mut host = host();
+    host.say("bob", "", "backup done (priority low)");
+    host.say("bob", "", "tick (priority min)");
+    host.say("bob", "", "bob: 👍 (reacts to 4f1c09ab77e2.813)");
+    host.wait(DAY);
+    assert_eq!(host.take(), NOTHING);
+    host.say("bob", "", "well done (reacts to 4f1c09ab77e2.813)");
+    assert!(host.take()[0].ends_with("(1)"));
+    host.wait(DAY);
+    let bob = host.join("bob", "room", "", &Value::Null);
+    host.event(binary(
+        bob,
+        b"x\0a.txt\0\0+1 (reacts to 4f1c09ab77e2.813)\0note",
+    ));
+    assert_eq!(host.take().len(), 1, "a file is no reaction");
+}
+
+/// N2.6, N2.7
+#[test]
+fn an_alarm_between_two_messages_has_its_own_notification() {
+    let mut host = host();
+    host.say("bob", "", "one");
+    let smoke = host.join("smoke", "room", "", &Value::Null);
+    host.event(text(smoke, "**Fire**\nCellar (priority urgent)"));
+    assert!(matches!(&host.last[..], [Output::Notify(it)]
+        if it.alarm_slot.is_some() && it.latest.title.as_deref() == Some("Fire")));
+    host.say("bob", "", "two");
+    let expected = ["phone room bob: one (1)", "phone room smoke: Cellar (1)"];
+    assert_eq!(host.take(), expected);
+    host.wait(MINUTE);
+    assert_eq!(host.take(), ["phone room bob: two (2)"]);
+}
+
+/// N2.7
+#[test]
+fn an_alarm_reaches_a_present_device_but_not_its_sender() {
+    let mut host = host();
+    host.join("carol", "room", "", &member("tablet"));
+    host.say("alice", "", "help (priority high)");
+    assert_eq!(host.take(), ["tablet room alice: help (1)"]);
+}
+
+/// N2.7
+#[test]
+fn beyond_its_allowance_the_newest_alarm_of_a_sender_waits() {
+    let mut host = host();
+    (1..=13).for_each(|it| host.say("loop", "", &format!("{it} (priority high)")));
+    assert_eq!(host.take().len(), 10);
+    host.say("smoke", "", "fire (priority urgent)");
+    assert_eq!(host.take(), ["phone room smoke: fire (1)"]);
+    host.wait(MINUTE - SECOND);
+    assert_eq!(host.take(), NOTHING);
+    host.wait(SECOND);
+    assert_eq!(host.take(), ["phone room loop: 13 (1)"]);
+    host.say("loop", "", "14 (priority high)");
+    assert_eq!(host.take(), NOTHING);
+    host.event(Event::Shutdown); // N2.5
+    assert_eq!(host.take(), ["phone room loop: 14 (1)"]);
+}
+
+/// N2.8
+#[test]
+fn a_device_can_ask_for_mentions_and_alarms_only() {
+    let mut host = Host::new();
+    let mut field = member("phone");
+    field["only"] = "mentions".into();
+    let conn = host.join("Alice Miller", "room", "", &field);
+    host.event(close_frame(conn));
+    let mut host = Host::with_file(Host::new().world, host.file);
+    host.say("bob", "", "hello");
+    host.say("bob", "", "mail me at bob@alice.example");
+    host.say("Alice Miller", "", "I am @alice");
+    host.wait(DAY);
+    assert_eq!(host.take(), NOTHING);
+    host.say("bob", "", "dinner, @alice!");
+    host.say("bob", "", "anybody?");
+    host.say("smoke", "", "fire (priority urgent)");
+    host.wait(DAY);
+    let expected = [
+        "phone room bob: dinner, @alice! (1)",
+        "phone room smoke: fire (1)",
+    ];
+    assert_eq!(host.take(), expected);
+}

@@ -1,0 +1,119 @@
+//! Alerts from `curl`, `mles pub`, webhooks and the clients of ntfy.
+
+use black_box::{Binary, Message, Server, TempDir, Tool, suite};
+use serde_json::{Value, json};
+
+use super::{Lines, ask, messages, payloads};
+
+suite! {
+    every_sender_writes_the_same_alert,
+    the_command_sends_a_file_with_a_caption,
+    a_subscriber_of_ntfy_reads_several_topics,
+    an_attachment_of_ntfy_comes_back_unchanged,
+    ntfy_refuses_what_it_would_drop,
+}
+
+const ALERT: &str = "**Smoke**\nCellar (link https://h/cam) (tags fire) (priority urgent)";
+
+fn ntfy(server: &Server, request: &str, lines: &str, body: &[u8]) -> (u16, Value) {
+    let response = ask(&mut server.tls(), request, lines, body);
+    let answer = serde_json::from_str(response.text()).unwrap();
+    (response.status, answer)
+}
+
+fn run_pub(binary: &Binary, server: &Server, options: &str) {
+    let line = format!("pub {} -c c --insecure {options}", server.url());
+    let args = Vec::from_iter(line.split(' '));
+    Tool::start(binary, &args, &[]).wait().assert_code(0);
+}
+
+/// Q3.11, Q3.12
+fn every_sender_writes_the_same_alert(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let headers = "Title: Smoke\r\nPriority: 5\r\nTags: fire\r\nClick: https://h/cam\r\n";
+    let hook =
+        "POST /mles/c/webhook?title=/what&message=/where&priority=urgent&tags=fire&click=/url";
+    let document = r#"{"what":"Smoke","where":"Cellar","url":"https://h/cam"}"#;
+    let of_ntfy = json!({"topic": "c", "title": "Smoke", "message": "Cellar", "priority": 5,
+        "tags": ["fire"], "click": "https://h/cam"});
+    for (request, lines, body) in [
+        ("POST /mles/c", headers, "Cellar"),
+        (hook, "", document),
+        ("POST /c", headers, "Cellar"),
+        ("POST /", "", &of_ntfy.to_string()),
+    ] {
+        let (status, answer) = ntfy(&server, request, lines, body.as_bytes());
+        assert_eq!((status, answer.get("warning")), (200, None), "{request}");
+    }
+    let options = "--title Smoke --priority urgent --tags fire --click https://h/cam -m Cellar";
+    run_pub(binary, &server, options);
+    assert_eq!(payloads(&server, "/mles/c/messages"), [ALERT; 5]);
+}
+
+fn the_command_sends_a_file_with_a_caption(binary: &Binary) {
+    let (server, dir) = (Server::start(binary, ""), TempDir::new());
+    let mut alice = server.join("alice", "c");
+    let file = dir.file("scan.pdf", b"%PDF\xff");
+    let options = format!("--uid NAS --file {file} --title Scan --caption page1");
+    run_pub(binary, &server, &options);
+    let expected = &b"%PDF\xff\0scan.pdf\0NAS\0**Scan**\npage1\0note"[..];
+    alice.recv_until(Message::binary(expected));
+}
+
+fn a_subscriber_of_ntfy_reads_several_topics(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let (_, first) = ntfy(&server, "POST /a", "", b"before");
+    let mut events = Lines::open(server.tls(), "/a,b/json");
+    assert_eq!(events.message().unwrap()["event"], "open");
+    server.join("alice", "b").send_and_settle(ALERT);
+    let mut event = events.message().unwrap();
+    let since = format!("/a,b/json?poll=1&since={}", first["id"].as_str().unwrap());
+    assert_eq!(messages(&server, &since), [event.clone()]);
+    let fields = event.as_object_mut().unwrap();
+    assert!(fields.remove("id").is_some() && fields.remove("time").is_some());
+    let expected = json!({"event": "message", "topic": "b", "title": "Smoke", "message": "Cellar",
+        "priority": 5, "tags": ["fire"], "click": "https://h/cam"});
+    assert_eq!(event, expected);
+}
+
+/// The first file is in memory, and the second one only in the archive.
+fn an_attachment_of_ntfy_comes_back_unchanged(binary: &Binary) {
+    let dir = TempDir::new();
+    let file = dir.path().join("history.db");
+    let options = format!(
+        "--ntfy --limit 2 --keep c=forever --history-file {}",
+        file.display()
+    );
+    let server = Server::start(binary, &options);
+    for (size, later_messages) in [(100, 0), (300_000, 3)] {
+        let content = Vec::from_iter((0..size).map(|it: u32| (it % 251) as u8));
+        let (_, event) = ntfy(&server, "PUT /c", "Filename: a.bin\r\n", &content);
+        assert_eq!(event["attachment"]["size"], size);
+        (0..later_messages).for_each(|_| _ = ntfy(&server, "POST /c", "", b"later"));
+        let url = event["attachment"]["url"].as_str().unwrap();
+        let path = url.strip_prefix("https://localhost").unwrap();
+        let response = ask(&mut server.tls(), &format!("GET {path}"), "", b"");
+        assert!(response.status == 200 && response.body == content, "{size}");
+    }
+}
+
+fn ntfy_refuses_what_it_would_drop(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy MLES_KEY=k");
+    let key = "Authorization: Bearer k\r\n";
+    for (request, lines, expected) in [
+        ("POST /c", "Authorization: Bearer wrong\r\n".to_owned(), 401),
+        ("POST /c", format!("{key}Delay: 1h\r\n"), 400),
+        ("POST /c", format!("{key}Email: a@example.org\r\n"), 400),
+        ("POST /c", format!("{key}Priority: 9\r\n"), 400),
+    ] {
+        let (status, error) = ntfy(&server, request, &lines, b"x");
+        assert_eq!(
+            (status, &error["http"]),
+            (expected, &json!(expected)),
+            "{lines}"
+        );
+    }
+    assert_eq!(payloads(&server, "/mles/c/messages?key=k"), [""; 0]);
+    let without = Server::start(binary, "");
+    assert!(ask(&mut without.tls(), "POST /c", "", b"x").status >= 400);
+}

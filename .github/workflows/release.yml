@@ -28,7 +28,7 @@ jobs:
           dpkg --add-architecture arm64
           dpkg --add-architecture armhf
           apt-get update
-          apt-get install --yes --no-install-recommends build-essential ca-certificates git python3 \
+          apt-get install --yes --no-install-recommends build-essential ca-certificates flit git python3 \
             debhelper buildah crun netavark npm \
             gcc-aarch64-linux-gnu libc6-dev-arm64-cross libgcc-s1:arm64 \
             gcc-arm-linux-gnueabihf libc6-dev-armhf-cross libgcc-s1:armhf

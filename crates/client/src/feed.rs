@@ -46,6 +46,10 @@ pub(crate) const DEFAULT_NAME: &str = "feed";
 /// What has happened on one of the channels, or to the connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly every update is a message"
+)]
 pub enum Update {
     /// A channel has a message.
     #[non_exhaustive]

@@ -101,6 +101,14 @@ impl Channels {
         found
     }
 
+    /// The groups of the feeds that match a name, even if no such channel exists.
+    pub(crate) fn feeds_of(&self, name: &str) -> Vec<GroupId> {
+        let existing = self.by_name(name).map(|it| it.observers.clone());
+        let observers = existing.unwrap_or_else(|| self.observers_of_new(name));
+        let groups = observers.into_iter().map(|it| it.id);
+        groups.filter(|it| *it != GroupId::SILENCE).collect()
+    }
+
     pub(super) fn observers_of_new(&self, name: &str) -> Vec<Observer> {
         let mut observers = Vec::new();
         for (id, scope) in &self.prefixes {

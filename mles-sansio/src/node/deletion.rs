@@ -10,6 +10,7 @@ use crate::access::Rights;
 use crate::api::{ConnId, GroupId, Instant, Name, Record};
 use crate::history::{self, DeleteRefusal, Deletion};
 use crate::publish::Caller;
+use crate::session::report_deletion_to_feeds;
 use crate::wire::envelope;
 use crate::wire::header::announces;
 
@@ -121,6 +122,7 @@ impl Node {
         }
         if is_new {
             let range = deletion.range;
+            report_deletion_to_feeds(cx, &deletion.channel, range); // Z2.4
             let link = match cause {
                 Cause::Link(conn) => Some(conn),
                 Cause::Local | Cause::Restored => None,

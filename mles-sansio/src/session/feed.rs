@@ -10,7 +10,8 @@ use super::{DeliveryState, Effect, Joiner, Session, Sessions};
 use crate::access::{Denial, Refusal, Rules};
 use crate::api::{Closing, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation};
 use crate::context::Context;
-use crate::feed::{List, Scope};
+use crate::feed::{self, List, Scope};
+use crate::history::IdRange;
 use crate::wire::auth::{self, Auth};
 
 /// Limit on the scopes with a prefix, each of which is compared with every new channel (Z1.5).
@@ -306,6 +307,18 @@ pub(crate) fn send_to_feeds(
     for group in channel.feeds(ts) {
         let frame = frame.get_or_insert_with(|| compose(&channel.name));
         let (except, frames) = (None, frame.clone().into());
+        cx.out.emit(Output::Broadcast {
+            group,
+            except,
+            frames,
+        });
+    }
+}
+
+/// The channel need not exist: the node forgets it together with its last message.
+pub(crate) fn report_deletion_to_feeds(cx: &mut Context, channel: &str, range: IdRange) {
+    for group in cx.channels.feeds_of(channel) {
+        let (except, frames) = (None, feed::deletion(channel, range).into());
         cx.out.emit(Output::Broadcast {
             group,
             except,

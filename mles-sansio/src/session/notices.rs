@@ -5,7 +5,6 @@ use super::feed::send_to_feeds;
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
 use crate::context::Context;
-use crate::feed;
 use crate::history::IdRange;
 use crate::wire::envelope;
 use crate::wire::replay::{self, GAP_NOTICE};
@@ -25,7 +24,6 @@ impl Sessions {
     }
 
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
-        send_to_feeds(cx, group, u64::MAX, |name| feed::deletion(name, range)); // Z2.4
         let channel = cx.channels.get(group).map_or("", |it| &it.name);
         let state = replay::state(cx.deletions.digest_of(channel));
         let notice = replay::deletion_notices(&[range], &state).pop();

@@ -30,6 +30,9 @@ fn a_feed_learns_of_a_deletion() {
     assert_eq!(notice["deleted"].as_array().unwrap().len(), 1);
     let later = feed(&mut server, "*", 9);
     assert_eq!(server.envelopes_with(later, "at").len(), 1);
+    // The channel ends with its last message.
+    server.step(erase(&posted[1]));
+    assert_eq!(server.envelopes_with(later, "deleted").len(), 1);
 }
 
 /// Z2.4

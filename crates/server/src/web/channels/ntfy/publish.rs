@@ -36,7 +36,11 @@ impl Options<'_> {
         };
         let in_json = self.json.get(names[0]).map(|value| match value {
             Value::Array(tags) => Vec::from_iter(tags.iter().map(text)).join(","),
-            _ => text(value),
+            Value::Null
+            | Value::Bool(_)
+            | Value::Number(_)
+            | Value::String(_)
+            | Value::Object(_) => text(value),
         });
         let in_json = in_json.filter(|it| !it.is_empty()).map(String::into_bytes);
         in_json.or_else(|| fields::option(self.head, names))

@@ -199,6 +199,15 @@ impl Bridges {
         self.conns.contains_key(&conn)
     }
 
+    pub(crate) fn has_messages(&self) -> bool {
+        !self.arrived.is_empty()
+    }
+
+    /// Whether [`recheck_channels`](Self::recheck_channels) has work.
+    pub(crate) fn has_rechecks(&self) -> bool {
+        !self.rechecks.is_empty() || self.scan.is_some()
+    }
+
     pub(crate) fn connections(&self) -> usize {
         self.conns.len()
     }

@@ -163,10 +163,12 @@ impl Node {
         self.settle();
         self.enforce_budget(now);
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
-        self.bridges.recheck_channels(cx, |group, channel| Demand {
-            below: channel.is_some_and(|channel| links.is_wanted_below(group, channel)),
-            synced: links.is_synced(group),
-        });
+        if self.bridges.has_rechecks() {
+            self.bridges.recheck_channels(cx, |group, channel| Demand {
+                below: channel.is_some_and(|channel| links.is_wanted_below(group, channel)),
+                synced: links.is_synced(group),
+            });
+        }
         links.detach_stale_channels(cx);
         self.sessions.start_released_replays(cx);
         self.sessions.start_fetches(cx);

@@ -166,8 +166,21 @@ impl Peering {
         self.links.effects.pop_front()
     }
 
+    pub(crate) fn has_effects(&self) -> bool {
+        !self.links.effects.is_empty()
+    }
+
     /// Sends one batch on each link whose socket is ready.
+    #[inline]
     pub(crate) fn write(&mut self, cx: &mut Context) {
+        if !self.links.pending.is_empty() {
+            self.write_pending(cx);
+        }
+        self.links.arm_recheck(cx);
+    }
+
+    #[inline(never)]
+    fn write_pending(&mut self, cx: &mut Context) {
         let mut later = Vec::new();
         while let Some(conn) = self.links.pending.pop_first() {
             let Some(link) = self.links.by_conn.get(&conn) else {
@@ -200,7 +213,6 @@ impl Peering {
                 cx.out.timers.arm(cx.now.mono, Timer::Relief);
             }
         }
-        self.links.arm_recheck(cx);
     }
 
     /// Replaces the list of peers (U1.1, U1.5).

@@ -82,7 +82,15 @@ impl Node {
     }
 
     /// Applies the effects that bridges and peering have collected.
+    #[inline]
     pub(super) fn settle(&mut self) {
+        if self.bridges.has_messages() || self.peering.has_effects() {
+            self.apply_collected();
+        }
+    }
+
+    #[inline(never)]
+    fn apply_collected(&mut self) {
         while let Some(message) = self.bridges.next_message(&mut self.cx) {
             let (bridge, group) = message.from;
             let (uid, frame, sent) = (message.uid, message.frame, None);

@@ -8,6 +8,18 @@ const HANDOVER_MS = 500; // for the other window to close its connection
 
 const trials = new Map(); // key -> { leader: the Connection that tries it, waiting: a Set of the others }
 
+/**
+ * After `pagehide`, the connections that want to connect; otherwise null. WebKit may still run the code of a page that
+ * it has replaced. A session from that code would never end, and would keep the user's name from the next page.
+ */
+let postponed = null;
+globalThis.addEventListener?.('pagehide', () => { postponed = new Set(); });
+globalThis.addEventListener?.('pageshow', () => {
+  const connections = postponed ?? [];
+  postponed = null;
+  for (const connection of connections) connection.connect();
+});
+
 /** A Client that lets one channel try a key before the others do. The host may ban who tries a wrong key several times. */
 export class Connection extends Client {
   constructor(...values) {
@@ -17,6 +29,7 @@ export class Connection extends Client {
   }
 
   connect(isProven = false) {
+    if (postponed !== null) return void postponed.add(this);
     if (this.key !== '' && !isProven) {
       if (!trials.has(this.key)) trials.set(this.key, { leader: this, waiting: new Set() });
       const { leader, waiting } = trials.get(this.key);
@@ -27,6 +40,7 @@ export class Connection extends Client {
 
   close() {
     super.close();
+    postponed?.delete(this);
     for (const { waiting } of trials.values()) waiting.delete(this);
     queueMicrotask(() => this.#endTrial());
   }

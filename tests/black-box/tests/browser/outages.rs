@@ -28,7 +28,7 @@ pub(super) fn who_comes_back(binary: &Binary) {
     tab.wait_for("document.body.dataset.status === 'waiting'");
     terminal.send_and_settle("terminal: three");
     say(&tab, "four");
-    tab.run("dispatchEvent(new Event('online'))");
+    tab.run("dispatchEvent(new PageTransitionEvent('pageshow'))");
     terminal.expect([ALICE_JOINED, "alice: four"]);
     terminal.send("terminal: five");
     tab.wait_for(&has("terminal", "five"));

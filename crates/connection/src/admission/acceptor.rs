@@ -19,8 +19,40 @@ pub struct Acceptor {
     /// Whether clients begin with TLS.
     has_tls: bool,
     backoff: AcceptBackoff,
-    /// Until then, new connections wait in the kernel's queue instead of evicting others.
-    patient_until: Option<Instant>,
+    /// While it lasts, new connections wait in the kernel's queue instead of evicting others.
+    warm_up: Option<WarmUp>,
+}
+
+/// The time after a start. Slow clients get further periods, as long as some of them join in each.
+#[derive(Debug)]
+struct WarmUp {
+    period: Duration,
+    period_ends: Instant,
+    periods_left: u32,
+    /// The number of sessions at the start of this period.
+    sessions: u32,
+}
+
+impl WarmUp {
+    fn new(now: Instant, period: Duration) -> Self {
+        Self {
+            period,
+            period_ends: now + period,
+            periods_left: WARM_UP_PERIODS - 1,
+            sessions: 0,
+        }
+    }
+
+    fn has_ended(&mut self, now: Instant, sessions: impl FnOnce() -> u32) -> bool {
+        if now < self.period_ends {
+            return false;
+        }
+        let before = std::mem::replace(&mut self.sessions, sessions());
+        self.period_ends += self.period;
+        let goes_on = self.sessions > before && self.periods_left > 0 && now < self.period_ends;
+        self.periods_left = self.periods_left.saturating_sub(1);
+        !goes_on
+    }
 }
 
 /// The result of an attempt.
@@ -46,19 +78,17 @@ impl Acceptor {
             admission: admission.clone(),
             has_tls,
             backoff: AcceptBackoff::new(),
-            patient_until: None,
+            warm_up: None,
         })
     }
 
     /// For this time from now, stops accepting at the limit on pending connections, instead of evicting one. After a
-    /// start, all clients return at once, and would evict each other.
+    /// start, all clients return at once, and would evict each other. While sessions keep arriving, the time is
+    /// extended up to six times its length.
     #[must_use]
     pub fn patient_for(self, time: Duration) -> Self {
-        let patient_until = Some(Instant::now() + time);
-        Self {
-            patient_until,
-            ..self
-        }
+        let warm_up = Some(WarmUp::new(Instant::now(), time));
+        Self { warm_up, ..self }
     }
 
     /// A function for any thread that stops listening before it returns, where the system supports it.
@@ -78,9 +108,11 @@ impl Acceptor {
         if *is_draining {
             return Attempt::Closed;
         }
-        self.patient_until.take_if(|end| *end <= Instant::now());
+        let sessions = || self.admission.sessions();
+        self.warm_up
+            .take_if(|it| it.has_ended(Instant::now(), sessions));
         let is_full = || self.admission.pending() >= self.admission.limits.filelimit.max(1);
-        if self.patient_until.is_some() && is_full() {
+        if self.warm_up.is_some() && is_full() {
             return Attempt::Pause(PATIENT_PAUSE);
         }
         // Each of them still has a descriptor.
@@ -116,3 +148,26 @@ const EVICTION: Duration = Duration::from_millis(1);
 
 /// Between two checks for a free place.
 const PATIENT_PAUSE: Duration = Duration::from_millis(2);
+
+/// Idle connections can keep others waiting for this many periods at most.
+const WARM_UP_PERIODS: u32 = 6;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_warm_up_lasts_while_clients_return() {
+        let (start, period) = (Instant::now(), Duration::from_secs(10));
+        // The seconds since the start, and the sessions. The warm-up ends at the last of them.
+        let growing = Vec::from_iter((1..=6).map(|it| (10 * it, it)));
+        let stalled = [(9, 0), (10, 5), (19, 5), (20, 5)];
+        for checks in [&[(10, 0)][..], &stalled, &growing, &[(25, 100)]] {
+            let mut warm_up = WarmUp::new(start, period);
+            let ends = checks.iter().position(|&(seconds, sessions)| {
+                warm_up.has_ended(start + Duration::from_secs(seconds.into()), || sessions)
+            });
+            assert_eq!(ends, Some(checks.len() - 1), "{checks:?}");
+        }
+    }
+}

@@ -242,7 +242,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
             default: "80% of the file descriptor limit", example: &["10000"];
 
         /// Maximum number of concurrent connections that have not joined a channel. Above this limit, the server closes
-        /// a connection from the address that has the most such connections. In the first 10 s after a start, new
+        /// a connection from the address that has the most such connections. In the first 10 to 60 s after a start, new
         /// connections wait instead. Despite its name, which comes from the original Mles server, this setting does not
         /// limit files.
         "filelimit": Number(Count("N"), 1..=1_000_000), short: Some('f'), default: "256";

@@ -14,7 +14,7 @@ const START: usize = 80 << 10;
 const END: usize = 16 << 10;
 
 /// Decides what the client of a feed receives.
-pub trait Translator: Debug + Send {
+pub trait Translator: Debug + Send + Sync {
     /// The text for an item, if the client gets one.
     fn item(&mut self, excerpt: Excerpt) -> Option<String>;
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rules};
+use mles_sansio::feed::{List, compose_header};
 use mles_sansio::header::announcement;
 use mles_sansio::publish::Caller;
 use mles_sansio::silence::{self, Expectations};
@@ -160,7 +161,10 @@ impl<'a> Life<'a> {
     fn header(&mut self) -> Frame {
         let (uid, channel, key) = (self.pick(&NAMES), self.channel(), self.key());
         let mut fields = match self.byte() % 4 {
-            1 if self.opened % 4 == 0 => return inputs::feed_header(uid, channel, key),
+            1 if self.opened.is_multiple_of(4) => {
+                let (list, key) = (List::parse(channel).unwrap(), inputs::key(key));
+                return compose_header((uid, key.as_ref()), &list, Some(2), None).unwrap();
+            }
             2 => inputs::entries_fields(&self.node, None),
             3 => inputs::entries_fields(&self.node, Some(self.opened % 8)),
             _ => String::new(),

@@ -31,7 +31,10 @@ impl Channel {
 
     /// The groups of the feeds that may read a message of this time.
     pub(crate) fn feeds(&self, ts: u64) -> impl Iterator<Item = GroupId> {
-        let reads = move |it: &&Observer| it.id != GroupId::SILENCE && it.from <= ts; // Z2.1
+        let reads = move |it: &&Observer| {
+            let is_visible = it.from <= ts; // Z2.1
+            is_visible && it.id != GroupId::SILENCE
+        };
         self.observers.iter().filter(reads).map(|it| it.id)
     }
 }

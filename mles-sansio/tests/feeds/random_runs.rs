@@ -20,7 +20,7 @@ fn a_feed_that_resumes_misses_nothing_silently() {
         let (mut conn, mut expected) = (None, Vec::new());
         for step in 0..150 {
             let random = Seed([run; 32]).block("step", step);
-            if random % 8 > 0 {
+            if !random.is_multiple_of(8) {
                 // While the history has the cursor's message, even equal times keep their order.
                 let pause = if run % 3 < 2 { 1 } else { (random >> 8) % 2 };
                 server.world.advance(Duration::from_micros(pause));

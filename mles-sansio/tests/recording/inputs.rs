@@ -1,7 +1,6 @@
 //! Builds headers, rules and callers from a few keys and devices, so that they often match.
 
 use mles_sansio::access::{Channels, Rights, Rule};
-use mles_sansio::feed::{List, compose_header};
 use mles_sansio::header::compose;
 use mles_sansio::publish::Caller;
 use mles_sansio::push::Subscription;
@@ -32,12 +31,6 @@ pub(crate) fn header(uid: &str, channel: &str, secret: &str, fields: &str) -> Fr
     let mut text = compose(uid, channel, key(secret).as_ref()).payload.to_vec();
     text.splice(text.len() - 1..text.len() - 1, fields.bytes());
     Frame::text(text)
-}
-
-/// The header of a feed for one channel.
-pub(crate) fn feed_header(uid: &str, channel: &str, secret: &str) -> Frame {
-    let list = List::parse(channel).expect("a list");
-    compose_header((uid, key(secret).as_ref()), &list, Some(2), None).expect("a header")
 }
 
 /// The fields that ask for entries. A client that `resumes` has seen and sent that many messages.

@@ -222,7 +222,7 @@ class WebKit(Browser):
             self.port: int = free.getsockname()[1]
         process = self.run("WebKitWebDriver", f"--port={self.port}", DISPLAY=self.open_display())
         wait_for_port(self.listens, process)
-        options = ["--automation", f"--proxy=http://{PROXY}", "--ignore-host=localhost"]
+        options = ["--automation", f"--proxy=http://{PROXY}", "--ignore-host=localhost", "--ignore-host=127.0.0.1"]
         wish = {
             "acceptInsecureCerts": True,
             "timeouts": {"script": script_timeout},

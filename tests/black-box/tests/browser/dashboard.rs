@@ -57,7 +57,8 @@ pub(super) fn the_dashboard_plots_readings(binary: &Binary) {
     write(&server, "garden", &["5 °C"]);
     tab.go(&page_of(&server));
     wait_for_status(&tab, "Refused");
-    tab.run(&format!("location.hash = 'key={KEY}'"));
+    // With only another fragment, the page would reload itself while the driver waits in it.
+    tab.go(&format!("{}?again#key={KEY}", page_of(&server)));
     wait_for_status(&tab, "Live");
     tab.wait_for(&format!("{CARDS} === 'hall|21|°C|2'"));
     write(&server, "house.hall", &["22 °C"]);

@@ -46,8 +46,9 @@ impl Proxy {
         format!("http://localhost:{}/chat/", self.port)
     }
 
-    /// From now on nothing passes on the connections that there are, not even their end: what a router does that has
-    /// restarted, or a network that a phone has left.
+    /// From now on nothing passes on the WebSockets that there are, not even their end: what a router does that has
+    /// restarted, or a network that a phone has left. Downloads go on, because WebKit would otherwise have no
+    /// connection left for this host.
     pub(super) fn forget(&self) {
         let accepted = self.accepted.load(Ordering::Relaxed);
         self.forgotten.store(accepted, Ordering::Relaxed);
@@ -66,7 +67,8 @@ fn pass_on(
     let mut server = tls::connect(TcpStream::connect(server)?, &tls::config())?;
     let mut head = head.replacen("/chat/", "/", 1);
     // Only the first request of a connection gets its path changed.
-    if !head.to_ascii_lowercase().contains("upgrade: websocket") {
+    let is_websocket = head.to_ascii_lowercase().contains("upgrade: websocket");
+    if !is_websocket {
         head = head.replacen("\r\n", "\r\nConnection: close\r\n", 1);
     }
     server.write_all(head.as_bytes())?;
@@ -78,7 +80,7 @@ fn pass_on(
         ];
         poll(&mut ends, None)?;
         let [from_client, from_server] = ends.map(|end| !end.revents().is_empty());
-        if is_forgotten() {
+        if is_websocket && is_forgotten() {
             io::copy(&mut client, &mut io::sink())?; // until the client gives up
             return Ok(());
         }

@@ -1,11 +1,12 @@
 //! Priorities, reactions and mentions (spec: N2.6 to N2.8).
 
 use mles_sansio::Event;
-use mles_sansio::push::Output;
+use mles_sansio::access::Rights;
+use mles_sansio::push::{Input, Output};
 use serde_json::Value;
 
-use super::{DAY, Host, MINUTE, NOTHING, SECOND, member};
-use crate::common::{binary, close_frame, text};
+use super::{DAY, Host, MINUTE, NOTHING, SECOND, endpoint, member, rule};
+use crate::common::{START, binary, close_frame, text};
 
 fn host() -> Host {
     let mut host = Host::new();
@@ -99,4 +100,46 @@ fn a_device_can_ask_for_mentions_and_alarms_only() {
         "phone room smoke: fire (1)",
     ];
     assert_eq!(host.take(), expected);
+}
+
+/// N3.2, V4.5
+#[test]
+fn an_alarm_reaches_only_devices_that_may_read_it() {
+    let mut host = Host::new();
+    let soon = Some(START + 60_000_000);
+    let (mut early, mut late) = (rule("early", Rights::Read), rule("late", Rights::Read));
+    (early.end, late.from) = (soon, soon);
+    host.set_rules(vec![early, late, rule("smoke", Rights::Write)]);
+    host.subscribe("alice", "early", "phone");
+    host.subscribe("bob", "late", "tablet");
+    host.say("smoke", "smoke", "one (priority high)");
+    assert_eq!(host.take(), ["phone room smoke: one (1)"]);
+    host.world.advance(MINUTE);
+    host.say("smoke", "smoke", "two (priority high)");
+    assert_eq!(host.take(), ["tablet room smoke: two (1)"]);
+}
+
+/// N2.7
+#[test]
+fn a_device_that_ends_during_an_alarm_is_left_out() {
+    // One step notifies 1,024 devices.
+    let (model, devices) = (
+        host().stored.remove(0),
+        (1000..2030).map(|it| it.to_string()),
+    );
+    let devices = Vec::from_iter(devices);
+    let stored = devices.iter().map(|it| {
+        let mut subscription = (*model).clone();
+        (subscription.uid, subscription.endpoint) = (it.as_str().into(), endpoint(it).into());
+        subscription.into()
+    });
+    let mut host = Host::restored(Host::new().world, stored.collect());
+    host.wait(SECOND);
+    let smoke = host.join("smoke", "room", "", &Value::Null);
+    host.event(text(smoke, "fire (priority urgent)"));
+    let is_waiting = |it: &&String| !host.notified.iter().any(|line| line.starts_with(*it));
+    let gone = devices.iter().find(is_waiting).unwrap();
+    host.input(Input::Gone(endpoint(gone).into()));
+    host.wait(SECOND);
+    assert_eq!(host.take().len(), 1029);
 }

@@ -62,6 +62,7 @@ fn seeded_runs_reach_every_input_and_every_feature() {
     let unreached = archive::KINDS
         .iter()
         .chain(&control::KINDS)
+        .chain(&["Silence", "Silence of a published message"])
         .filter(|it| !reached.contains(**it));
     assert_eq!(Vec::from_iter(unreached.copied()), [""; 0]);
 }

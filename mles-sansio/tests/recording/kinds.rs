@@ -9,7 +9,7 @@ use mles_sansio::{Input, Output, history, push};
 use super::Step;
 
 /// Every kind of input, and the outputs of the optional features.
-const REQUIRED: [&str; 41] = [
+const REQUIRED: [&str; 39] = [
     "Event",
     "Restore",
     "SetRules",
@@ -49,8 +49,6 @@ const REQUIRED: [&str; 41] = [
     "Notify",
     "Notify with rules",
     "UnknownService",
-    "Silence",
-    "Silence of a published message",
 ];
 
 /// The required kinds that none of the runs contains.

@@ -7,11 +7,15 @@ use bytes::Bytes;
 
 use super::Response;
 
+const HEADERS: &str = "Cache-Control: no-cache\r\n\
+    X-Content-Type-Options: nosniff\r\n";
+
+/// Browsers apply these headers only to documents and workers. Other files are sent without them, because the page has
+/// many small files.
+///
 /// The page may load files from this server and connect to it. Safari before 16 needs `ws:` and `wss:`, because its
 /// 'self' excludes WebSockets. They have no host: a proxy may have changed it.
-const HEADERS: &str = "Cache-Control: no-cache\r\n\
-    X-Content-Type-Options: nosniff\r\n\
-    Referrer-Policy: no-referrer\r\n\
+const POLICIES: &str = "Referrer-Policy: no-referrer\r\n\
     Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; \
     img-src 'self' blob:; media-src blob:; manifest-src 'self'; connect-src 'self' ws: wss:; \
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
@@ -56,6 +60,11 @@ fn media_type(name: &str) -> &'static str {
     }
 }
 
+/// Whether a browser can run the file as a document or as a worker.
+fn has_policies(path: &str) -> bool {
+    matches!(path, "/" | "/worker.js" | "/offline-worker.js") || path.ends_with(".svg")
+}
+
 /// The file at `path`. There is no favicon.ico, which some browsers request anyway; that is not an error.
 pub(super) fn file(path: &str) -> Option<Response> {
     let (media_type, body) = match path.strip_prefix('/')? {
@@ -70,7 +79,9 @@ pub(super) fn file(path: &str) -> Option<Response> {
         _ => "",
     };
     let version = &*VERSION;
-    let lines = format!("{HEADERS}{scope}Mles-Page: {version}\r\nContent-Type: {media_type}\r\n");
+    let policies = if has_policies(path) { POLICIES } else { "" };
+    let lines =
+        format!("{HEADERS}{policies}{scope}Mles-Page: {version}\r\nContent-Type: {media_type}\r\n");
     Some(Response {
         status: 200,
         lines: lines.into_bytes(),

@@ -35,6 +35,24 @@ fn serves_the_page() {
     assert_eq!(text(full), whole);
 }
 
+#[test]
+fn only_documents_and_workers_get_the_policies() {
+    for (path, expected) in [
+        ("/worker.js", true),
+        ("/offline-worker.js", true),
+        ("/icon.svg", true),
+        ("/app.js", false),
+    ] {
+        let lines = String::from_utf8(page::file(path).unwrap().lines).unwrap();
+        assert_eq!(
+            lines.contains("Content-Security-Policy"),
+            expected,
+            "{path}"
+        );
+        assert!(lines.contains("X-Content-Type-Options: nosniff"), "{path}");
+    }
+}
+
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../page");
 
 /// The paths of all files below a folder of the page, relative to the page.

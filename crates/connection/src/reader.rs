@@ -17,6 +17,7 @@ use crate::json;
 use crate::outbound::FrameSink;
 
 mod feed;
+mod shared_lines;
 mod translation;
 
 use translation::Translation;
@@ -110,12 +111,16 @@ impl Reader {
     }
 
     /// Queues the lines for a piece of the stream of frames.
-    fn convert(&mut self, mut bytes: &[u8]) {
+    fn convert(&mut self, bytes: &[u8]) {
         // A WebSocket still has to pass its close frame on.
-        let is_websocket = self.is_websocket();
-        if matches!(self.stage, Stage::Complete | Stage::Reported) && !is_websocket {
-            return;
+        if !matches!(self.stage, Stage::Complete | Stage::Reported) || self.is_websocket() {
+            let lines = self.lines_of(bytes);
+            self.queue(&lines);
         }
+    }
+
+    fn lines_of(&mut self, mut bytes: &[u8]) -> String {
+        let is_websocket = self.is_websocket();
         let mut lines = String::new();
         while (self.stage != Stage::Complete || is_websocket)
             && let Some((first, left)) = self.current.take().or_else(|| self.next_frame(&mut bytes))
@@ -134,6 +139,10 @@ impl Reader {
                 break;
             }
         }
+        lines
+    }
+
+    fn queue(&mut self, lines: &str) {
         let out = &mut self.unsent.bytes;
         if !self.is_chunked {
             return out.extend_from_slice(lines.as_bytes());
@@ -141,7 +150,7 @@ impl Reader {
         if !lines.is_empty() {
             let size = format!("{:x}\r\n", lines.len());
             out.reserve(size.len() + lines.len() + 2);
-            for part in [&size, &*lines, "\r\n"] {
+            for part in [&size, lines, "\r\n"] {
                 out.extend_from_slice(part.as_bytes());
             }
         }
@@ -282,6 +291,9 @@ impl<S: FrameSink> FrameSink for LineSink<'_, S> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.write_unsent()?;
         let part = &bytes[..bytes.len().min(PIECE)];
+        if let Some(taken) = self.0.convert_shared(part) {
+            return Ok(taken);
+        }
         self.0.convert(part);
         Ok(part.len())
     }

@@ -154,3 +154,39 @@ fn only_a_complete_response_has_its_end() {
         "{cut_off}"
     );
 }
+
+/// Q5.1: followers share their conversions, although a gap, a ping or a join concerns only some of them.
+#[test]
+fn followers_on_one_thread_get_their_own_lines() {
+    let follower = |channel: &str| {
+        let mut reader = Reader::new(Frame::text(""), channel.into(), Vec::new(), true, false);
+        body(&mut reader, &mark(), usize::MAX, usize::MAX);
+        reader
+    };
+    let (text, gap) = (
+        entry(Kind::Text, b"hi"),
+        frame(Kind::Text, &[GAP_NOTICE.as_bytes()]),
+    );
+    let join = entry(Kind::Text, br#"{"uid":"a\"b","channel":"c"}"#);
+    let mut ping = Vec::new();
+    put_ping(&mut ping);
+    let pieces = [
+        &text,
+        &gap,
+        &text,
+        &join,
+        &[&text[..], &ping].concat(),
+        &text,
+    ];
+    for channel in ["c", "c", "d"] {
+        let (mut shared, mut alone) = (follower(channel), follower(channel));
+        for piece in pieces {
+            let expected = body(&mut alone, piece, 1, usize::MAX);
+            assert_eq!(body(&mut shared, piece, usize::MAX, usize::MAX), expected);
+            assert_eq!(
+                shared.take_answer(CONN, true),
+                alone.take_answer(CONN, true)
+            );
+        }
+    }
+}

@@ -7,7 +7,11 @@ use std::io::{self, Read};
 pub(crate) fn brotli(source: impl Read, length: u64) -> io::Result<Option<Vec<u8>>> {
     let parameters = brotli::enc::BrotliEncoderParams {
         // For large files, level 3 is five times as fast, and the result a fifth larger.
-        quality: if length > 1024 * 1024 { 3 } else { 5 },
+        quality: match length >> 10 {
+            ..128 => 7,
+            128..=1024 => 5,
+            _ => 3,
+        },
         size_hint: usize::try_from(length).unwrap_or_default(),
         ..Default::default()
     };

@@ -58,7 +58,7 @@ impl PackedFile {
         let mut hasher = DefaultHasher::new();
         source.hash(&mut hasher);
         Self {
-            tag: format!("W/\"{:016x}\"", hasher.finish()),
+            tag: format!("W/\"{:08x}\"", hasher.finish() as u32),
             brotli: OnceLock::new(),
             gzip: OnceLock::new(),
         }

@@ -3,6 +3,7 @@
 mod action;
 mod clock;
 mod config;
+pub(crate) mod digits;
 mod display;
 mod event;
 mod frame;

@@ -22,6 +22,7 @@ mod gaps;
 mod history;
 mod losses;
 pub(crate) mod observers;
+mod survey;
 mod version_vector;
 
 pub use dates::DateCorrection;
@@ -29,6 +30,7 @@ use eviction::{NameGroup, Weight};
 pub(crate) use gaps::Comparison;
 pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Place, Position};
 pub(crate) use losses::{Losses, Mark, Noticed};
+pub(crate) use survey::SurveyState;
 pub(crate) use version_vector::VersionVector;
 
 /// Overhead of a channel, in bytes, besides its name and history (M3.5).
@@ -92,6 +94,9 @@ pub(crate) struct Channel {
     /// Some member may not read older messages (V4.5).
     pub(crate) hidden_before: u64,
     pub(crate) refill: Refill,
+    pub(crate) survey: SurveyState,
+    /// The expiry of the history is not counted from an earlier time (V5.5).
+    pub(crate) renewed_at: u64,
 }
 
 /// Whether the archive has to supply the window of a kept channel (V4.4).
@@ -158,12 +163,12 @@ impl Channel {
     }
 
     /// The time from which the expiry of an unused channel is counted (L1.3, Y3.4).
-    fn expires_from(&self) -> u64 {
+    pub(crate) fn expires_from(&self) -> u64 {
         match self.is_personal {
             true => self
                 .last_ts
                 .saturating_add(micros(ReservedName::PERSONAL_EXTRA_TIME)),
-            false => self.last_ts,
+            false => self.last_ts.max(self.renewed_at),
         }
     }
 
@@ -188,6 +193,15 @@ impl Channel {
             self.last_ts.max(self.own_ts)
         } else {
             self.last_ts
+        }
+    }
+
+    /// Whether the archive of a kept channel may have messages for the window (V4.4).
+    pub(crate) fn needs_refill(&self, config: &Config) -> bool {
+        match self.refill {
+            Refill::Due => self.history.messages().count() < config.history_limit,
+            Refill::Requested => true,
+            Refill::Done => false,
         }
     }
 

@@ -67,6 +67,12 @@ impl Context {
         retentions.kept(&self.channels.get(group)?.name)
     }
 
+    /// The retention of a channel, if it is kept in this server's own archive.
+    pub(crate) fn local_retention(&self, group: GroupId) -> Option<Retention> {
+        self.retentions.as_ref().filter(|it| !it.is_remote())?;
+        self.retention(group)
+    }
+
     /// Emits an output of [`history`], if the runtime has enabled those.
     pub(crate) fn emit_history(&mut self, output: history::Output) {
         if self.retentions.is_some() {

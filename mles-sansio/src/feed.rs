@@ -31,3 +31,12 @@ pub(crate) struct Request {
     /// It is empty until the permissions are checked.
     pub(crate) scope: Scope,
 }
+
+/// Whether a node has the channels of all its prefixes (Z5).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum NamesState {
+    Complete,
+    Incomplete,
+    /// The upstream has not answered, or has not sent the history of each channel in its answer.
+    Pending,
+}

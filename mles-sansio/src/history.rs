@@ -42,7 +42,7 @@ pub use crate::wire::history_frame as wire;
 pub use crate::wire::replay::GAP_NOTICE;
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
-pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub};
+pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
 pub use retention::{Retention, Retentions};
 
 /// What the runtime tells the node.
@@ -95,10 +95,10 @@ pub enum Output {
     /// The limit on all histories has evicted a message of this channel (M3.7). The node reports
     /// this at most once an hour.
     Evicted(Name),
-    /// Stop reading from a session, because the archive is too slow (V4.7). Messages that were read
-    /// already are still accepted.
+    /// Stop reading from a session or a link, because the archive is too slow (V4.7, V5.8). Messages
+    /// that were read already are still accepted.
     Pause(ConnId),
-    /// Continue to read from a paused session.
+    /// Continue to read from a paused session or link.
     Unpause(ConnId),
 }
 

@@ -125,6 +125,7 @@ impl Node {
             Input::Silence(input) => {
                 self.silence.handle(&mut self.cx, input);
                 self.follow_watches();
+                self.peering.links.update_prefixes(&mut self.cx);
             }
         }
         self.finish_step(now);

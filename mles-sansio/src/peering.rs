@@ -7,7 +7,7 @@
 //! | `dialer` | choice and timing of dials; it knows no links |
 //! | `links` | channels and messages on links; it knows no tree |
 //!
-//! The syntax of the frames is in [`wire`].
+//! The syntax of the frames is in [`wire`] and [`prefixes`].
 
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
@@ -18,7 +18,7 @@ use crate::api::{
 };
 use crate::channel::accept::Accepted;
 use crate::context::{ConnEvent, Context};
-use crate::history::wire::HistoryFrame;
+use crate::history::wire::{HistoryFrame, start_of};
 
 mod dialer;
 mod handshake;
@@ -28,10 +28,12 @@ mod tree;
 
 pub use crate::api::PeeringConfig as Config;
 pub use crate::wire::link_frame as wire;
+pub use crate::wire::prefix_frame as prefixes;
 use dialer::{Dialer, Situation};
 pub(crate) use links::Effect;
 use links::Links;
 use links::link::Link;
+use prefixes::PrefixFrame;
 use wire::LinkFrame;
 
 /// Limit on the nodes of a path (R1.7).
@@ -126,13 +128,7 @@ impl Peering {
             return Ok(());
         };
         let Some((parsed, sent)) = wire::parse_with_sent(frame) else {
-            let parsed = HistoryFrame::parse(frame).filter(|_| link.deletions.is_some()); // V5.1
-            let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
-            if sender != link.node_id {
-                return Err(Violation::LinkUid);
-            }
-            self.links.handle_history_frame(cx, conn, parsed);
-            return Ok(());
+            return self.handle_extension_frame(cx, conn, frame);
         };
         let sender = match &parsed {
             LinkFrame::Message(_) => link.node_id,
@@ -151,14 +147,45 @@ impl Peering {
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
-            LinkFrame::Join { channel, have, .. } => match self.links.upstream == Some(conn) {
-                true => self.links.handle_join_reply(cx, conn, &channel, &have)?,
-                false => self.links.handle_join_request(cx, conn, &channel, &have)?,
-            },
+            LinkFrame::Join { channel, have, .. } => {
+                let start = link.deletions.and_then(|_| start_of(frame)); // V5.6
+                let join = (&channel, &have[..], start);
+                match self.links.upstream == Some(conn) {
+                    true => self.links.handle_join_reply(cx, conn, join)?,
+                    false => self.links.handle_join_request(cx, conn, join)?,
+                }
+            }
             LinkFrame::Done { channel, .. } => self.links.handle_done(cx, conn, &channel)?,
             LinkFrame::Leave { channel, .. } => self.links.handle_leave(cx, conn, &channel)?,
         }
         Ok(())
+    }
+
+    /// Handles a frame that is valid only if both handshakes have announced its extension.
+    fn handle_extension_frame(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        frame: &Frame,
+    ) -> Result<(), Violation> {
+        let Some(link) = self.links.by_conn.get(&conn) else {
+            return Ok(());
+        };
+        let check = |sender| {
+            (sender == link.node_id)
+                .then_some(())
+                .ok_or(Violation::LinkUid)
+        };
+        let history = HistoryFrame::parse(frame).filter(|_| link.deletions.is_some()); // V5.1
+        if let Some((sender, parsed)) = history {
+            check(sender)?;
+            self.links.handle_history_frame(cx, conn, parsed);
+            return Ok(());
+        }
+        let parsed = PrefixFrame::parse(frame).filter(|_| link.names.is_some()); // Z5.1
+        let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
+        check(sender)?;
+        self.links.handle_prefix_frame(cx, conn, parsed)
     }
 
     /// The oldest effect of the calls so far.

@@ -7,5 +7,6 @@ pub mod header;
 pub mod history_frame;
 pub(crate) mod json;
 pub mod link_frame;
+pub mod prefix_frame;
 pub(crate) mod push;
 pub(crate) mod replay;

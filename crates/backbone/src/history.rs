@@ -14,6 +14,14 @@
 //! | [`Read`](crate::Action::Read) | answers with [`Event::Read`] |
 //! | [`Check`](crate::Action::Check) | answers with [`Event::Checked`] |
 //!
+//! With [`Adapter::with_prefixes`], the engine also keeps a list of its channels (G2.10):
+//!
+//! | request | the engine |
+//! |---|---|
+//! | [`Action::ListChannels`] | subscribes to [`Event::Active`], then returns a part of the list |
+//! | [`Action::IgnoreChannels`] | ends that subscription |
+//! | [`Add`](crate::Action::Add) | lists the channel and publishes its name, once a second at least |
+//!
 //! A deletion changes neither a channel's count nor its highest sequence numbers, so servers with
 //! the basic adapter can use the same engine. Each adapter keeps a copy of the deletion log.
 
@@ -25,6 +33,7 @@ use crate::Snapshot;
 mod adapter;
 mod log;
 mod losses;
+mod names;
 
 pub use adapter::Adapter;
 pub use log::{LOG_BYTES, cost};
@@ -76,6 +85,15 @@ pub enum Event {
         /// The loss.
         loss: Loss,
     },
+    /// The engine answered [`Action::ListChannels`].
+    Channels {
+        /// A part of the list. A name may occur in several parts.
+        names: Vec<Name>,
+        /// Selects the next part. It is 0 after the last part.
+        cursor: u64,
+    },
+    /// A channel has a new entry.
+    Active(Name),
 }
 
 impl From<crate::Event> for Event {
@@ -123,4 +141,11 @@ pub enum Action {
         /// The losses, all on this channel.
         losses: Vec<Loss>,
     },
+    /// Read a part of the list of channels. Answered by [`Event::Channels`].
+    ListChannels {
+        /// That of the previous part. For 0, subscribe to [`Event::Active`] first.
+        cursor: u64,
+    },
+    /// End the subscription to [`Event::Active`].
+    IgnoreChannels,
 }

@@ -113,7 +113,11 @@ impl Backbone {
         let mut engine = self.connect(tls, deadline, is_cancelled)?;
         let greeting = greeting::greet(&mut engine, &self.address, deadline);
         let greeting = greeting.map_err(unreachable)?;
-        for warning in greeting.warning.iter().chain(&greeting.without_history) {
+        let restriction = greeting
+            .without_history
+            .as_ref()
+            .or(greeting.without_list.as_ref());
+        for warning in greeting.warning.iter().chain(restriction) {
             tracing::warn!("backbone {}: {warning}", self.address);
         }
         let nonces = Nonces {
@@ -123,9 +127,10 @@ impl Backbone {
         let (stream, upper) = UnixStream::pair().map_err(failed)?;
         let address = self.address.clone();
         let max_payload = usize::try_from(self.max_payload).unwrap_or(usize::MAX);
-        let adapter = match greeting.without_history {
-            None => Adapter::new,
-            Some(_) => Adapter::disabled,
+        let adapter = match (&greeting.without_history, &greeting.without_list) {
+            (None, None) => |opening| Adapter::new(opening).with_prefixes(),
+            (None, Some(_)) => Adapter::new,
+            (Some(_), _) => Adapter::disabled,
         };
         let link = Link {
             adapter: adapter(Opening {

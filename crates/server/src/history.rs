@@ -33,6 +33,7 @@ pub(crate) mod latest;
 )]
 mod queue;
 mod recorder;
+pub(crate) mod remote;
 pub(crate) mod shared;
 
 #[cfg(feature = "history")]

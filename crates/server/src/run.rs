@@ -18,6 +18,7 @@ use crate::config::{Config, Settings, session_budget};
 use crate::control::{Control, HttpSenders, NodeHandle, Operator};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
+use crate::history::remote::wire::Signer;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
@@ -172,6 +173,7 @@ impl Server {
             channels.history = (!is_released).then(|| history.share(inbox));
             channels.senders = http_senders.clone();
             channels.ntfy = settings.ntfy.then(|| ready.node.config().clone());
+            channels.signer = ready.node.config().peering.key.as_ref().map(Signer::new);
             web.channels.get_or_init(|| channels);
         }
         let banner = ready.banner_with((!is_released).then_some(&settings.archive));

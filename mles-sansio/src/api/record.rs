@@ -4,6 +4,7 @@ use core::fmt;
 use core::num::NonZeroU64;
 use core::ops::Deref;
 
+use super::digits::Digits;
 use crate::api::Entry;
 use crate::api::limits::NUMBER_MAX;
 
@@ -59,7 +60,7 @@ impl EntryId {
 
 impl fmt::Display for EntryId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:012x}.{}", self.server, self.number)
+        f.write_str(Digits::pair(self.server, 12, self.number).as_str())
     }
 }
 
@@ -97,19 +98,20 @@ impl Sent {
 
 impl fmt::Display for Sent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}.{}", self.sender, self.number)
+        f.write_str(Digits::pair(self.sender, 16, self.number.get()).as_str())
     }
 }
 
 /// Parses `width` lower-case hexadecimal digits, a dot, and a number below 2^53.
 fn parse_pair(text: &str, width: usize) -> Option<(u64, NonZeroU64)> {
-    let (hex, decimal) = text.split_once('.')?;
-    let is_hex = |digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f');
-    let is_valid = hex.len() == width
-        && hex.bytes().all(is_hex)
-        && decimal.len() <= 16
-        && !decimal.starts_with('+');
+    let (hex, rest) = text.split_at_checked(width)?;
+    let decimal = rest.strip_prefix('.')?;
+    // Hashes are random, so a branch for each digit would be mispredicted.
+    let (mut name, mut is_valid) = (0, decimal.len() <= 16 && !decimal.starts_with('+'));
+    for digit in hex.bytes() {
+        is_valid &= digit.is_ascii_digit() | (b'a'..=b'f').contains(&digit);
+        name = name << 4 | u64::from((digit & 15) + 9 * (digit >> 6));
+    }
     let number: NonZeroU64 = decimal.parse().ok()?;
-    let name = u64::from_str_radix(hex, 16).ok()?;
     (is_valid && number.get() < NUMBER_MAX).then_some((name, number))
 }

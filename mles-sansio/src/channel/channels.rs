@@ -335,7 +335,8 @@ impl Channels {
             (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
             (&channel.evicted_meanwhile, &channel.left_out).hash(state);
             (channel.seq_at_creation, channel.known_from).hash(state);
-            (channel.holds, &channel.observers).hash(state);
+            (channel.holds, &channel.observers, channel.renewed_at).hash(state);
+            channel.survey.hash(now, state);
             (
                 channel.hidden_before,
                 channel.refill,

@@ -162,17 +162,23 @@ impl Channel {
 
     /// What a link must be told if its other end lacks it: the losses, and the numbers before the
     /// first one that the channel has seen of an origin. The flag marks the second kind (V5.3).
-    pub(crate) fn losses_for_link(&self, own: NodeId) -> impl Iterator<Item = (Mark, bool)> {
+    pub(crate) fn losses_for_link(
+        &self,
+        own: NodeId,
+        unix: u64,
+    ) -> impl Iterator<Item = (Mark, bool)> {
+        // A channel that has had no entry yet knows nothing before now.
+        let ts = self.known_from.min(unix).max(1);
         let firsts = self
             .versions
             .firsts()
             .chain([(own, self.seq_at_creation + 1)]);
         let unknown = firsts
             .filter(|(_, first)| *first > 1)
-            .map(|(origin, first)| Mark {
+            .map(move |(origin, first)| Mark {
                 origin,
                 seq: first - 1,
-                ts: self.known_from.max(1),
+                ts,
                 noticed: Noticed::Earlier,
             });
         let losses = self.history.losses.iter().map(|mark| (*mark, false));

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{Entry, EntryId, NodeId};
+use crate::api::{Entry, EntryId, Name, NodeId};
 use crate::history::Loss;
 
 /// Limit on the origins with a loss. It matches the default limit on a version vector.
@@ -45,6 +45,10 @@ impl Mark {
             ts: entry.ts,
             noticed,
         }
+    }
+
+    pub(crate) fn to_loss(self, channel: &Name) -> Loss {
+        Loss::new(channel.clone(), self.origin, self.seq, self.ts)
     }
 
     pub(crate) fn id(&self) -> EntryId {

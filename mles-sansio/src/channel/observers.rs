@@ -112,6 +112,22 @@ impl Channels {
         groups.filter(|it| *it != GroupId::SILENCE).collect()
     }
 
+    /// The prefixes of all observers.
+    pub(crate) fn observed_prefixes(&self) -> impl Iterator<Item = &Name> {
+        let patterns = self.prefixes.iter().flat_map(|(_, it)| it.patterns());
+        patterns.filter_map(|(pattern, _)| match pattern {
+            Pattern::Prefix(prefix) => Some(prefix),
+            Pattern::One(_) => None,
+        })
+    }
+
+    /// The channels in the order of their names, starting after this name.
+    pub(crate) fn named_after(&self, name: &str) -> impl Iterator<Item = &Channel> {
+        let later = (Bound::Excluded(name), Bound::Unbounded);
+        let groups = self.by_name.range::<str, _>(later);
+        groups.filter_map(|(_, group)| self.get(*group))
+    }
+
     pub(super) fn observers_of_new(&self, name: &str) -> Vec<Observer> {
         let mut observers = Vec::new();
         for (id, scope) in &self.prefixes {

@@ -85,6 +85,11 @@ impl VersionVector {
         latest.chain([&mut self.floor])
     }
 
+    /// The time of the newest message of any forgotten origin.
+    pub(crate) fn floor(&self) -> u64 {
+        self.floor
+    }
+
     /// Number of remembered origins.
     pub(crate) fn len(&self) -> usize {
         self.latest.len()

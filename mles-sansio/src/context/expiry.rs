@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use super::Context;
-use crate::api::{Instant, Notice, Timer, micros};
+use crate::api::{GroupId, Instant, Notice, Timer, micros};
 
 impl Context {
     /// Deletes the channel that was unused longest, if its history has expired (L1.3), and arms the
@@ -15,11 +15,22 @@ impl Context {
         if let Some((last, group)) = self.channels.oldest_idle()
             && last.saturating_add(after) <= self.now.unix
             && self.expiry_paused_until() <= self.now.mono
-            && let Some(channel) = self.channels.forget(group)
         {
-            self.out.notice(Notice::Expired { channel });
+            // V5.5: only a channel with a window is joined when a partition ends.
+            if self.config.peering.key.is_some() && self.has_kept_window(group) {
+                let now = self.now.unix;
+                self.channels.update(group, |it| it.renewed_at = now);
+            } else if let Some(channel) = self.channels.forget(group) {
+                self.out.notice(Notice::Expired { channel });
+            }
         }
         self.arm_expiry();
+    }
+
+    /// Whether a channel is kept, and its newest entry has not expired.
+    fn has_kept_window(&self, group: GroupId) -> bool {
+        let kept = self.local_retention(group).zip(self.channels.get(group));
+        kept.is_some_and(|(keep, it)| it.last_ts >= keep.expired_before(self.now.unix))
     }
 
     fn expiry_paused_until(&self) -> Instant {

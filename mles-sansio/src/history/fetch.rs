@@ -1,11 +1,15 @@
-//! Reading from the runtime's archive (spec: V4.3, V4.4).
+//! Reading from the runtime's archive (spec: V4.3, V4.4, V5.6, V5.7).
 
 use alloc::vec::Vec;
 
+use super::Loss;
 use crate::api::{ConnId, EntryId, GroupId, Name, Record};
 
 /// Limit on the cost of the messages in one answer, in bytes. A single message may exceed it.
 pub const FETCH_BYTES: u64 = 256 << 10;
+
+/// A refilled window gets no larger message, except for the newest. In bytes.
+const REFILL_PAYLOAD_MAX: u64 = 16 << 10;
 
 /// Identifies a [`Fetch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -15,9 +19,15 @@ pub struct FetchId(pub(crate) Purpose);
 pub(crate) enum Purpose {
     CatchUp(ConnId),
     Refill(GroupId),
+    /// The number distinguishes the requests of one link.
+    Link(ConnId, u64),
+    Survey(GroupId),
+    /// The request is not from this node.
+    Foreign,
 }
 
-/// A request for the next messages that a client lacks, or for the messages of an evicted window.
+/// A request for the next messages that a client or a peer lacks, for the messages of an evicted
+/// window, or for a [`Survey`].
 ///
 /// The answer has the oldest messages that are not older than `start` and that `since` does not
 /// cover. They are in history order, except that the numbers of each server must rise.
@@ -44,9 +54,52 @@ pub struct Fetch {
     /// An id of the client that the window has never seen. If the archive has not seen it either,
     /// that counts as a hole (V2.3).
     pub unknown_id: Option<EntryId>,
+    /// The messages that the client lacks and the window has lost. If the archive is on another
+    /// server, the answer may end with [`Progress::End`] only if that server has received them.
+    pub losses: Vec<Loss>,
 }
 
 impl Fetch {
+    /// A request for all messages of a channel. A runtime uses it to read for another server.
+    #[must_use]
+    pub fn new(channel: Name) -> Self {
+        Self::with_purpose(Purpose::Foreign, channel)
+    }
+
+    pub(crate) fn with_purpose(purpose: Purpose, channel: Name) -> Self {
+        Self {
+            id: FetchId(purpose),
+            channel,
+            start: 0,
+            expired_before: 0,
+            since: Vec::new(),
+            last: None,
+            stubs: None,
+            is_first: true,
+            unknown_id: None,
+            losses: Vec::new(),
+        }
+    }
+
+    /// Whether the request is for a peer. The answer must then contain [`Fetched::missing`].
+    #[must_use]
+    pub fn is_for_link(&self) -> bool {
+        matches!(self.id.0, Purpose::Link(..))
+    }
+
+    /// Asks for the messages of an evicted window.
+    pub(crate) fn ask_for_window(&mut self, limit: usize, expired_before: u64) {
+        self.expired_before = expired_before;
+        (self.last, self.stubs) = (Some(limit as u64), Some(REFILL_PAYLOAD_MAX));
+    }
+
+    /// Whether the request is for [`Fetched::survey`]. If it has `last`, the answer must also contain
+    /// the messages of a [refill](Self::is_refill).
+    #[must_use]
+    pub fn is_survey(&self) -> bool {
+        matches!(self.id.0, Purpose::Survey(_))
+    }
+
     /// Whether the request is for an evicted window. The answer must then contain the *newest*
     /// messages that fit, at most `last`, oldest first. The newest one is never replaced by a stub.
     #[must_use]
@@ -69,6 +122,23 @@ pub struct Fetched {
     pub has_hole: bool,
     /// Whether more messages follow.
     pub progress: Progress,
+    /// For a peer: the id and the time of the last message of each range that `since` does not
+    /// cover and that no answer will contain. Messages before `start` are such a range too.
+    pub missing: Vec<(EntryId, u64)>,
+    /// The answer to a survey. Without it, the archives of peers do not fill each other.
+    pub survey: Option<Survey>,
+}
+
+/// What the archive has of a channel (V5.6). Times are in microseconds since 1970.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Survey {
+    /// When this server began to keep an archive.
+    pub created: u64,
+    /// The time of the channel's oldest message.
+    pub oldest: Option<u64>,
+    /// The newest message of each origin, even if it has expired.
+    pub newest: Vec<Loss>,
 }
 
 impl Fetched {
@@ -81,6 +151,22 @@ impl Fetched {
             messages: Vec::new(),
             has_hole: false,
             progress,
+            missing: Vec::new(),
+            survey: None,
+        }
+    }
+
+    /// The answer of an archive that cannot be read.
+    #[must_use]
+    pub fn failed(id: FetchId) -> Self {
+        Self {
+            id,
+            start: 0,
+            messages: Vec::new(),
+            has_hole: true,
+            progress: Progress::Failed,
+            missing: Vec::new(),
+            survey: None,
         }
     }
 }

@@ -81,25 +81,45 @@ impl fmt::Display for Retention {
 
 /// The retentions of a server. By default, no channel is kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Retentions(Vec<(Channels, Retention)>);
+pub struct Retentions {
+    rules: Vec<(Channels, Retention)>,
+    is_remote: bool,
+}
 
 impl Retentions {
     /// The longest matching pattern decides. A full name counts as longer than any prefix. Of two
     /// equal patterns, the later one counts.
     #[must_use]
     pub fn new(rules: Vec<(Channels, Retention)>) -> Self {
-        Self(rules)
+        Self {
+            rules,
+            is_remote: false,
+        }
+    }
+
+    /// The same rules for a server that reads the archive of another server. Its node sends requests
+    /// only for clients, and does not stay joined to kept channels.
+    #[must_use]
+    pub fn into_remote(mut self) -> Self {
+        self.is_remote = true;
+        self
+    }
+
+    /// Whether another server has the archive.
+    #[must_use]
+    pub fn is_remote(&self) -> bool {
+        self.is_remote
     }
 
     /// The rules, in their original order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &(Channels, Retention)> {
-        self.0.iter()
+        self.rules.iter()
     }
 
     /// Whether no rule keeps anything.
     #[must_use]
     pub fn keeps_nothing(&self) -> bool {
-        self.0.iter().all(|(_, it)| *it == Retention::Off)
+        self.rules.iter().all(|(_, it)| *it == Retention::Off)
     }
 
     /// The retention of the rule that matches a channel, which may be [`Retention::Off`].
@@ -108,7 +128,7 @@ impl Retentions {
         if ReservedName::of(channel) == Some(ReservedName::Personal) {
             return None; // Y3.4
         }
-        let matching = self.0.iter().filter_map(|(pattern, retention)| {
+        let matching = self.rules.iter().filter_map(|(pattern, retention)| {
             let length = match pattern {
                 Channels::One(name) => (**name == *channel).then_some(usize::MAX),
                 Channels::Prefix(start) => channel.starts_with(&**start).then_some(start.len()),

@@ -8,11 +8,8 @@ use super::deletion::Cause;
 use crate::access::Rights;
 use crate::api::{ConnId, EntryId, GroupId, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
-use crate::history::{self, Deletion, Fetch, FetchId, Fetched, Input, Loss, Purpose, Window};
+use crate::history::{self, Archived, Deletion, Fetch, Fetched, Input, Loss, Purpose, Window};
 use crate::publish::{Caller, Rejection};
-
-/// A refilled window gets no larger message, except for the newest. In bytes.
-const REFILL_PAYLOAD_MAX: u64 = 16 << 10;
 
 impl Node {
     pub(super) fn handle_history(&mut self, input: Input) {
@@ -35,8 +32,21 @@ impl Node {
                     self.sessions.handle_fetched(&mut self.cx, conn, *fetched);
                 }
                 Purpose::Refill(group) => self.finish_refill(group, *fetched),
+                Purpose::Link(conn, _) => {
+                    let links = &mut self.peering.links;
+                    links.handle_fetched(&mut self.cx, conn, fetched);
+                }
+                Purpose::Survey(group) => {
+                    self.restore_window(group, fetched.messages);
+                    let links = &mut self.peering.links;
+                    links.handle_survey(&mut self.cx, group, fetched.survey);
+                }
+                Purpose::Foreign => {}
             },
-            Input::Backlog(backlog) => self.sessions.set_backlog(&mut self.cx, backlog),
+            Input::Backlog(backlog) => {
+                self.sessions.set_backlog(&mut self.cx, backlog);
+                self.peering.links.set_backlog(&mut self.cx, backlog);
+            }
         }
     }
 
@@ -67,12 +77,9 @@ impl Node {
     /// Whether the archive may have messages for the window of a channel, so that a joiner has to wait.
     pub(super) fn needs_refill(&self, group: GroupId) -> bool {
         let cx = &self.cx;
-        let channel = cx.retention(group).and_then(|_| cx.channels.get(group));
-        channel.is_some_and(|it| match it.refill {
-            Refill::Due => it.history.messages().count() < cx.config.history_limit,
-            Refill::Requested => true,
-            Refill::Done => false,
-        })
+        // Another server's archive may have messages that are still on their way to this node.
+        let channel = cx.local_retention(group).and(cx.channels.get(group));
+        channel.is_some_and(|it| it.needs_refill(&cx.config))
     }
 
     /// Asks the archive for the window, unless it has been asked. The channel must have a member.
@@ -82,28 +89,18 @@ impl Node {
         let (Some(keep), Some(channel)) = (cx.retention(group), channel) else {
             return;
         };
-        let limit = cx.config.history_limit;
-        let fetch = Fetch {
-            id: FetchId(Purpose::Refill(group)),
-            channel: channel.name.clone(),
-            start: 0,
-            expired_before: keep.expired_before(cx.now.unix),
-            since: Vec::new(),
-            last: Some(limit as u64),
-            stubs: Some(REFILL_PAYLOAD_MAX),
-            is_first: true,
-            unknown_id: None,
-        };
+        let mut fetch = Fetch::with_purpose(Purpose::Refill(group), channel.name.clone());
+        fetch.ask_for_window(cx.config.history_limit, keep.expired_before(cx.now.unix));
         cx.channels
             .update(group, |it| it.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
     }
 
-    fn finish_refill(&mut self, group: GroupId, fetched: Fetched) {
+    fn restore_window(&mut self, group: GroupId, messages: Vec<Archived>) {
         let Some(channel) = self.cx.channels.get(group).map(|it| it.name.clone()) else {
             return;
         };
-        for message in fetched.messages {
+        for message in messages {
             let record = message.record;
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
@@ -112,6 +109,10 @@ impl Node {
                 Some(_) => self.restore_loss(&loss),
             }
         }
+    }
+
+    fn finish_refill(&mut self, group: GroupId, fetched: Fetched) {
+        self.restore_window(group, fetched.messages);
         let next = match fetched.progress {
             history::Progress::Failed => Refill::Due,
             history::Progress::More | history::Progress::End | history::Progress::Behind => {
@@ -180,6 +181,6 @@ impl Node {
 impl Channel {
     fn losses(&self) -> impl Iterator<Item = Loss> {
         let marks = self.history.losses.iter();
-        marks.map(|it| Loss::new(self.name.clone(), it.origin, it.seq, it.ts))
+        marks.map(|it| it.to_loss(&self.name))
     }
 }

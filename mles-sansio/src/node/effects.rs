@@ -9,6 +9,7 @@ use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output};
 use crate::channel::Refill;
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::context::ConnEvent;
+use crate::feed::NamesState;
 use crate::session::Joiner;
 use crate::wire::{envelope, header};
 use crate::{peering, session};
@@ -50,7 +51,10 @@ impl Node {
         match effect {
             Join(joiner) if joiner.is_feed() => self.open_feed(joiner),
             Join(joiner) => self.join(joiner),
-            Released(groups) => groups.into_iter().for_each(|it| self.follow_use(it)),
+            Released(groups) => {
+                self.peering.links.update_prefixes(cx);
+                groups.into_iter().for_each(|it| self.follow_use(it));
+            }
             Message {
                 conn,
                 group,
@@ -107,17 +111,22 @@ impl Node {
                 peering::Effect::UseChanged(group) => self.bridges.recheck(group),
                 peering::Effect::Synced(group) => {
                     self.bridges.recheck(group);
-                    self.release_feeds();
+                    self.release_feeds(self.peering.links.names_state());
                     let channel = self.cx.channels.get(group);
                     if channel.is_none_or(|it| it.refill != Refill::Requested) {
                         self.sessions.end_waiting(&mut self.cx, &[group]); // W1.2
                     }
                 }
+                peering::Effect::NamesSettled => {
+                    self.release_feeds(self.peering.links.names_state());
+                }
+                peering::Effect::LinkOpened => self.silence.note_link_change(&self.cx, false),
+                peering::Effect::LinkLost => self.silence.note_link_change(&self.cx, true),
                 peering::Effect::Deletion(conn, it) => self.delete(*it, Cause::Link(conn)), // V5.2
                 peering::Effect::Hole(conn, group, loss) => self.record_hole(conn, group, *loss),
                 peering::Effect::UpstreamLost => {
                     self.bridges.recheck_all();
-                    self.release_feeds();
+                    self.release_feeds(NamesState::Incomplete);
                     // With more channels, the timers of their members end the other waits.
                     let waiting = self.cx.channels.awaiting_history(BATCH);
                     self.sessions.end_waiting(&mut self.cx, &waiting); // W1.2
@@ -223,6 +232,9 @@ impl Node {
                 except: member, // M1.2
                 frames: accepted.frames,
             });
+        }
+        if links.is_asked_for_names {
+            links.note_entry(cx, group);
         }
         if let Some(record) = accepted.record {
             links.send(cx, group, &record, link, &accepted.dropped); // S1.2

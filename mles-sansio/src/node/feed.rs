@@ -3,7 +3,7 @@
 use super::Node;
 use crate::access::Refusal;
 use crate::api::{GroupId, Notice, Now, Output, Record};
-use crate::feed::{self, List};
+use crate::feed::{self, List, NamesState};
 use crate::publish::{Caller, Identity};
 use crate::session::{Joiner, send_to_feeds};
 use crate::wire::header::announces;
@@ -14,19 +14,24 @@ impl Node {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let (group, mut awaited) = self.sessions.group_feed(&mut self.cx, &joiner.scope());
         awaited.iter().for_each(|exact| self.follow_use(*exact)); // Z2.5
-        let links = &self.peering.links;
+        let links = &mut self.peering.links;
         awaited.retain(|exact| !links.is_synced(*exact)); // Z2.5
-        let network = (awaited, !links.has_upstream());
+        let mut names = NamesState::Complete;
+        if joiner.scope().has_prefix() {
+            links.request_names(&mut self.cx);
+            names = links.names_state();
+        }
+        let network = (awaited, names);
         self.sessions
             .open_feed(&mut self.cx, group, joiner, network);
         self.cx.out.emit(Output::Resume { conn, link: false });
         self.cx.out.notice(Notice::Joined { conn, uid, channel });
     }
 
-    pub(super) fn release_feeds(&mut self) {
+    pub(super) fn release_feeds(&mut self, names: NamesState) {
         let links = &self.peering.links;
         self.sessions
-            .release_feeds(&mut self.cx, |group| links.is_synced(group));
+            .release_feeds(&mut self.cx, names, |group| links.is_synced(group));
     }
 
     /// Passes an accepted entry to the feeds and the silence alarm of its channel.

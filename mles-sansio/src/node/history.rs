@@ -132,9 +132,9 @@ impl Node {
                         self.quiet_until = now.mono + REPORT_INTERVAL;
                         self.cx.emit_history(Output::Evicted(channel));
                     }
-                    self.peering
-                        .links
-                        .retain(&mut self.cx, group, &dropped.into())
+                    let links = &mut self.peering.links;
+                    links.retain(&mut self.cx, group, &dropped.into());
+                    links.follow_eviction(&self.cx, group);
                 }
                 Eviction::PinnedBy(conn) if self.sessions.is_replay_new(conn) => break, // J3.5
                 Eviction::PinnedBy(conn) => {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::links::history::DeletionSync;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
-use super::{Dialed, PATH_MAX, Peering};
+use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
     Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,
 };
@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
 use crate::wire::link_frame::{self, Handshake, LinkFrame};
+use crate::wire::prefix_frame::{has_prefixes, with_prefixes};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -115,7 +116,7 @@ impl Peering {
         };
         let frame = LinkFrame::Handshake(handshake).compose();
         let frames = match offers_history(cx) && !probe {
-            true => with_history(&frame).into(),
+            true => with_prefixes(&with_history(&frame)).into(),
             false => frame.into(),
         };
         cx.out.emit(Output::Send { conn, frames });
@@ -238,11 +239,15 @@ impl Peering {
             writing: false,
             retained_bytes: 0,
             deletions: (offers_history(cx) && has_history(frame)).then(|| DeletionSync::new(cx)),
+            names: (offers_history(cx) && has_prefixes(frame)).then(Default::default),
+            catch_ups: Default::default(),
+            pause: Default::default(),
         };
         if link.has_work() {
             self.links.pending.insert(conn);
         }
         self.links.by_conn.insert(conn, link);
+        self.links.effects.push_back(Effect::LinkOpened);
         cx.out.stats.links_opened += 1;
         let link = true;
         cx.out.emit(Output::Resume { conn, link });
@@ -256,7 +261,7 @@ impl Peering {
     }
 }
 
-/// Whether this node exchanges deletions and losses with its peers.
+/// Whether this node exchanges deletions, losses and the names of channels with its peers.
 fn offers_history(cx: &Context) -> bool {
     cx.retentions.is_some() && !cx.config.peering.open // V5.1
 }

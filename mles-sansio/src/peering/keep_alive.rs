@@ -31,6 +31,9 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return;
         };
+        if link.pause.is_active {
+            link.last_heard = cx.now.mono; // V5.8
+        }
         link.suspected_at = link.suspected_at.filter(|asked| link.last_heard <= *asked);
         let timeout = cx.config.peering.suspect_timeout;
         let dead = link
@@ -48,6 +51,7 @@ impl Peering {
             .timers
             .arm(link.keep_alive_at, Timer::KeepAlive(conn));
         cx.out.emit(Output::Ping { conn });
+        self.links.check_fetch_deadline(cx, conn);
     }
 }
 

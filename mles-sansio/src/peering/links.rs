@@ -10,16 +10,21 @@ use core::hash::{Hash, Hasher};
 
 use crate::api::{ConnId, GroupId, Instant, NodeId};
 use crate::context::Context;
-use crate::history::{Deletion, Loss};
+use crate::history::{Backlog, Deletion, Loss};
+use crate::wire::prefix_frame::Prefixes;
 
+mod catch_up;
 mod channel_sync;
 pub(super) mod history;
 mod incoming;
 mod interest;
 mod join;
 pub(super) mod link;
+mod names;
 mod outgoing;
+mod pause;
 mod recheck;
+mod survey;
 
 use channel_sync::ChannelSync;
 use link::Link;
@@ -38,6 +43,11 @@ pub(crate) struct Links {
     rechecks: RecheckQueue,
     /// When the recheck timer is due, if it is armed.
     recheck_armed: Option<Instant>,
+    /// The prefixes that this node needs from its upstream, for itself and the nodes below (Z5.2).
+    prefixes: Prefixes,
+    /// Whether a node below has asked for a prefix.
+    pub(crate) is_asked_for_names: bool,
+    backlog: Backlog,
     pub(super) effects: VecDeque<Effect>,
 }
 
@@ -50,6 +60,10 @@ pub(crate) enum Effect {
     Synced(GroupId),
     /// No channel can get history from an upstream any more.
     UpstreamLost,
+    /// The upstream has named the channels of all prefixes, or can't do that.
+    NamesSettled,
+    LinkOpened,
+    LinkLost,
     /// A deletion has arrived on this link.
     Deletion(ConnId, Box<Deletion>),
     /// This link cannot supply messages of a channel.
@@ -112,7 +126,7 @@ impl Links {
 
     /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (self.upstream, &self.pending).hash(state);
+        (self.upstream, &self.pending, &self.prefixes, self.backlog).hash(state);
         self.by_conn.len().hash(state);
         for (conn, link) in &self.by_conn {
             conn.hash(state);

@@ -98,6 +98,9 @@ fn linked() -> (End, End) {
     let (mut lower, mut upper) = answered();
     upper.write_to(&mut lower);
     assert_eq!(lower.peering.path(), [NodeId(2)]);
+    for end in [&mut lower, &mut upper] {
+        assert!(end.effects().contains(&Effect::LinkOpened));
+    }
     (lower, upper)
 }
 
@@ -118,7 +121,10 @@ fn a_channel_is_synced_after_the_history_of_the_upstream() {
 #[test]
 fn only_the_lower_end_loses_its_upstream_with_the_link() {
     let (lower, upper) = linked();
-    for (mut end, effects) in [(lower, vec![Effect::UpstreamLost]), (upper, vec![])] {
+    for (mut end, effects) in [
+        (lower, vec![Effect::UpstreamLost, Effect::LinkLost]),
+        (upper, vec![Effect::LinkLost]),
+    ] {
         end.cx.out.take();
         end.handle(ConnEvent::Frame(Frame::text("not a frame of a link")));
         let why = Closing::Violation(Violation::LinkFrame);

@@ -51,6 +51,7 @@ impl Peering {
         // Unless the new path showed a ring that this node had to cut.
         if self.links.upstream == Some(conn) {
             self.links.schedule_joins(conn);
+            self.links.repeat_want(cx);
         }
     }
 
@@ -176,6 +177,8 @@ impl Peering {
             self.update_path(cx);
             self.links.effects.push_back(Effect::UpstreamLost);
         }
+        self.links.update_prefixes(cx);
+        self.links.effects.push_back(Effect::LinkLost);
     }
 
     /// The other end reported its path (R1.4, G1).
@@ -189,6 +192,7 @@ impl Peering {
         if let Some(link) = self.links.by_conn.get_mut(&conn) {
             link.path = path;
             self.update_path(cx);
+            self.links.repeat_want(cx); // Z5.2
         }
     }
 }

@@ -32,6 +32,9 @@ mod seen;
 use alarms::Alarms;
 use mentions::Mentions;
 
+/// An older message from another node causes no notification. In microseconds.
+const NEWS_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
+
 /// The endpoint and the channel.
 type DeviceId = (Name, GroupId);
 
@@ -207,6 +210,10 @@ impl Subscribers {
         };
         // N4.1: a node that has restarted gets the whole history again.
         if is_remote && it.ts < audience.since {
+            return;
+        }
+        // V5.7: a peer's archive may supply the messages of months.
+        if is_remote && cx.now.unix.saturating_sub(it.ts) > NEWS_AGE_MAX {
             return;
         }
         let channel = cx.channels.get(group).map_or("", |channel| &channel.name);

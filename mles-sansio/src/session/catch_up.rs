@@ -102,9 +102,11 @@ impl Sessions {
         let (plan, first) = (&catch_up.plan, catch_up.outlook);
         let window = plan.compare(cx, channel, session);
         let losses = window.losses().map(|mark| mark.id()).collect();
+        let name = &channel.name;
         let fetch = Fetch {
             id: FetchId(Purpose::CatchUp(conn)),
-            channel: channel.name.clone(),
+            channel: name.clone(),
+            losses: window.losses().map(|it| it.to_loss(name)).collect(),
             start: plan.floor,
             expired_before: plan.expired_before,
             since: plan.since.iter().flat_map(|since| since.iter()).collect(),
@@ -141,13 +143,7 @@ impl Sessions {
         self.catch_ups.forget_orphan(cx, conn);
         let queued = core::mem::take(&mut self.catch_ups.queue);
         for conn in [conn].into_iter().chain(queued) {
-            let fetched = Fetched {
-                id: FetchId(Purpose::CatchUp(conn)),
-                start: 0,
-                messages: Vec::new(),
-                has_hole: true,
-                progress: Progress::Failed,
-            };
+            let fetched = Fetched::failed(FetchId(Purpose::CatchUp(conn)));
             self.send_batch(cx, conn, fetched, &[]); // V4.3
         }
     }

@@ -10,7 +10,7 @@ use super::{DeliveryState, Effect, Joiner, Session, Sessions};
 use crate::access::{Denial, Refusal, Rules};
 use crate::api::{Closing, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation};
 use crate::context::Context;
-use crate::feed::{self, List, Scope};
+use crate::feed::{self, List, NamesState, Scope};
 use crate::history::IdRange;
 use crate::wire::auth::{self, Auth};
 
@@ -32,8 +32,8 @@ pub(super) struct Feed {
     /// The date at its start.
     pub(super) opened: u64,
     pub(super) has_waited: bool,
-    /// Whether it has a prefix, and the node may not know all channels.
-    pub(super) is_incomplete: bool,
+    /// Whether the node has all channels of its prefixes.
+    pub(super) names: NamesState,
     /// The channels whose history it still waits for.
     awaited: Vec<GroupId>,
 }
@@ -200,15 +200,12 @@ impl Sessions {
         cx: &mut Context,
         group: GroupId,
         joiner: Joiner,
-        (awaited, is_root): (Vec<GroupId>, bool),
+        (awaited, state): (Vec<GroupId>, NamesState),
     ) {
-        let (conn, names, waits) = (
-            joiner.conn,
-            (group, joiner.session_uid()),
-            !awaited.is_empty(),
-        );
+        let (conn, names) = (joiner.conn, (group, joiner.session_uid()));
+        let waits = !awaited.is_empty() || state == NamesState::Pending; // Z5.6
         let feed = Feed {
-            is_incomplete: joiner.scope().has_prefix() && !is_root,
+            names: state,
             has_waited: waits,
             scope: joiner.scope(),
             list: joiner.channel,
@@ -222,7 +219,12 @@ impl Sessions {
     }
 
     /// Starts the replays of the feeds whose channels all have their history now.
-    pub(crate) fn release_feeds(&mut self, cx: &mut Context, is_synced: impl Fn(GroupId) -> bool) {
+    pub(crate) fn release_feeds(
+        &mut self,
+        cx: &mut Context,
+        names: NamesState,
+        is_synced: impl Fn(GroupId) -> bool,
+    ) {
         for conn in core::mem::take(&mut self.feeds.waiting) {
             let session = self.session_mut(conn);
             let session =
@@ -231,8 +233,12 @@ impl Sessions {
                 continue;
             };
             while feed.awaited.pop_if(|group| is_synced(*group)).is_some() {}
+            if feed.names == NamesState::Pending {
+                feed.names = names;
+            }
+            let is_ready = feed.awaited.is_empty() && feed.names != NamesState::Pending;
             // Beyond the limit on work, a later event or the feed's timer ends the wait.
-            if feed.awaited.is_empty() && !self.has_replayed_enough() {
+            if is_ready && !self.has_replayed_enough() {
                 self.end_wait(cx, conn); // Z2.5
             } else {
                 self.feeds.waiting.insert(conn);

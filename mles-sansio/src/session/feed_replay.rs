@@ -8,7 +8,7 @@ use crate::api::{ConnId, Frame, LagCause, Output, Record, Timer};
 use crate::channel::observers::LostMessages;
 use crate::channel::{Channel, Place};
 use crate::context::Context;
-use crate::feed::{self, Cursor, REPLAY_MAX};
+use crate::feed::{self, Cursor, NamesState, REPLAY_MAX};
 use crate::wire::header::Extensions;
 
 /// A message of a matching channel.
@@ -126,7 +126,8 @@ impl Feed {
         }
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
         let has_lost = || self.has_lost(cx, start, &sources);
-        let has_gap = is_cut || self.is_incomplete || last > 0 && has_lost(); // Z3.2
+        let is_incomplete = self.names != NamesState::Complete; // Z5.6
+        let has_gap = is_cut || is_incomplete || last > 0 && has_lost(); // Z3.2
         let cursor_of = |it: Candidate<'_>| Cursor::of(it.channel, it.record.id(), it.record.ts);
         let cursor = newest.map_or(Cursor::at_time(cx.now.unix), cursor_of);
         let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));

@@ -14,10 +14,19 @@ const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
-/// `since` is the time of the last message, or of the start of the watch.
-pub(super) fn alarm(channel: &str, since: u64, expected: Duration) -> Frame {
+/// `since` is the time of the last message, or of the start of the watch. `link_lost` is a later
+/// time at which a link ended.
+pub(super) fn alarm(
+    channel: &str,
+    since: u64,
+    expected: Duration,
+    link_lost: Option<u64>,
+) -> Frame {
     let (since, expected) = (date(since), interval(expected));
-    let text = format!("No message since {since}; one is expected every {expected}.");
+    let mut text = format!("No message since {since}; one is expected every {expected}.");
+    if let Some(lost) = link_lost.map(date) {
+        text += &format!(" A link to another server was lost at {lost}, which may be the cause.");
+    }
     compose(channel, "is silent", &text, Priority::High)
 }
 

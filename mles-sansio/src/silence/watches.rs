@@ -18,6 +18,9 @@ use crate::feed::Scope;
 /// A sender gets this long to reconnect after a start, unless its messages are more frequent.
 const GRACE: Duration = Duration::from_secs(10 * 60);
 
+/// Changes of links delay an alarm by at most this time.
+const DELAY_MAX: Duration = Duration::from_secs(60 * 60);
+
 /// The least time between two messages on the alarm channel.
 const SPACING: Duration = Duration::from_millis(100);
 
@@ -36,6 +39,10 @@ pub(crate) struct Watches {
     armed: Option<Instant>,
     next_message: Instant,
     next_warning: Instant,
+    /// When a link last opened or ended.
+    links_changed: Option<Instant>,
+    /// The date at which a link last ended.
+    link_lost: Option<u64>,
     /// Channels that were held or released. The node takes them.
     pub(crate) changed_channels: Vec<GroupId>,
 }
@@ -185,6 +192,22 @@ impl Watches {
         }
     }
 
+    /// Senders may have to reconnect, or their messages may have to take another path.
+    pub(crate) fn note_link_change(&mut self, cx: &Context, is_lost: bool) {
+        if self.expectations.is_some() {
+            self.links_changed = Some(cx.now.mono);
+            self.link_lost = is_lost.then_some(cx.now.unix).or(self.link_lost);
+        }
+    }
+
+    /// When the alarm of a channel is due.
+    fn due(&self, it: &Watched) -> Instant {
+        let settled = self.links_changed.map(|at| at + it.expected.min(GRACE));
+        settled.map_or(it.deadline, |at| {
+            at.clamp(it.deadline, it.deadline + DELAY_MAX)
+        })
+    }
+
     /// Returns the alarm channel and a message for it, if one is due.
     pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, Frame)> {
         let now = cx.now.mono;
@@ -208,14 +231,15 @@ impl Watches {
         let it = &self.by_name[name];
         let (silent_since, frame) = match it.state {
             State::Back(since) => (None, text::recovery(name, since)),
-            State::Fine | State::Silent(_) if it.deadline > cx.now.mono => {
-                self.enqueue(cx, name, it.deadline);
+            State::Fine | State::Silent(_) if self.due(it) > cx.now.mono => {
+                self.enqueue(cx, name, self.due(it));
                 return None;
             }
             State::Fine | State::Silent(_) => {
                 let began = cx.now.unix.saturating_sub(api::micros(it.expected));
                 let since = it.newest.unwrap_or(began.min(NUMBER_MAX));
-                (Some(since), text::alarm(name, since, it.expected))
+                let lost = self.link_lost.filter(|lost| *lost >= since);
+                (Some(since), text::alarm(name, since, it.expected, lost))
             }
         };
         self.set_state(cx, name, silent_since.map_or(State::Fine, State::Silent));
@@ -270,6 +294,8 @@ impl Watches {
     /// Hashes the state, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         (&self.expectations, self.next_message.micros_since(now)).hash(state);
+        let links_changed = self.links_changed.map(|at| now.micros_since(at));
+        (links_changed, self.link_lost).hash(state);
         for (name, it) in &self.by_name {
             (name, it.state, it.newest, it.deadline.micros_since(now)).hash(state);
         }

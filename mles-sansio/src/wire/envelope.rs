@@ -6,6 +6,7 @@ use alloc::string::String;
 use core::fmt::Write;
 
 use crate::access::Rights;
+use crate::api::digits::Digits;
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{EntryId, Frame, Name, Record, Sent};
 use crate::wire::json::{self, Value};
@@ -155,7 +156,8 @@ pub(crate) fn entry_fields(record: &Record, payload: usize) -> String {
     let mut line = start(record, payload);
     // N4.2: a tag is only for servers.
     if let Some(sent) = record.sent.filter(|_| Tag::of(record).is_none()) {
-        _ = write!(line, r#","sent":"{sent}""#); // E3.3
+        let sent = Digits::pair(sent.sender, 16, sent.number.get());
+        line.extend([r#","sent":""#, sent.as_str(), "\""]); // E3.3
     }
     line
 }
@@ -163,7 +165,7 @@ pub(crate) fn entry_fields(record: &Record, payload: usize) -> String {
 /// The receipt for an entry that is message number `accepted` of its sender (E3.1).
 pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
     let mut line = start(record, 0);
-    _ = writeln!(line, r#","accepted":{accepted}}}"#);
+    line.extend([r#","accepted":"#, Digits::decimal(accepted).as_str(), "}\n"]);
     Frame::text(line)
 }
 
@@ -184,7 +186,12 @@ fn start(record: &Record, payload: usize) -> String {
     let mut line = String::with_capacity(USUAL_LENGTH + record.uid.len() + payload);
     line.push_str(r#"{"uid":""#);
     json::escape(&record.uid, &mut line);
-    _ = write!(line, r#"","ts":{},"at":"{}""#, record.ts, record.id());
+    let id = record.id();
+    let (ts, at) = (
+        Digits::decimal(record.ts),
+        Digits::pair(id.server, 12, id.number),
+    );
+    line.extend([r#"","ts":"#, ts.as_str(), r#","at":""#, at.as_str(), "\""]);
     line
 }
 

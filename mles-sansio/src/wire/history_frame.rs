@@ -69,8 +69,23 @@ impl HistoryFrame {
 /// Adds `"history":1` to a handshake (V5.1).
 #[must_use]
 pub fn with_history(handshake: &Frame) -> Frame {
-    let fields = handshake.payload.strip_suffix(b"}").unwrap_or_default();
-    Frame::text([fields, br#","history":1}"#].concat())
+    with_field(handshake, r#""history":1"#)
+}
+
+/// Adds `start` to a join or to its reply (V5.6).
+pub(crate) fn with_start(join: &Frame, start: u64) -> Frame {
+    with_field(join, &format!(r#""start":{start}"#))
+}
+
+/// The field `start` of a join or of its reply (V5.6).
+pub(crate) fn start_of(join: &Frame) -> Option<u64> {
+    let [start] = json::members(text_of(join)?, ["start"]).ok()?;
+    start?.into_number()
+}
+
+pub(super) fn with_field(frame: &Frame, field: &str) -> Frame {
+    let fields = frame.payload.strip_suffix(b"}").unwrap_or_default();
+    Frame::text([fields, b",", field.as_bytes(), b"}"].concat())
 }
 
 /// Whether a handshake has `"history":1`, or a higher number (V5.1).
@@ -81,7 +96,7 @@ pub fn has_history(handshake: &Frame) -> bool {
     version.is_some_and(|version| version >= 1)
 }
 
-fn text_of(frame: &Frame) -> Option<&str> {
+pub(super) fn text_of(frame: &Frame) -> Option<&str> {
     let is_header = frame.kind == Kind::Text && frame.payload.len() <= LINK_HEADER_MAX;
     core::str::from_utf8(&frame.payload)
         .ok()

@@ -187,7 +187,9 @@ fn a_hole_is_reported_once() {
 fn a_hole_during_a_catch_up_is_reported_at_its_end() {
     // V2.4
     let (mut server, conn) = catching_up();
+    let held = server.held.take();
     let peer = server.joined_link(A);
+    server.held = held;
     answer(&mut server, 2, Progress::More);
     let fetched = server.read(9);
     server.report_lost(peer, &record(A, 1, 1));
@@ -200,7 +202,9 @@ fn a_hole_during_a_catch_up_is_reported_at_its_end() {
 fn a_hole_after_an_answer_with_a_gap_is_reported_too() {
     // V2.4
     let (mut server, conn) = catching_up();
+    let held = server.held.take();
     let peer = server.joined_link(A);
+    server.held = held;
     let mut first = server.read(2);
     (first.progress, first.has_hole) = (Progress::More, true);
     server.deliver(first);

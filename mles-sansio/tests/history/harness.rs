@@ -280,7 +280,9 @@ impl Server {
     pub(super) fn fetches(&self) -> (usize, usize) {
         let mut counts = (0, 0);
         for output in self.history_outputs() {
-            if let history::Output::Fetch(fetch) = output {
+            if let history::Output::Fetch(fetch) = output
+                && !fetch.is_survey()
+            {
                 counts.0 += usize::from(!fetch.is_refill());
                 counts.1 += usize::from(fetch.is_refill());
             }

@@ -1,5 +1,6 @@
 //! The start of a replay, gaps, deletion and the archive (`spec/history.md`).
 
+mod archives_of_peers;
 mod bridges;
 mod catch_up;
 mod deletion;

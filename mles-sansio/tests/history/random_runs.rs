@@ -6,6 +6,7 @@
 //! 3. On each connection, a reader gets rising numbers of each server, and no replay repeats an
 //!    entry. The reader gets each message, or a gap after that message's time.
 //! 4. On a single node with an archive, a reader gets no gap.
+//! 5. If all linked nodes keep a channel that they have joined, each archive is complete (V5.7).
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +28,8 @@ use crate::engine::Limits;
 use crate::net::Net;
 use crate::net::backbone::FIRST;
 use crate::search;
+
+mod linked_archives;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Kind {
@@ -103,6 +106,8 @@ struct Run {
     posted: BTreeMap<EntryId, u64>,
     deleted: BTreeSet<EntryId>,
     archived: usize,
+    /// The number of archived messages that nodes have read for their links.
+    for_links: usize,
 }
 
 impl Run {
@@ -250,7 +255,9 @@ impl Run {
             (_, at) => {
                 let (host, fetch) = self.fetches.remove(at);
                 let fetched = Box::new(self.stores[host].answer(&fetch, 2));
-                self.archived += usize::from(!fetch.is_refill()) * fetched.messages.len();
+                let is_for_reader = !fetch.is_refill() && !fetch.is_for_link();
+                self.archived += usize::from(is_for_reader) * fetched.messages.len();
+                self.for_links += usize::from(fetch.is_for_link()) * fetched.messages.len();
                 self.net.step(host, history::Input::Fetched(fetched));
             }
         }

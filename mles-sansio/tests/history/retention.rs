@@ -46,7 +46,9 @@ fn expired_messages_are_not_sent() {
 #[test]
 fn the_first_reader_refills_an_expired_window() {
     // V4.4
-    let mut server = Server::kept(2);
+    let mut alone = config(2);
+    alone.peering.key = None;
+    let mut server = Server::with(alone, Retention::Forever);
     server.post("m1 m2 m3");
     server.world.advance(31 * 24 * HOUR);
     server.wait(SECOND);

@@ -1,7 +1,13 @@
 //! A store with an archive, for one channel.
 
-use mles_sansio::history::{self, Archived, Deletion, Fetch, Fetched, Loss, Progress, Stub};
+use std::collections::BTreeMap;
+
+use mles_sansio::history::{
+    self, Archived, Deletion, Fetch, Fetched, Loss, Progress, Stub, Survey,
+};
 use mles_sansio::{EntryId, Frame, Input, Output, Record};
+
+use crate::common::START;
 
 pub(super) const ROOM: &str = "room";
 
@@ -62,6 +68,26 @@ impl Store {
     pub(super) fn answer(&self, fetch: &Fetch, batch: usize) -> Fetched {
         let mut fetched = Fetched::new(fetch, Progress::End);
         let mut messages = self.messages();
+        if fetch.is_survey() {
+            let mut survey = Survey::default();
+            (survey.created, survey.oldest) = (START, messages.first().map(|it| it.ts));
+            let newest = BTreeMap::from_iter(messages.iter().map(|it| (it.origin, it)));
+            let loss = |it: &&Record| Loss::new(ROOM.into(), it.origin, it.seq, it.ts);
+            survey.newest = newest.into_values().map(loss).collect();
+            fetched.survey = Some(survey);
+            let window = messages.iter().rev().take(fetch.last.unwrap_or(0) as usize);
+            let window = window.rev().filter(|it| it.ts >= fetch.expired_before);
+            fetched.messages = window.map(|it| Archived::from((*it).clone())).collect();
+            return fetched;
+        }
+        if fetch.is_for_link() {
+            let floor = fetch.start.max(fetch.expired_before);
+            let skipped = messages.iter().filter(|it| it.ts < floor);
+            let skipped = BTreeMap::from_iter(skipped.map(|it| (it.origin, (it.id(), it.ts))));
+            let holes = self.holes.iter();
+            let holes = holes.map(|it| (EntryId::new(it.origin, it.seq), it.ts));
+            fetched.missing = skipped.into_values().chain(holes).collect();
+        }
         let nth_newest = fetch
             .last
             .and_then(|n| messages.iter().nth_back(n as usize - 1));

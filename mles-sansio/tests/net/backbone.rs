@@ -7,6 +7,10 @@ use mles_backbone::{Action as BasicRequest, Event as BasicAnswer, Opening, SentB
 use super::*;
 use crate::engine::{Engine, Limits};
 
+mod session;
+
+use session::Session;
+
 /// The entry of the first engine in lists of peers.
 pub(crate) const FIRST: usize = 100;
 
@@ -44,23 +48,6 @@ struct Shared {
     replica: Rc<Engine>,
 }
 
-/// A connection between an adapter and an engine.
-#[derive(Clone, Debug, Hash)]
-struct Session {
-    host: usize,
-    engine: usize,
-    primary: usize,
-    adapter: Adapter,
-    requests: VecDeque<Request>,
-    answers: VecDeque<Answer>,
-    subscribed: BTreeSet<Name>,
-    hears_deletions: bool,
-    /// The next message or deletion that is published does not arrive, nor any loss before it.
-    loses_next: bool,
-    /// The numbers that the adapter expects, for [`Guard::Counts`].
-    expected: BTreeMap<Name, u64>,
-}
-
 /// What can happen next on the connection of an adapter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum EngineStep {
@@ -74,123 +61,6 @@ impl EngineStep {
     pub(crate) fn session(self) -> u64 {
         let (Self::Execute(session) | Self::Answer(session)) = self;
         session
-    }
-}
-
-impl Session {
-    /// Replaces the numbers with those that the adapter expects.
-    fn adjust_counts(&mut self, answer: &mut Answer) {
-        if let Answer::Read {
-            channel, snapshot, ..
-        } = answer
-        {
-            self.expected.insert(channel.clone(), snapshot.count);
-        } else if let Answer::Basic(BasicAnswer::Published { channel, count, .. }) = answer {
-            if let Some(expected) = self.expected.get_mut(channel) {
-                *expected += 1;
-                *count = *expected;
-            }
-        } else if let Answer::Checked { counts, .. } = answer {
-            counts.clear();
-        }
-    }
-
-    /// Lets the engine execute a request, and queues the answer. Returns what the engine publishes.
-    fn execute(
-        &mut self,
-        request: Request,
-        engine: &mut Rc<Engine>,
-        is_older: bool,
-    ) -> Vec<Answer> {
-        match request {
-            Request::Basic(request) => {
-                return Vec::from_iter(self.execute_basic(request, engine, is_older));
-            }
-            Request::ReadDeletions => {
-                self.hears_deletions = true;
-                let (count, log) = engine.deletions();
-                self.answers.push_back(Answer::Deletions { count, log });
-            }
-            Request::Delete(deletion) => {
-                let count = Rc::make_mut(engine).delete(&deletion);
-                return Vec::from_iter(count.map(|count| Answer::Deleted { count, deletion }));
-            }
-            Request::Erase { channel, ranges } => Rc::make_mut(engine).erase(&channel, &ranges),
-            Request::Report { by, losses, .. } => {
-                let report = |loss| {
-                    let count = Rc::make_mut(engine).report(&loss)?;
-                    Some(Answer::Reported { count, by, loss })
-                };
-                return losses.into_iter().filter_map(report).collect();
-            }
-            other => panic!("the model does not support {other:?}"),
-        }
-        Vec::new()
-    }
-
-    fn execute_basic(
-        &mut self,
-        request: BasicRequest,
-        engine: &mut Rc<Engine>,
-        is_older: bool,
-    ) -> Option<Answer> {
-        match request {
-            BasicRequest::Subscribe { channel } => _ = self.subscribed.insert(channel),
-            BasicRequest::Unsubscribe { channel } => _ = self.subscribed.remove(&channel),
-            BasicRequest::Read { channel, have } => self.answers.push_back(Answer::Read {
-                snapshot: engine.read(&channel, &have),
-                losses: engine.losses(&channel),
-                channel,
-            }),
-            BasicRequest::Check { channels } => {
-                let count = |it: &Name| (it.clone(), engine.count(it));
-                let reports = |it: &Name| (it.clone(), engine.losses(it).reports);
-                let counts = channels.iter().map(count).collect();
-                self.answers.push_back(if is_older {
-                    BasicAnswer::Checked { counts }.into()
-                } else {
-                    let (reports, (deletions, _)) =
-                        (channels.iter().map(reports).collect(), engine.deletions());
-                    Answer::Checked {
-                        counts,
-                        reports,
-                        deletions,
-                    }
-                });
-            }
-            BasicRequest::Add {
-                channel,
-                entry,
-                announces,
-            } => {
-                let add = if is_older {
-                    Engine::add_untracked
-                } else {
-                    Engine::add
-                };
-                let count = add(Rc::make_mut(engine), &channel, &entry, announces)?;
-                return Some(
-                    BasicAnswer::Published {
-                        channel,
-                        count,
-                        entry,
-                    }
-                    .into(),
-                );
-            }
-            BasicRequest::Send(_) | BasicRequest::Pong | BasicRequest::Close(_) => {}
-        }
-        None
-    }
-
-    fn has_subscribed_to(&self, publication: &Answer, is_older: bool) -> bool {
-        if let Answer::Basic(BasicAnswer::Published { channel, .. }) = publication {
-            self.subscribed.contains(channel)
-        } else if let Answer::Reported { loss, .. } = publication {
-            !is_older && self.subscribed.contains(&loss.channel)
-        } else {
-            self.hears_deletions
-        }
     }
 }
 
@@ -247,7 +117,7 @@ impl Net {
         let new = if is_older {
             Adapter::disabled
         } else {
-            Adapter::new
+            |opening| Adapter::new(opening).with_prefixes()
         };
         let adapter = new(Opening {
             backbone: shared.id,
@@ -265,6 +135,7 @@ impl Net {
             answers: VecDeque::new(),
             subscribed: BTreeSet::new(),
             hears_deletions: false,
+            hears_names: false,
             loses_next: false,
             expected: BTreeMap::new(),
         };

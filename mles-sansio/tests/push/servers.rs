@@ -52,6 +52,19 @@ fn a_subscription_is_interest() {
 }
 
 #[test]
+fn a_message_from_days_ago_causes_no_notification() {
+    // N4.1
+    const DAY: u64 = 24 * 60 * 60;
+    let mut node = linked();
+    for _ in 0..26 {
+        node.wait(60 * MINUTE);
+    }
+    assert_eq!(receive(&mut node, "bob", 1, DAY + 1, "yesterday"), []);
+    let effects = receive(&mut node, "bob", 2, DAY, "today");
+    assert!(matches!(&effects[..], [Effect::Notify(it)] if it.count == 1));
+}
+
+#[test]
 fn a_subscription_opens_a_bridge() {
     // N4.1
     let mut world = World::new(open_peering_with(|it| {

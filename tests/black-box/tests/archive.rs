@@ -8,6 +8,7 @@ use serde_json::Value;
 
 mod failures;
 mod routes;
+mod servers;
 
 const ADMIN: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
 const ALICE: &str = "cp22plyqf3gpexdflp4ytx5eub";

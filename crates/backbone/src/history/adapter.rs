@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use mles_sansio::history::wire::{HistoryFrame, has_history, with_history};
 use mles_sansio::history::{Deletion, Loss};
+use mles_sansio::peering::prefixes::{PrefixFrame, has_prefixes, with_prefixes};
 use mles_sansio::peering::wire;
 use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Sent, Violation};
 
 use super::log::Log;
+use super::names::Names;
 use super::{Action, Event, Losses, losses};
 use crate::{Action as BasicAction, Event as BasicEvent, Opening, SentById, Snapshot};
 
@@ -23,6 +25,10 @@ pub struct Adapter {
     is_enabled: bool,
     /// Whether both handshakes have `"history":1`. Any other node only gets no deleted messages.
     is_agreed: bool,
+    /// Whether the engine keeps a list of its channels.
+    has_list: bool,
+    /// Present if both handshakes have `"prefixes":true`.
+    names: Option<Names>,
     log: Log,
     /// The number of deletions that have arrived here. `None` until the engine has sent its log.
     deletions: Option<u64>,
@@ -68,12 +74,21 @@ impl Adapter {
             basic: crate::Adapter::new(opening),
             is_enabled: false,
             is_agreed: false,
+            has_list: false,
+            names: None,
             log: Log::default(),
             deletions: None,
             comparison: Comparison::Pending,
             channels: BTreeMap::new(),
             closed: false,
         }
+    }
+
+    /// The same adapter for an engine that also keeps a list of its channels.
+    #[must_use]
+    pub fn with_prefixes(mut self) -> Self {
+        self.has_list = true;
+        self
     }
 
     /// Handles one event, as [`handle_with_sent`](crate::Adapter::handle_with_sent) does.
@@ -111,6 +126,15 @@ impl Adapter {
             Event::Deletions { count, log } => self.handle_log(count, &log),
             Event::Deleted { count, deletion } => self.handle_deleted(count, deletion),
             Event::Reported { count, by, loss } => self.handle_reported(count, by, loss),
+            Event::Channels { names, cursor } => {
+                let asked = self.names.as_ref();
+                asked.map_or(Vec::new(), |it| it.handle_list(names, cursor))
+            }
+            Event::Active(channel) => {
+                let asked = self.names.as_ref();
+                let asked = asked.filter(|_| !self.channels.contains_key(&channel));
+                asked.map_or(Vec::new(), |it| it.announce(vec![channel], None))
+            }
         };
         self.closed = is_closing(&actions);
         (actions, None)
@@ -161,6 +185,10 @@ impl Adapter {
             && let Some(Action::Basic(BasicAction::Send(Frames::One(reply)))) = actions.first_mut()
         {
             *reply = with_history(reply);
+            if self.has_list && has_prefixes(frame) {
+                *reply = with_prefixes(reply);
+                self.names = Some(Names::new(self.backbone));
+            }
         }
         if self.is_enabled && !is_closing(&actions) {
             // The engine answers in order, so the log arrives before any channel does.
@@ -170,6 +198,12 @@ impl Adapter {
     }
 
     fn handle_history_frame(&mut self, node: NodeId, frame: &Frame) -> Vec<Action> {
+        if let Some(names) = &mut self.names
+            && let Some((uid, PrefixFrame::Want(prefixes))) = PrefixFrame::parse(frame)
+            && uid == node
+        {
+            return names.handle_want(prefixes);
+        }
         let parsed = HistoryFrame::parse(frame).filter(|(uid, _)| *uid == node);
         let request = match parsed.map(|(_, frame)| frame) {
             Some(HistoryFrame::Digest(digest)) => return self.handle_digest(Some(digest)),

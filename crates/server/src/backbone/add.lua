@@ -2,16 +2,17 @@
 -- KEYS: state, a hash: count, bytes, floor, small (how many of the oldest messages cost at most their share, M3.12; there
 --   may be more), and the last ts and seq of each origin; log, a sorted set: messages with score 0 and announcements
 --   with score 1, all beginning with ts, origin and seq; uids, a hash of the announcements; sent, a list with id and
---   `sent` of the latest entries that have one (E3.6); lost, see losses.lua, unless the user may not use that key.
+--   `sent` of the latest entries that have one (E3.6); lost, see losses.lua, unless the user may not use that key;
+--   list, see channels.lua, on the same condition.
 -- ARGV: topic; limits: entries, bytes, origins; expiry in seconds; then for each entry: itself, its uid if it announces
 --   that, and its element of the list if it has one.
-local state, log, uids, sent, lost = unpack(KEYS)
+local state, log, uids, sent, lost, list = unpack(KEYS)
 local topic, most, bytes, origins, expiry = unpack(ARGV, 1, 5)
 local call, first = redis.call, ARGV[6]:sub(17, 48)
 local before, size, floor, small, latest = unpack(call('HMGET', state, 'count', 'bytes', 'floor', 'small', first))
 local count, last, announces = (before or 0) + 0, { [first] = latest }, false
 most, bytes, size, floor, small = most + 0, bytes + 0, (size or 0) + 0, floor or '', (small or 0) + 0
-local has_sent, was_empty, losses = false, size == 0, {}
+local has_sent, was_empty, losses, is_news = false, size == 0, {}, false
 local share = bytes / (2 * most)
 if not before then call('DEL', log, uids, sent) end -- The engine evicted the state.
 local tracked = lost and tracked_count(lost, count)
@@ -39,6 +40,7 @@ for i = 6, #ARGV, 3 do
   latest = last[origin]
   -- S1.1: what is not above the last seq of its origin was added before. S2.2: so was what is not above the floor.
   if latest and seq > latest:sub(17) or not latest and ts > floor then
+    is_news = is_news or not latest or latest:sub(1, 10) ~= ts:sub(1, 10) -- The origin's first entry in this second.
     count, last[origin], announces = count + 1, ts .. seq, announces or uid ~= ''
     -- J3.6: of the announcements of a uid, the latest stays. M3.8: what is too big by itself is not stored.
     -- M3.4: with a limit of 0, a message must not be added even briefly, because the database may log each command.
@@ -102,5 +104,18 @@ if has_sent then
   call('EXPIRE', sent, expiry)
 end
 -- L1.3: a channel without members expires. The check of the counts renews the others. A new key has no expiry yet.
-if announces or was_empty or lost and not tracked then for _, key in ipairs(KEYS) do call('EXPIRE', key, expiry) end end
+if announces or was_empty or lost and not tracked then
+  for _, key in ipairs({ state, log, uids, sent, lost }) do call('EXPIRE', key, expiry) end
+end
+-- G2.10: servers that want the channel, and have not joined it, learn its name.
+if list and is_news then
+  local name = state:sub(7, -8)
+  if call('SADD', list, name) == 1 then
+    -- Each new name pays for the check of two others, so that at most about half of the list has expired.
+    for _, other in ipairs(call('SRANDMEMBER', list, 2)) do
+      if call('EXISTS', '{mles:' .. other .. '}:state') == 0 then call('SREM', list, other) end
+    end
+  end
+  call('SPUBLISH', '{mles:}:' .. topic:match('%d+$') .. ':channels', name)
+end
 return count

@@ -9,6 +9,7 @@ use mles_sansio::NodeId;
 use crate::backbone::advice::{OTHER_SERVER, explain, lost};
 use crate::backbone::connection::Connection;
 use crate::backbone::requests::history::{DELETIONS_TOPIC, LOG_KEY, LOST_TOPIC};
+use crate::backbone::requests::names::{CHANNELS_TOPIC, LIST_KEY};
 use crate::backbone::requests::{CHECK, DELETIONS, SCRIPTS};
 use crate::backbone::resp::{Value, request};
 
@@ -27,6 +28,8 @@ pub(crate) struct Greeting {
     pub(crate) warning: Option<String>,
     /// The warning for the operator, if the user may not use the keys and topics for deletions and losses.
     pub(crate) without_history: Option<String>,
+    /// The same for the list of channels.
+    pub(crate) without_list: Option<String>,
 }
 
 /// Tells a primary from its successor: from the sections `server` and `replication` of `INFO`.
@@ -98,6 +101,14 @@ pub(crate) fn greet(
         )),
         Err(why) => return Err(why),
     };
+    let without_list = match try_list(&mut ask, &scripts[DELETIONS], address.database) {
+        Ok(()) => None,
+        Err(why) if why.contains("NOPERM") => Some(format!(
+            "the names of channels do not pass through the database, so feeds, silence alarms and the archive miss \
+             channels of other servers: {why}; then restart this server"
+        )),
+        Err(why) => return Err(why),
+    };
     let drawn = random::nonce().map_err(|error| error.to_string())? as u64;
     ask(&["SETNX", BACKBONE, &format!("{drawn:016x}")])?;
     let id = u64::from_str_radix(&ask(&["GET", BACKBONE])?.text(), 16);
@@ -116,6 +127,7 @@ pub(crate) fn greet(
         scripts,
         warning: eviction(&info),
         without_history,
+        without_list,
     })
 }
 
@@ -140,6 +152,18 @@ fn try_history(
         ask(&["SUNSUBSCRIBE", &topic])?;
     }
     Ok(())
+}
+
+/// Tries out the key and the topic for the names of channels. `script` is any script that ignores a second key.
+fn try_list(
+    mut ask: impl FnMut(&[&str]) -> Result<Value, String>,
+    script: &str,
+    database: u32,
+) -> Result<(), String> {
+    ask(&["EVALSHA", script, "2", LOG_KEY, LIST_KEY, "count"])?;
+    let topic = format!("{TOPIC}:{database}{CHANNELS_TOPIC}");
+    ask(&["SSUBSCRIBE", &topic])?;
+    ask(&["SUNSUBSCRIBE", &topic]).map(drop)
 }
 
 /// Warns if a full engine evicts channels, which the servers would notice one after the other.

@@ -9,21 +9,22 @@ use std::collections::VecDeque;
 use std::slice;
 use std::time::Instant;
 
-use bytes::Bytes;
 use mles_backbone::history::{Action, Event};
-use mles_backbone::{Action as BasicAction, Event as BasicEvent, SentById, Snapshot};
+use mles_backbone::{Action as BasicAction, SentById, Snapshot};
 use mles_sansio::access::ReservedName;
 use mles_sansio::{Entry, Name, NodeId, Sent};
 
 use crate::backbone::entry;
 use crate::backbone::greeting::{Greeting, IDENTITY, identity};
 use crate::backbone::resp::{Value, request};
-use history::{DELETIONS_TOPIC, LOST_TOPIC};
+use history::LOST_TOPIC;
 
 pub(crate) mod history;
+pub(crate) mod names;
+mod publications;
 
 /// The scripts, each after the functions that it needs. [`Greeting::scripts`] has their hashes.
-pub(crate) const SCRIPTS: [&str; 7] = [
+pub(crate) const SCRIPTS: [&str; 8] = [
     concat!(include_str!("losses.lua"), include_str!("add.lua")),
     concat!(include_str!("losses.lua"), include_str!("read.lua")),
     include_str!("check.lua"),
@@ -31,6 +32,7 @@ pub(crate) const SCRIPTS: [&str; 7] = [
     concat!(include_str!("losses.lua"), include_str!("report.lua")),
     include_str!("delete.lua"),
     include_str!("deletions.lua"),
+    include_str!("channels.lua"),
 ];
 
 /// Positions in [`SCRIPTS`].
@@ -41,6 +43,7 @@ const CORRECT: usize = 3;
 const REPORT: usize = 4;
 const DELETE: usize = 5;
 pub(crate) const DELETIONS: usize = 6;
+const CHANNELS: usize = 7;
 
 /// The keys of a channel, as the scripts get them. The last one is left out if the user may not use it.
 const KEYS: [&str; 5] = ["state", "log", "uids", "sent", "lost"];
@@ -100,6 +103,7 @@ enum Awaited {
     Counts(Vec<Name>),
     Deletions,
     DeletionCount,
+    Channels,
     /// The last part of a check.
     Identity,
 }
@@ -165,6 +169,8 @@ impl Requests {
                 by,
                 losses,
             } => self.report(channel, *by, losses, out),
+            Action::ListChannels { cursor } => self.list_channels(*cursor, out),
+            Action::IgnoreChannels => self.ignore_channels(out),
             _ => debug_assert!(false, "no command for {action:?}"),
         }
     }
@@ -238,7 +244,9 @@ impl Requests {
     }
 
     fn new_batch(&self, channel: &Name) -> Batch {
-        let mut command = self.script(ADD, slice::from_ref(channel));
+        let mut keys = self.keys(slice::from_ref(channel));
+        keys.extend(self.has_list().then(|| names::LIST_KEY.into()));
+        let mut command = self.script_with_keys(ADD, keys);
         command.push(self.topic(channel).into());
         command.extend_from_slice(self.limits_of(channel));
         Batch {
@@ -364,6 +372,9 @@ impl Requests {
                 (self.deletions, _) = history::parse_log(&parts).ok_or(STRANGE)?;
                 Ok(None)
             }
+            (Awaited::Channels, Value::List(parts)) => {
+                Ok(Some(names::parse_list(&parts).ok_or(STRANGE)?))
+            }
             (Awaited::Identity, value) if identity(&value.text()) == self.greeting.identity => {
                 Ok(Some(Event::Checked {
                     counts: std::mem::take(&mut self.counts),
@@ -376,59 +387,10 @@ impl Requests {
                 Awaited::Snapshot(_)
                 | Awaited::Counts(_)
                 | Awaited::Deletions
-                | Awaited::DeletionCount,
+                | Awaited::DeletionCount
+                | Awaited::Channels,
                 _,
             ) => Err(STRANGE.to_owned()),
-        }
-    }
-
-    fn published(&mut self, push: &[Value]) -> Result<Option<Event>, String> {
-        let [
-            Value::Bytes(kind),
-            Value::Bytes(topic),
-            Value::Bytes(message),
-        ] = push
-        else {
-            return Ok(None);
-        };
-        if &**kind != b"smessage" {
-            return Ok(None);
-        }
-        if topic.ends_with(SENT_TOPIC.as_bytes()) {
-            self.sent.extend(entry::parse_sent_element(message));
-            return Ok(None);
-        }
-        let (count, is_last, mut body) = entry::published(message).ok_or(STRANGE)?;
-        // All parts come one after the other, because the script adds nothing else meanwhile.
-        if !is_last || !self.parts.is_empty() {
-            self.parts.extend_from_slice(&body);
-            if !is_last {
-                return Ok(None);
-            }
-            body = std::mem::take(&mut self.parts).into();
-        }
-        Ok(Some(self.publication(topic, count, body).ok_or(STRANGE)?))
-    }
-
-    /// Parses a complete publication. The topic of a channel's entries ends with a digit, unlike the other topics.
-    fn publication(&self, topic: &[u8], count: u64, body: Bytes) -> Option<Event> {
-        let topic = std::str::from_utf8(topic).ok()?.strip_prefix("{mles:")?;
-        let channel = |topic: &str| topic.strip_suffix(&self.topic_end).map(Name::from);
-        if topic.ends_with(DELETIONS_TOPIC) {
-            let deletion = history::parse_record(&body)?;
-            Some(Event::Deleted { count, deletion })
-        } else if let Some(topic) = topic.strip_suffix(LOST_TOPIC) {
-            history::parse_report(&channel(topic)?, count, &body)
-        } else {
-            let (channel, entry) = (channel(topic)?, entry::parse(body)?);
-            Some(
-                BasicEvent::Published {
-                    channel,
-                    count,
-                    entry,
-                }
-                .into(),
-            )
         }
     }
 }

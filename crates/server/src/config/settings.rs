@@ -206,6 +206,12 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// Maximum size of the archive. Above this size, the server deletes the oldest data of the largest channels,
         /// starting with large messages such as photos. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
+
+        /// Read the archive of this server instead of storing one. Use it for servers behind a load balancer, so that
+        /// all of them return the same older messages. Both servers need the same `keep` and the same peer key, and
+        /// must use the same `backbone`. In a network of peers, the archive server must be the root. Its certificate is
+        /// checked like that of a peer.
+        "archive-server": Text("URL", 1), example: &["https://archive.internal"];
     }
     "Sessions" {
         /// Maximum size of one message. If a client sends a larger message, the server closes its session.

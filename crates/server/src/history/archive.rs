@@ -2,11 +2,11 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `write` | adds and removes messages and holes |
+//! | `insert`, `write` | adds and removes messages and holes |
 //! | `files` | payloads that are stored apart |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
-//! | `read`, `fetch` | queries, on the connections of `readers` |
+//! | `read`, `fetch`, `peers` | queries, on the connections of `readers` |
 
 use std::path::Path;
 
@@ -23,6 +23,8 @@ mod adopt;
 mod fetch;
 pub(crate) mod files;
 mod guard;
+mod insert;
+mod peers;
 pub(crate) mod read;
 pub(crate) mod readers;
 #[cfg(test)]
@@ -72,7 +74,11 @@ impl Archive {
             connection.execute_batch(SCHEMA)?;
         }
         archive.files.settle(connection)?;
-        archive.with_tables(connection, |tables| adopt::adopt(tables, true))?;
+        archive.with_tables(connection, |tables| {
+            let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
+            tables.execute(created, [tables.now as i64])?;
+            adopt::adopt(tables, true)
+        })?;
         connection.execute_batch("COMMIT")?;
         archive.files.settle(connection)?;
         Ok(Some(archive))
@@ -108,8 +114,8 @@ impl Archive {
             if turn.has_unknown_hole {
                 tables.add_unknown_hole()?;
             }
-            let mut messages = turn.messages.iter().filter(|it| !is_forgotten(it));
-            messages.try_for_each(|it| tables.insert(it))?;
+            let messages = turn.messages.iter().filter(|it| !is_forgotten(it));
+            tables.insert_all(&Vec::from_iter(messages))?;
             let correct = |it: &DateCorrection| tables.correct_dates(it);
             changes.corrections.iter().try_for_each(correct)
         })

@@ -5,6 +5,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use mles_common::io::address::Address;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Retention, Retentions};
@@ -13,6 +14,7 @@ use crate::config::Config;
 use crate::config::check::{Check, joined};
 use crate::config::layer::Env;
 use crate::config::units::{GIB, show_size};
+use crate::keys::config::KeySource;
 use crate::keys::patterns;
 use crate::tls::self_signed::data_directory;
 
@@ -26,6 +28,8 @@ pub struct ArchiveSettings {
     pub bytes: u64,
     /// The directory of the history file, if `--keep` has implied that file.
     pub(crate) data_directory: Option<PathBuf>,
+    /// The server that has the archive, unless that is this server. [`Config::history_file`] may then be unset.
+    pub(crate) server: Option<Address>,
 }
 
 impl Default for ArchiveSettings {
@@ -35,6 +39,7 @@ impl Default for ArchiveSettings {
             retentions: Arc::default(),
             bytes: 4 * GIB,
             data_directory: None,
+            server: None,
         }
     }
 }
@@ -65,7 +70,10 @@ impl ArchiveSettings {
     pub(crate) fn summary(&self) -> Option<String> {
         let rules = Vec::from_iter(self.retentions.iter().cloned());
         let (rules, bytes) = (joined(&rules, write_rule), show_size(self.bytes));
-        (!self.retentions.keeps_nothing()).then(|| format!("{rules}, up to {bytes}"))
+        (!self.retentions.keeps_nothing()).then(|| match &self.server {
+            Some(server) => format!("{rules}, on the server {server}"),
+            None => format!("{rules}, up to {bytes}"),
+        })
     }
 
     /// The lines for `--check-config`.
@@ -89,7 +97,14 @@ impl ArchiveSettings {
         });
         let size = (!self.retentions.keeps_nothing()).then(|| {
             let bytes = show_size(self.bytes);
-            format!("archive: needs up to {bytes} of disk space in addition to the history")
+            match &self.server {
+                Some(server) => {
+                    format!("archive: read from the server {server}, which needs the same rules")
+                }
+                None => {
+                    format!("archive: needs up to {bytes} of disk space in addition to the history")
+                }
+            }
         });
         lines.chain(size).collect()
     }
@@ -109,6 +124,17 @@ impl Check {
         if !retentions.keeps_nothing() {
             self.require_history(config);
         }
+        let show = |address: &Address| format!("https://{address}");
+        let server = self.text("archive-server", Address::parse_typed, show);
+        if server.is_some() {
+            self.require_network(config, &retentions);
+            return ArchiveSettings {
+                retentions: Arc::new(Retentions::clone(&retentions).into_remote()),
+                bytes: self.number("keep-bytes"),
+                data_directory: None,
+                server,
+            };
+        }
         // Even `off` needs the file, to delete the messages in it.
         let implies_file = self.given("keep").is_some() && self.given("history-file").is_none();
         let data_directory = data_directory(env).filter(|_| implies_file);
@@ -125,7 +151,22 @@ impl Check {
             retentions,
             bytes: self.number("keep-bytes"),
             data_directory,
+            server: None,
         }
+    }
+
+    /// Reports what `--archive-server` lacks.
+    fn require_network(&mut self, config: &Config, retentions: &Retentions) {
+        let lacking = if retentions.keeps_nothing() {
+            "the rules of the archive: add the same --keep as on the archive server"
+        } else if !config.peering.dials() {
+            "a path for its messages to the archive server: add --backbone or --peer"
+        } else if config.peering.key == KeySource::None {
+            "the peer key of the archive server: set MLES_PEER_KEY or --peer-key-file on both servers"
+        } else {
+            return;
+        };
+        self.lacks("archive-server", lacking);
     }
 
     /// Reports a pattern with two retentions. If the shorter one applied by accident, messages would be deleted.

@@ -205,7 +205,9 @@ impl Database {
             let gone = "it was deleted, or its disk is gone";
             return Err(Trouble::Passing(gone.to_owned()));
         }
-        self.connection.execute_batch("BEGIN IMMEDIATE")?;
+        self.connection
+            .prepare_cached("BEGIN IMMEDIATE")?
+            .execute([])?;
         self.channels.clear();
         let select = "SELECT channel, ts FROM forgotten";
         let mut select = self.connection.prepare_cached(select)?;
@@ -307,7 +309,8 @@ impl Database {
     }
 
     pub(crate) fn commit(&self) -> Result<(), Trouble> {
-        Ok(self.connection.execute_batch("COMMIT")?)
+        self.connection.prepare_cached("COMMIT")?.execute([])?;
+        Ok(())
     }
 
     /// Ends a transaction without its changes, if there is one.

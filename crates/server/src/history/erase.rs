@@ -97,6 +97,13 @@ impl Eraser {
 
     /// Also returns whether the selection is complete. It is not while messages wait for the archive.
     fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+        let is_archived = |channel: &str| self.0.retentions.kept(channel).is_some();
+        if self.0.remote.is_some() && filter.channel.as_deref().is_none_or(is_archived) {
+            return Err(
+                "this server has no archive of its own: run the command on the archive server"
+                    .to_owned(),
+            );
+        }
         let selection = self.0.ask(|reply| Question::Select(filter.clone(), reply));
         let mut selection = selection.ok_or(STOPPING)?;
         let mut is_complete = true;

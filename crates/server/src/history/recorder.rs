@@ -10,11 +10,12 @@ use crate::Node;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Progress, Retentions};
+use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Retentions};
 use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
 
 use crate::history::config::ArchiveSettings;
 use crate::history::queue::{Batch, Queue, Stored};
+use crate::history::remote::RemoteArchive;
 use crate::history::shared::{FileReader, History};
 
 /// Passes the history of a node to the thread that writes it.
@@ -22,6 +23,8 @@ use crate::history::shared::{FileReader, History};
 pub struct Recorder {
     /// `None` without `--history-file`.
     pub(crate) writer: Option<WriterHandle>,
+    /// With `--archive-server`: the archive, and the queue of its readers.
+    remote: Option<(Arc<RemoteArchive>, Sender<Fetch>)>,
     /// Gets the answer to a fetch if there is no archive to read.
     inbox: Inbox,
     /// The log mentions no further hole before this time.
@@ -69,11 +72,26 @@ impl Recorder {
     ///
     /// # Errors
     /// One line that says what to do: this program can't have such a file.
+    pub(crate) fn start(
+        ready: &mut Startup,
+        archive: &ArchiveSettings,
+        inbox: &Inbox,
+    ) -> Result<Self, String> {
+        let Some(address) = &archive.server else {
+            return Self::start_file(ready, archive, inbox);
+        };
+        let remote = RemoteArchive::start(address, &archive.retentions, ready, inbox)?;
+        Ok(Self {
+            remote: Some(remote),
+            ..Self::start_file(ready, &ArchiveSettings::default(), inbox)?
+        })
+    }
+
     #[cfg_attr(
         not(feature = "history"),
         expect(unused_variables, reason = "no writer")
     )]
-    pub(crate) fn start(
+    fn start_file(
         ready: &mut Startup,
         archive: &ArchiveSettings,
         inbox: &Inbox,
@@ -127,9 +145,13 @@ impl Recorder {
     /// The handle for other threads. `inbox` is that of the node.
     pub(crate) fn share(&self, inbox: &Inbox) -> History {
         let writer = self.writer.as_ref();
+        let remote = self.remote.as_ref().map(|(archive, _)| archive.clone());
+        let retentions = remote.as_ref().map(|it| &it.retentions);
+        let retentions = retentions.or(writer.map(|it| &it.retentions));
         History {
             inbox: inbox.clone(),
-            retentions: writer.map(|it| it.retentions.clone()).unwrap_or_default(),
+            retentions: retentions.cloned().unwrap_or_default(),
+            remote,
             file: writer.map(|it| (it.queue.clone(), it.reader.clone())),
         }
     }
@@ -214,12 +236,15 @@ impl Recorder {
 
     /// Passes a request of the node to the threads that read the archive.
     pub(crate) fn fetch(&mut self, fetch: Fetch) {
-        let mut failed = Fetched::new(&fetch, Progress::Failed);
-        failed.has_hole = true;
-        let is_sent = self.writer.as_mut().is_some_and(|writer| {
-            writer.put();
-            writer.fetches.send(fetch).is_ok()
-        });
+        let failed = Fetched::failed(fetch.id);
+        let is_sent = match (&self.remote, &mut self.writer) {
+            (Some((_, fetches)), _) => fetches.send(fetch).is_ok(),
+            (None, Some(writer)) => {
+                writer.put();
+                writer.fetches.send(fetch).is_ok()
+            }
+            (None, None) => false,
+        };
         if !is_sent {
             self.inbox.send(Input::Fetched(Box::new(failed)));
         }

@@ -6,15 +6,17 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use mles_common::io::thread::lock;
 use mles_sansio::history::{
-    Archived, DeleteRefusal, Deletion, Progress, Retention, Retentions, Window,
+    Archived, DeleteRefusal, Deletion, Fetch, Fetched, Progress, Retention, Retentions, Window,
 };
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Record};
 
 use crate::history::erase::{Candidate, Filter, Selection};
 use crate::history::queue::Queue;
+use crate::history::remote::RemoteArchive;
 use crate::inbox::{Inbox, Message};
 
 /// How long a read waits for the messages that the archive does not have yet.
@@ -46,7 +48,7 @@ impl Position {
 }
 
 /// The result of looking for one message.
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     Message(Box<Archived>),
     /// It was deleted or has expired, and was no newer than this.
@@ -54,6 +56,17 @@ pub(crate) enum Found {
         ts: u64,
     },
     Unknown,
+}
+
+/// A payload that is stored apart from its message.
+#[derive(Debug)]
+pub(crate) enum Payload {
+    #[cfg_attr(
+        not(feature = "history"),
+        expect(dead_code, reason = "no local archive")
+    )]
+    File(File),
+    Bytes(Bytes),
 }
 
 /// Why the file can't be read now.
@@ -84,7 +97,7 @@ impl fmt::Display for Unavailable {
     }
 }
 
-/// Reads the history file. A build without SQLite has no implementation.
+/// Reads the history file, or the archive of another server.
 pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     /// Passes the archived messages before a position and from a time on to `visit`, newest first, until it returns
     /// false. Large payloads are stubs. Returns the times of the channel's holes.
@@ -100,8 +113,14 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     /// Replaces stubs by their payloads, unless these have expired.
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable>;
 
-    /// The file with the payload of a stub, if it still exists.
-    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable>;
+    /// The payload of a stub, if it still exists.
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable>;
+
+    /// Answers a request for a client. `end` is the progress if no more messages follow.
+    fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable>;
+
+    /// Those of the ids that the archive has not reached: it has no such message, no later one, and no hole or deletion for it.
+    fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable>;
 
     /// Passes at least those messages of the whole file to `visit` that match the filter.
     fn select(
@@ -145,6 +164,8 @@ pub(crate) struct History {
     pub(crate) retentions: Arc<Retentions>,
     /// `None` without a usable history file.
     pub(crate) file: Option<(Arc<Queue>, Arc<dyn FileReader>)>,
+    /// Present with `--archive-server`.
+    pub(crate) remote: Option<Arc<RemoteArchive>>,
 }
 
 impl History {
@@ -158,8 +179,11 @@ impl History {
 
     /// The retention and the archive of a channel, if it is kept.
     pub(crate) fn archive(&self, channel: &str) -> Option<(Retention, &dyn FileReader)> {
-        let (_, reader) = self.file.as_ref()?;
-        Some((self.retentions.kept(channel)?, &**reader))
+        let reader: &dyn FileReader = match &self.remote {
+            Some(remote) => &**remote,
+            None => &*self.file.as_ref()?.1,
+        };
+        Some((self.retentions.kept(channel)?, reader))
     }
 
     /// Waits a short time for the archive to store a channel's messages. Returns whether it has.
@@ -201,7 +225,7 @@ impl History {
         if let Some((queue, _)) = self
             .file
             .as_ref()
-            .filter(|_| self.archive(channel).is_some())
+            .filter(|_| self.remote.is_none() && self.archive(channel).is_some())
         {
             queue.wait_for_room(length);
         }

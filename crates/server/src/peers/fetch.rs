@@ -25,7 +25,21 @@ pub fn fetch(
     let asked = stream.write_all(request.as_bytes());
     asked.and_then(|()| stream.flush()).map_err(broken)?;
     let mut input = BufReader::new(stream);
-    let mut framing = read_head(&mut input)?;
+    match read_status(&mut input)? {
+        (200, framing) => read_body(&mut input, framing, max),
+        (code @ (301..=303 | 307..=308), _) => Err(format!(
+            "it redirects (HTTP {code}), which is not supported: give the final address"
+        )),
+        (code, _) => Err(format!("it answers with HTTP {code}")),
+    }
+}
+
+/// Reads a body of at most `max` bytes.
+pub(crate) fn read_body(
+    mut input: impl BufRead,
+    mut framing: Framing,
+    max: usize,
+) -> Result<Vec<u8>, String> {
     let mut page = Vec::new();
     let mut buffer = [0; 4096];
     loop {
@@ -39,8 +53,8 @@ pub fn fetch(
     }
 }
 
-/// Reads the head of the final response. Returns the framing of its body.
-fn read_head(input: &mut impl BufRead) -> Result<Framing, String> {
+/// Reads the head of the final response. Returns its status, and the framing of its body if the status is 200.
+pub(crate) fn read_status(input: &mut impl BufRead) -> Result<(u16, Framing), String> {
     let mut head = Vec::new();
     loop {
         let room = HEAD_MAX - head.len();
@@ -65,19 +79,15 @@ fn read_head(input: &mut impl BufRead) -> Result<Framing, String> {
                 head.clear();
                 continue;
             }
-            code @ (301..=303 | 307..=308) => {
-                return Err(format!(
-                    "it redirects (HTTP {code}), which is not supported: give the final address"
-                ));
-            }
-            code => return Err(format!("it answers with HTTP {code}")),
+            code => return Ok((code, Framing::of_response(&[], Some(0))?)),
         }
         let identity = |value: &[u8]| value.eq_ignore_ascii_case(b"identity");
         if !values(response.headers, "content-encoding").all(identity) {
             let why = "its response is compressed, although the request does not allow that";
             return Err(why.to_owned());
         }
-        return Framing::of_response(response.headers, response_length(response.headers)?);
+        let length = response_length(response.headers)?;
+        return Ok((200, Framing::of_response(response.headers, length)?));
     }
 }
 

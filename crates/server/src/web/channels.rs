@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 use crate::accept::Arrival;
 use crate::config::Config;
 use crate::control::HttpSenders;
+use crate::history::remote::wire::{self, Signer};
 use crate::history::shared::History;
 use crate::inbox::{Inbox, Message};
 use mles_common::client::link::Link;
@@ -32,6 +33,7 @@ use crate::web::requests::Reply;
 use target::{Resource, Selection, Target};
 use uploads::Uploads;
 
+mod archive;
 mod content;
 mod feed;
 mod fields;
@@ -79,6 +81,8 @@ pub(crate) struct Channels {
     pub(crate) senders: Arc<HttpSenders>,
     /// With `--ntfy`: the node's settings, which say whether the history can store a file.
     pub(crate) ntfy: Option<mles_sansio::Config>,
+    /// Checks the requests of servers with `--archive-server`. `None` without a peer key.
+    pub(crate) signer: Option<Signer>,
     pages: page::Budget,
     uploads: Uploads,
     /// In bytes.
@@ -100,6 +104,7 @@ impl Channels {
             history: None,
             senders: Arc::default(),
             ntfy: None,
+            signer: None,
             pages: page::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
@@ -151,6 +156,9 @@ impl Channels {
         // Q1.4: the page gets to see the refusal of the request itself.
         if head.method() == "OPTIONS" {
             return Ok(Reply::Response(preflight()));
+        }
+        if path == wire::PATH && head.method() == "POST" {
+            return self.archive(request).map(Reply::Response);
         }
         if let Some(list) = feed::list_in(path) {
             return self.feed(request, list, accepted);

@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use crate::api::{Instant, NodeId, Record};
+use crate::api::{EntryId, Instant, NodeId, Record};
 use crate::channel::{DateCorrection, History, Mark, Position, VersionVector};
 use crate::history::IdRange;
 
@@ -27,8 +27,20 @@ pub(crate) struct ChannelSync {
     /// Losses that the other end has not been told of. The flag marks those that matter only if it
     /// has earlier messages of the origin (V5.3).
     losses: BTreeMap<NodeId, (Mark, bool)>,
+    /// The time from which the other end wants archived messages (V5.6).
+    pub(crate) peer_start: Option<u64>,
+    pub(crate) source: Source,
     /// The channel's key in the link's queue.
     pub(crate) queue_position: Option<u64>,
+}
+
+/// Where the next messages for the link come from (V5.7).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Source {
+    Window,
+    Archive,
+    /// The archive has failed, so the noted losses are reported.
+    FailedArchive,
 }
 
 /// Progress of a join.
@@ -68,6 +80,8 @@ impl ChannelSync {
             retained: BTreeMap::new(),
             retained_cost: 0,
             losses: BTreeMap::new(),
+            peer_start: None,
+            source: Source::Window,
             queue_position: None,
         }
     }
@@ -179,9 +193,33 @@ impl ChannelSync {
     /// Notes messages that this node cannot send.
     pub(crate) fn add_loss(&mut self, mark: Mark, is_guess: bool) {
         let known = self.losses.entry(mark.origin).or_insert((mark, is_guess));
-        if known.1 || known.0.seq < mark.seq {
+        if known.1 || !is_guess && known.0.seq < mark.seq {
             *known = (mark, is_guess);
         }
+    }
+
+    /// Whether the other end lacks the message with this number.
+    pub(crate) fn lacks(&self, origin: NodeId, seq: u64) -> bool {
+        self.peer_versions.get(&origin).is_none_or(|it| seq > *it)
+    }
+
+    /// The highest id that the other end has of each origin.
+    pub(crate) fn peer_ids(&self) -> Vec<EntryId> {
+        let versions = self.peer_versions.iter();
+        versions.map(|(it, seq)| EntryId::new(*it, *seq)).collect()
+    }
+
+    /// Whether a noted loss is one that the other end wants from the archive (V5.7).
+    pub(crate) fn has_loss_after_start(&self) -> bool {
+        let is_wanted = |start, it: &Mark| it.ts >= start && self.lacks(it.origin, it.seq);
+        let mut marks = self.losses.values().map(|(mark, _)| mark);
+        self.peer_start
+            .is_some_and(|start| marks.any(|it| is_wanted(start, it)))
+    }
+
+    /// Removes all noted losses, and returns them with their flags.
+    pub(crate) fn take_noted_losses(&mut self) -> Vec<(Mark, bool)> {
+        core::mem::take(&mut self.losses).into_values().collect()
     }
 
     /// The noted losses that the other end lacks.
@@ -256,6 +294,7 @@ impl ChannelSync {
         }
         (&self.peer_versions, self.scanned_to).hash(state);
         (&self.late, &self.retained, &self.losses).hash(state);
+        (self.peer_start, self.source).hash(state);
     }
 
     /// Panics if an invariant is violated. `origins` is the limit on those of a channel. Returns

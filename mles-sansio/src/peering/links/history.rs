@@ -55,7 +55,7 @@ impl Link {
         if self.deletions.is_some()
             && let Some((sync, channel)) = self.channels.get_mut(&group).zip(cx.channels.get(group))
         {
-            let losses = channel.losses_for_link(cx.node_id);
+            let losses = channel.losses_for_link(cx.node_id, cx.now.unix);
             losses.for_each(|(mark, is_guess)| sync.add_loss(mark, is_guess));
         }
     }
@@ -94,8 +94,8 @@ impl Links {
         self.channel_mut(conn, group)
             .filter(|sync| sync.accepts_messages())?;
         let channel = cx.channels.get(group)?;
-        let highest = channel.versions.highest(loss.origin);
-        let is_accepted = loss.origin == cx.node_id || highest >= Some(loss.seq); // V5.3
+        let is_counted = channel.versions.contains(loss.origin, loss.seq, loss.ts);
+        let is_accepted = loss.origin == cx.node_id || is_counted; // V5.3
         // This is decided before the next message is accepted, which may become a newer loss itself.
         let mut known = channel.history.losses.iter();
         let is_known = known.any(|it| it.origin == loss.origin && it.seq >= loss.seq);
@@ -154,7 +154,6 @@ impl Links {
 /// The frame that reports losses, if there are any and the link carries them.
 pub(super) fn lost_frame(cx: &Context, group: GroupId, marks: Vec<Mark>) -> Option<Frame> {
     let channel = &cx.channels.get(group).filter(|_| !marks.is_empty())?.name;
-    let loss = |it: Mark| Loss::new(channel.clone(), it.origin, it.seq, it.ts);
-    let frame = HistoryFrame::Lost(marks.into_iter().map(loss).collect());
+    let frame = HistoryFrame::Lost(marks.into_iter().map(|it| it.to_loss(channel)).collect());
     Some(frame.compose(cx.node_id))
 }

@@ -1,10 +1,11 @@
 //! Messages that arrive on links, and their way to other links (spec: F1, S1).
 
 use super::Links;
+use super::channel_sync::Source;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
 use crate::channel::accept::Accepted;
-use crate::channel::{Dropped, Mark, Noticed};
+use crate::channel::{Dropped, ENTRY_COST, Mark, Noticed};
 use crate::context::Context;
 use crate::wire::header::announces;
 use crate::wire::link_frame::Label;
@@ -55,6 +56,10 @@ impl Links {
             sync.trim_peer_versions(&channel.versions, &channel.history, own);
             sync.record_peer_version(label.origin, label.seq); // S1.5
             link.received += 1;
+            if sync.peer_start.is_some() {
+                let cost = ENTRY_COST + (label.uid.len() + frame.payload.len()) as u64;
+                link.pause.count(cx, (conn, group), self.backlog, cost);
+            }
         }
         let reports_losses = link.deletions.is_some();
         let mut entry = Entry {
@@ -107,7 +112,6 @@ impl Links {
         let Some(channel) = cx.channels.get(group) else {
             return;
         };
-        let bound = cx.config.peering.link_bytes;
         for entry in dropped.iter() {
             for conn in &channel.links {
                 let Some(link) = self.by_conn.get_mut(conn) else {
@@ -117,9 +121,15 @@ impl Links {
                 let Some(sync) = sync.filter(|sync| sync.needs(entry)) else {
                     continue;
                 };
+                // A catch-up may take long, and must leave room for the other channels.
+                let bound = match sync.source {
+                    Source::Archive => cx.config.peering.link_bytes / 2,
+                    Source::Window | Source::FailedArchive => cx.config.peering.link_bytes,
+                };
                 // S1.6: the bytes retained for a link are limited.
                 if link.retained_bytes > 0 && link.retained_bytes + entry.cost() > bound {
-                    cx.out.stats.link_dropped += 1;
+                    let is_archived = sync.peer_start.is_some() && channel.survey.is_done();
+                    cx.out.stats.link_dropped += u64::from(!is_archived);
                     if !announces(&entry.frame, &entry.uid, &channel.name) {
                         sync.add_loss(Mark::of_entry(entry, Noticed::Earlier), false); // V5.3
                     }

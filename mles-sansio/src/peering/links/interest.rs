@@ -7,6 +7,7 @@ use super::channel_sync::SyncState;
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
 use crate::api::{GroupId, Instant};
+use crate::channel::SurveyState;
 use crate::context::Context;
 
 /// With more channels joined upstream, unused ones are left at once (C1.2).
@@ -36,6 +37,16 @@ impl Links {
         cx.channels
             .update(group, |channel| channel.wanted_until = Some(until));
         self.rechecks.add(until, group);
+    }
+
+    /// A channel that is joined only because it has history is left when that history is evicted
+    /// (V5.5, Z5.5).
+    pub(crate) fn follow_eviction(&mut self, cx: &Context, group: GroupId) {
+        let channel = cx.channels.get(group);
+        let is_empty = channel.is_some_and(|it| it.history.is_empty() && !it.links.is_empty());
+        if is_empty && (!self.prefixes.is_empty() || cx.local_retention(group).is_some()) {
+            self.rechecks.add(cx.now.mono, group);
+        }
     }
 
     /// Joins, leaves, retries or completes a channel on the links, whatever is due (C1.2, C1.8,
@@ -71,6 +82,10 @@ impl Links {
             return;
         };
         let mut due_times: Vec<Instant> = channel.wanted_until.into_iter().collect();
+        if let SurveyState::Requested(deadline) = channel.survey {
+            due_times.push(deadline);
+        }
+        due_times.extend(self.matched_until(cx, group, channel));
         for conn in &channel.links {
             match self.channel_mut(*conn, group).map(|sync| &sync.state) {
                 Some(SyncState::Refused { retry }) => due_times.push(*retry),
@@ -99,6 +114,7 @@ impl Links {
     /// S3.1).
     pub(super) fn channel_synced(&mut self, cx: &mut Context, group: GroupId) {
         self.effects.push_back(Effect::Synced(group));
+        self.stop_awaiting(group);
         self.recheck(cx, group);
     }
 }

@@ -8,6 +8,9 @@ use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Timer, Violation};
 use crate::channel::Channel;
 use crate::context::Context;
 
+/// The channel, `have` and `start` of a join or of its reply.
+type Join<'a> = (&'a Name, &'a [(NodeId, u64)], Option<u64>);
+
 impl Links {
     /// Whether the channel is used here or below, or was lately (C1.1, C1.2).
     pub(super) fn is_wanted(&self, cx: &Context, group: GroupId) -> bool {
@@ -17,7 +20,8 @@ impl Links {
                     .wanted_until
                     .is_some_and(|until| until > cx.now.mono)
                 || self.is_wanted_below(group, channel)
-                || !channel.history.is_empty() && cx.retention(group).is_some() // V5.5
+                || self.matched_until(cx, group, channel).is_some()
+                || !channel.history.is_empty() && cx.local_retention(group).is_some() // V5.5
         })
     }
 
@@ -77,8 +81,7 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        name: &Name,
-        have: &[(NodeId, u64)],
+        (name, have, start): Join<'_>,
     ) -> Result<(), Violation> {
         let known = cx.channels.id(name);
         let Some(link) = self.by_conn.get_mut(&conn) else {
@@ -110,6 +113,7 @@ impl Links {
             self.rechecks.add(*due, group); // S3.2
         }
         add_link(cx, conn, group);
+        sync.peer_start = start;
         set_peer_versions(cx, group, sync, have);
         if !joined {
             link.note_losses(cx, group);
@@ -125,8 +129,7 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        name: &Name,
-        have: &[(NodeId, u64)],
+        (name, have, start): Join<'_>,
     ) -> Result<(), Violation> {
         let (Some(link), Some(group)) = (self.by_conn.get_mut(&conn), cx.channels.id(name)) else {
             return Err(Violation::LinkFrame);
@@ -143,6 +146,7 @@ impl Links {
             let ids = ids.take(cx.config.peering.origins + 1).collect();
             cx.channels.update(group, |it| it.upstream_numbers = ids);
         }
+        sync.peer_start = start;
         set_peer_versions(cx, group, sync, have);
         link.queue_channel(group);
         self.pending.insert(conn);
@@ -190,6 +194,7 @@ impl Links {
             let retry = cx.now.mono + cx.config.peering.backoff_max;
             sync.state = SyncState::Refused { retry }; // C1.8
             cx.out.stats.link_refusals += 1;
+            self.note_refusal(name);
             self.rechecks.add(retry, group);
             self.channel_synced(cx, group);
         }
@@ -199,6 +204,9 @@ impl Links {
     pub(super) fn leave_link(&mut self, cx: &mut Context, conn: ConnId, group: GroupId) {
         let link = self.by_conn.get_mut(&conn);
         if link.is_some_and(|link| link.remove_channel(group)) {
+            if self.upstream == Some(conn) {
+                self.stop_awaiting(group);
+            }
             self.remove_link_from_channel(cx, conn, group);
         }
     }
@@ -220,6 +228,8 @@ impl Links {
         link.ready_channels.clear();
         link.scan = None;
         link.retained_bytes = 0;
+        link.catch_ups.clear();
+        link.names = link.names.take().map(|_| Default::default());
         if !channels.is_empty() {
             self.stale_channels.push((conn, channels));
             cx.out.timers.arm(cx.now.mono, Timer::Relief);
@@ -269,13 +279,15 @@ fn set_peer_versions(
     sync: &mut ChannelSync,
     have: &[(NodeId, u64)],
 ) {
-    let own = cx.node_id;
+    let (own, most) = (cx.node_id, cx.config.peering.origins + 1);
+    let wants_archive = sync.peer_start.is_some();
     cx.channels.update(id, |channel| {
-        // The history has no entries of an origin that the channel does not know.
+        // The history has no entries of an origin that the channel does not know, but an archive that
+        // is not surveyed yet may have some.
         let known = |(origin, _): &&(NodeId, u64)| {
-            *origin == own || channel.versions.highest(*origin).is_some()
+            wants_archive || *origin == own || channel.versions.highest(*origin).is_some()
         };
-        sync.reset_peer_versions(have.iter().filter(known).copied());
+        sync.reset_peer_versions(have.iter().filter(known).take(most).copied());
         // If the other end knows a higher sequence number of this node, numbering continues above it.
         if let Some((_, seq)) = have.iter().find(|(origin, _)| *origin == own) {
             channel.seq = channel.seq.max(*seq); // S1.4

@@ -4,8 +4,11 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use super::channel_sync::ChannelSync;
+use super::catch_up::CatchUps;
+use super::channel_sync::{self, ChannelSync};
 use super::history::DeletionSync;
+use super::names::NameSync;
+use super::pause::Pause;
 use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
 use crate::wire::link_frame::Label;
 
@@ -57,6 +60,10 @@ pub(crate) struct Link {
     pub(crate) retained_bytes: u64,
     /// Present if the link carries deletions and losses (V5.1).
     pub(crate) deletions: Option<DeletionSync>,
+    /// Present if the link carries the names of channels (Z5.1).
+    pub(crate) names: Option<NameSync>,
+    pub(crate) catch_ups: CatchUps,
+    pub(crate) pause: Pause,
 }
 
 /// This node's end of a link.
@@ -164,6 +171,9 @@ impl Link {
         if let Some(ticket) = sync.queue_position {
             self.ready_channels.remove(&ticket);
         }
+        if sync.source == channel_sync::Source::Archive {
+            self.catch_ups.remove(group);
+        }
         true
     }
 
@@ -175,6 +185,7 @@ impl Link {
     pub(crate) fn has_work(&self) -> bool {
         let has_deletions = self.deletions.is_some_and(|sync| sync.is_due);
         has_deletions
+            || self.names.as_ref().is_some_and(NameSync::has_work)
             || !self.control_queue.is_empty()
             || !self.ready_channels.is_empty()
             || self.scan.is_some()
@@ -189,6 +200,8 @@ impl Link {
         (left(self.keep_alive_at), self.turn_deadline.map(left)).hash(state);
         let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
         (suspected, &self.awaited_payload, self.deletions).hash(state);
+        (&self.names, self.pause).hash(state);
+        self.catch_ups.hash(now, state);
         for (group, sync) in &self.channels {
             group.hash(state);
             sync.hash(now, state);

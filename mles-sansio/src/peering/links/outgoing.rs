@@ -8,9 +8,10 @@ use super::channel_sync::SyncState;
 use super::history::lost_frame;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Frame, GroupId, NodeId, Output, Record, Timer};
+use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record, Timer};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::context::Context;
+use crate::history::wire::with_start;
 use crate::wire::link_frame::{Label, LinkFrame};
 
 /// Limits on a batch: frames, and bytes besides the last message.
@@ -64,6 +65,9 @@ impl Links {
                 batch.put(frame);
             }
         }
+        if !batch.is_full() {
+            self.write_names(cx, conn, &mut batch);
+        }
         for _ in 0..BATCH_FRAMES {
             if batch.is_full() || !self.scan_channels(cx, conn) {
                 break;
@@ -112,9 +116,52 @@ impl Links {
         scan.is_some()
     }
 
-    /// Adds the frames of one channel to the batch. They fill at most half of it, so that other
-    /// channels get their share.
+    /// Adds the join of a channel, or the replies to joins. `None` if no messages may follow yet.
+    fn write_joins(
+        &mut self,
+        cx: &mut Context,
+        (conn, group): (ConnId, GroupId),
+        batch: &mut Batch,
+    ) -> Option<()> {
+        let is_upper_end = match self.channel_mut(conn, group)?.state {
+            SyncState::AwaitJoinReply | SyncState::Refused { .. } => return None,
+            SyncState::Joined { .. } | SyncState::Serving { owed: 0, .. } => return Some(()),
+            SyncState::JoinPending => false,
+            SyncState::Serving { .. } => true,
+        };
+        let start = self.prepare_start(cx, (conn, group), is_upper_end).ok()?;
+        let (link, channel) = (self.by_conn.get_mut(&conn)?, cx.channels.get(group)?);
+        let join = LinkFrame::Join {
+            uid: cx.node_id,
+            channel: channel.name.clone(),
+            have: have(channel, cx.node_id),
+        };
+        let join = join.compose();
+        let join = start.map_or(join.clone(), |start| with_start(&join, start));
+        let state = &mut link.channels.get_mut(&group)?.state;
+        let SyncState::Serving { owed, .. } = state else {
+            *state = SyncState::AwaitJoinReply;
+            batch.put(join);
+            return None;
+        };
+        while *owed > 0 {
+            if batch.is_full() {
+                link.queue_channel(group);
+                return None;
+            }
+            *owed -= 1;
+            batch.put(join.clone());
+        }
+        Some(())
+    }
+
+    /// Adds the frames of one channel to the batch. Those of the window fill at most half of it, so
+    /// that other channels get their share.
     fn write_channel(&mut self, cx: &mut Context, conn: ConnId, group: GroupId, batch: &mut Batch) {
+        let is_joined = self.write_joins(cx, (conn, group), batch).is_some();
+        if !is_joined || self.write_archived(cx, (conn, group), batch).is_none() {
+            return;
+        }
         let uid = cx.node_id;
         let synchronised = self.is_synced(group);
         let Some(link) = self.by_conn.get_mut(&conn) else {
@@ -125,26 +172,6 @@ impl Links {
             return;
         };
         let name = || channel.name.clone();
-        match &mut sync.state {
-            SyncState::JoinPending => {
-                sync.state = SyncState::AwaitJoinReply;
-                let (channel, have) = (name(), have(channel, uid));
-                batch.put(LinkFrame::Join { uid, channel, have }.compose());
-                return;
-            }
-            SyncState::AwaitJoinReply | SyncState::Refused { .. } => return,
-            SyncState::Serving { owed, .. } => {
-                while *owed > 0 {
-                    if batch.is_full() {
-                        return link.queue_channel(group);
-                    }
-                    *owed -= 1;
-                    let (channel, have) = (name(), have(channel, uid));
-                    batch.put(LinkFrame::Join { uid, channel, have }.compose());
-                }
-            }
-            SyncState::Joined { .. } => {}
-        }
         let losses = sync.take_losses();
         let reports_losses = link.deletions.is_some();
         if reports_losses && let Some(frame) = lost_frame(cx, group, losses) {
@@ -172,16 +199,7 @@ impl Links {
                 }
                 continue;
             }
-            let Record { entry, sent } = entry;
-            let label = Label {
-                uid: entry.uid,
-                channel: name(),
-                origin: entry.origin,
-                seq: entry.seq,
-                ts: entry.ts,
-            };
-            batch.put(label.compose(sent));
-            batch.put(entry.frame);
+            batch.put_message(name(), entry);
             cx.out.stats.link_sent += 1;
             link.sent += 1;
         }
@@ -230,15 +248,27 @@ impl Links {
 }
 
 #[derive(Default)]
-struct Batch {
+pub(super) struct Batch {
     frames: Vec<Frame>,
     bytes: usize,
 }
 
 impl Batch {
-    fn put(&mut self, frame: Frame) {
+    pub(super) fn put(&mut self, frame: Frame) {
         self.bytes += frame.payload.len();
         self.frames.push(frame);
+    }
+
+    pub(super) fn put_message(&mut self, channel: Name, Record { entry, sent }: Record) {
+        let label = Label {
+            uid: entry.uid,
+            channel,
+            origin: entry.origin,
+            seq: entry.seq,
+            ts: entry.ts,
+        };
+        self.put(label.compose(sent));
+        self.put(entry.frame);
     }
 
     fn is_full(&self) -> bool {

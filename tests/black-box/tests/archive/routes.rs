@@ -255,7 +255,8 @@ fn the_history_command_includes_the_archive(binary: &Binary) {
 fn a_peer_learns_of_deletions_and_holes(pair: &Pair) {
     const OPTIONS: &str = "--keep 1y --limit 3";
     let sites = [0, 1].map(|at| Site::new(pair.node(at)));
-    let upper = sites[0].launch(OPTIONS).below(&[]).start();
+    // An upstream with an archive would supply the missing messages.
+    let upper = sites[0].launch("--limit 3").below(&[]).start();
     let start_lower = || {
         let lower = sites[1].launch(OPTIONS).below(&[&upper]).start();
         lower.log().wait_for("linked to peer");
@@ -284,9 +285,4 @@ fn a_peer_learns_of_deletions_and_holes(pair: &Pair) {
     let gaps: Vec<_> = read().iter().map(|it| it["gap"] == true).collect();
     assert_eq!(gaps, [false, true, false, false]);
     lower.wait_for_warning(&["messages are missing"]);
-    assert!(
-        pages(&upper, ALICE, "family", "")
-            .iter()
-            .all(|it| it["gap"].is_null())
-    );
 }

@@ -90,6 +90,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("G2.7", INSIDE_A_BACKBONE),
     ("G2.8", INSIDE_A_BACKBONE),
     ("G2.9", INSIDE_A_BACKBONE),
+    ("G2.10", INSIDE_A_BACKBONE),
     (
         "L1.4",
         "what is activity decides when a history expires, which takes 30 days and is not configured",
@@ -163,6 +164,9 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "V5.5",
         "the tester would have to replace the server's upstream for more than the ten minutes of C1.2",
     ),
+    ("V5.6", ARCHIVES_OF_PEERS),
+    ("V5.7", ARCHIVES_OF_PEERS),
+    ("V5.8", "the tester cannot make the server's archive slow"),
     (
         "L3.8",
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",
@@ -206,7 +210,16 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Z3.2", FEEDS),
     ("Z3.3", FEEDS),
     ("Z4.1", FEEDS),
+    ("Z5.1", FEEDS),
+    ("Z5.2", FEEDS),
+    ("Z5.3", FEEDS),
+    ("Z5.4", FEEDS),
+    ("Z5.5", FEEDS),
+    ("Z5.6", FEEDS),
 ];
+
+const ARCHIVES_OF_PEERS: &str =
+    "the tester has no cases for a peer that asks for archived messages";
 
 /// The reason for the clauses about deletions and losses in a shared database.
 const INSIDE_A_BACKBONE: &str =

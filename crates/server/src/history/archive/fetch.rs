@@ -22,6 +22,13 @@ impl Channel<'_> {
             fetched.messages = self.newest(fetch)?;
             return Ok(fetched);
         }
+        if fetch.is_survey() {
+            fetched.survey = Some(self.survey(fetch)?);
+            if fetch.last.is_some() {
+                fetched.messages = self.newest(fetch)?;
+            }
+            return Ok(fetched);
+        }
         let since: Since = fetch
             .since
             .iter()
@@ -30,8 +37,7 @@ impl Channel<'_> {
         fetched.start = self.start(fetch)?;
         let floor = fetched.start.max(fetch.expired_before);
         let (mut heads, mut left_at) = (BinaryHeap::new(), 0);
-        let mut next = self.last_of_server_before(u64::MAX >> 1)?;
-        while let Some(last) = next {
+        for last in self.last_of_each_server()? {
             let server = last.id.server;
             let number = since.get(&server).copied().unwrap_or(0);
             left_at = left_at.max(self.time_of(EntryId { server, number }, last)?);
@@ -42,7 +48,9 @@ impl Channel<'_> {
                 fetched.has_hole |= first.is_some_and(|first| first.ts < floor);
                 heads.extend(self.first_from(after, floor, last)?.map(Reverse));
             }
-            next = self.last_of_server_before(server)?;
+        }
+        if fetch.is_for_link() {
+            fetched.missing = self.missing(fetch, (floor, left_at))?;
         }
         let has_hidden = fetched.has_hole;
         let holes = self.holes()?;
@@ -92,10 +100,14 @@ impl Channel<'_> {
         Ok(oldest.map_or(floor, |oldest| oldest.ts))
     }
 
-    /// The last message of the server that has the next lower id.
-    fn last_of_server_before(&self, server: u64) -> Result<Option<Position>, Trouble> {
+    pub(super) fn last_of_each_server(&self) -> Result<Vec<Position>, Trouble> {
         let rest = "AND server < ? ORDER BY server DESC, seq DESC LIMIT 1";
-        self.first(rest, [self.id, server as i64])
+        let (mut all, mut server) = (Vec::new(), i64::MAX);
+        while let Some(last) = self.first(rest, [self.id, server])? {
+            server = last.id.server as i64;
+            all.push(last);
+        }
+        Ok(all)
     }
 
     /// The time of a server's last message up to an id; 0 if there is none. `last` is its last message of all.
@@ -108,7 +120,7 @@ impl Channel<'_> {
     }
 
     /// A server's first message after an id and from a time on. Its times rise with its numbers, so bisection finds it.
-    fn first_from(
+    pub(super) fn first_from(
         &self,
         after: EntryId,
         ts: u64,
@@ -133,7 +145,8 @@ impl Channel<'_> {
         next_after(low)
     }
 
-    fn is_unseen(&self, id: EntryId, holes: &[Hole]) -> Result<bool, Trouble> {
+    /// Whether the archive has neither this message, nor a later one of its server, nor a hole for it.
+    pub(super) fn is_unseen(&self, id: EntryId, holes: &[Hole]) -> Result<bool, Trouble> {
         let later = self.first("AND server = ? AND seq >= ? LIMIT 1", key(self.id, id))?;
         let covers = |it: EntryId| it.server == id.server && it.number >= id.number;
         Ok(later.is_none() && !holes.iter().any(|hole| hole.id.is_some_and(covers)))

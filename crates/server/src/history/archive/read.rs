@@ -6,9 +6,9 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use mles_sansio::history::{Archived, Stub};
+use mles_sansio::history::{Archived, Deletion, Stub};
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
-use rusqlite::{Connection, OptionalExtension, Params, Row};
+use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 
 use super::files::{FileId, locate};
 use super::write::{ALL_CHANNELS, HoleKind, key};
@@ -117,7 +117,7 @@ impl<'a> Channel<'a> {
         Ok(message)
     }
 
-    fn origin(&self, server: i64) -> Result<NodeId, Trouble> {
+    pub(super) fn origin(&self, server: i64) -> Result<NodeId, Trouble> {
         if let Some(known) = self.origins.borrow().get(&server) {
             return Ok(*known);
         }
@@ -144,6 +144,17 @@ impl<'a> Channel<'a> {
         let mut holes = self.holes()?.into_iter();
         let expired = holes.find(|it| it.kind == HoleKind::Expired && it.id.is_some_and(covers));
         Ok(expired.map_or(Found::Unknown, |hole| Found::Gone { ts: hole.ts }))
+    }
+
+    /// If the file records the deletion of a message: a time that is not before the message. `name` is the channel's.
+    pub(crate) fn deleted_at(&self, name: &str, id: EntryId) -> Result<Option<u64>, Trouble> {
+        let select = "SELECT record FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
+        let mut select = self.connection.prepare_cached(select)?;
+        let values = params![name, id.server as i64, id.number as i64];
+        let record: Option<String> = select.query_row(values, |row| row.get(0)).optional()?;
+        Ok(record
+            .and_then(|it| Deletion::parse(&it))
+            .map(|it| it.newest))
     }
 
     /// The file of a payload that is stored apart, if it still exists.

@@ -1,7 +1,6 @@
 //! The connections on which other threads read the history file, while the writer has it open.
 
 use std::collections::HashSet;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Receiver;
@@ -19,7 +18,7 @@ use crate::history::database::{Trouble, connect};
 use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
 use crate::history::read::stored;
-use crate::history::shared::{FileReader, Found, Position, Unavailable, flush};
+use crate::history::shared::{FileReader, Found, Payload, Position, Unavailable, flush};
 use crate::inbox::Inbox;
 
 /// Limit on the connections, and so on the queries that run at the same time.
@@ -135,7 +134,7 @@ impl Readers {
             let Ok(fetch) = lock(fetches).recv() else {
                 return;
             };
-            let end = match fetch.is_refill() {
+            let end = match fetch.is_refill() || fetch.is_survey() {
                 true => Progress::End,
                 false => flush(queue, &fetch.channel),
             };
@@ -144,12 +143,10 @@ impl Readers {
             };
             let fetched = self.read(false, query).unwrap_or_else(|why| {
                 why.log();
-                let mut failed = Fetched::new(&fetch, Progress::Failed);
-                failed.has_hole = true;
-                failed
+                Fetched::failed(fetch.id)
             });
             inbox.send(Input::Fetched(Box::new(fetched)));
-            if fetch.is_refill() {
+            if fetch.is_refill() || fetch.is_survey() {
                 inbox.wait_until_handled();
             }
         }
@@ -180,7 +177,10 @@ impl FileReader for Readers {
     }
 
     fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable> {
-        self.channel(channel, |channel| channel.find(id))
+        self.channel(channel, |it| match it.deleted_at(channel, id)? {
+            Some(ts) => Ok(Found::Gone { ts }),
+            None => it.find(id),
+        })
     }
 
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
@@ -189,8 +189,24 @@ impl FileReader for Readers {
         })
     }
 
-    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<File>, Unavailable> {
-        self.channel(channel, |channel| channel.open_payload(id))
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable> {
+        self.channel(channel, |it| Ok(it.open_payload(id)?.map(Payload::File)))
+    }
+
+    fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable> {
+        self.channel(&fetch.channel, |channel| channel.fetch(fetch, end))
+    }
+
+    fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
+        self.channel(channel, |it| {
+            let (holes, mut unseen) = (it.holes()?, Vec::new());
+            for id in ids {
+                let is_unseen =
+                    it.is_unseen(*id, &holes)? && it.deleted_at(channel, *id)?.is_none();
+                unseen.extend(is_unseen.then_some(*id));
+            }
+            Ok(unseen)
+        })
     }
 
     fn select(

@@ -18,6 +18,8 @@ use crate::history::queue::Stored;
 use crate::history::shared::Position;
 use crate::test_dir::TestDir;
 
+mod peers;
+
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
 struct Fixture {
@@ -338,4 +340,18 @@ fn a_hole_shrinks_to_what_the_window_lacks_too() {
         assert_eq!(Vec::from_iter(holes.iter().map(|it| it.ts)), expected);
         assert_eq!(archive.numbers("room").len() as u64, 6 - lost);
     }
+}
+
+#[test]
+fn a_repeated_message_counts_once() {
+    let mut fixture = Fixture::new(&[("", "forever")], 1 << 30);
+    let now = fixture.now;
+    let numbered = |seq: u64| message("room", (1, seq), now + seq, seq as usize);
+    fixture.add((10..=20).map(numbered).collect(), Vec::new());
+    fixture.add((1..=100).map(numbered).collect(), Vec::new());
+    assert_eq!(fixture.numbers("room"), Vec::from_iter(1..=100));
+    let connection = connect(&fixture.path).unwrap();
+    let bytes = connection.query_row("SELECT bytes FROM kept", [], |row| row.get(0));
+    // Each message has 100 bytes of overhead, a uid of 5 bytes, and a payload as long as its number.
+    assert_eq!(bytes, Ok(100 * 105 + 5050));
 }

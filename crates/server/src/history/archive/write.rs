@@ -7,12 +7,11 @@ use mles_sansio::history::{Deletion, Loss, Retention, Retentions};
 use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
-use super::files::{FileId, Files, INLINE_MAX};
-use crate::history::database::{Trouble, payload_value};
-use crate::history::queue::Stored;
+use super::files::{FileId, Files};
+use crate::history::database::Trouble;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
-const ROW_COST: i64 = 100;
+pub(super) const ROW_COST: i64 = 100;
 
 /// Limit on the older messages of a `latest` channel that one transaction removes. A turn has fewer.
 const REPLACED_MAX: i64 = 20_000;
@@ -36,9 +35,9 @@ pub(crate) struct Tables<'a> {
     pub(super) now: u64,
     /// Ids of the channels that the transaction has added to.
     channels: HashMap<Name, i64>,
-    last_origin: Option<NodeId>,
+    pub(super) last_origin: Option<NodeId>,
     /// By how many bytes each channel has grown.
-    growth: BTreeMap<i64, i64>,
+    pub(super) growth: BTreeMap<i64, i64>,
 }
 
 /// What a removal needs to know of a row.
@@ -119,46 +118,7 @@ impl<'a> Tables<'a> {
         Ok(id)
     }
 
-    /// Adds a message, unless the archive has it.
-    pub(super) fn insert(&mut self, stored: &Stored) -> Result<(), Trouble> {
-        let (record, channel) = (&stored.record, self.channel(&stored.channel)?);
-        let (id, payload) = (record.id(), &record.frame.payload);
-        if self.last_origin.replace(record.origin) != Some(record.origin) {
-            let origin = params![id.server as i64, record.origin.0.to_be_bytes()];
-            self.execute("INSERT OR IGNORE INTO origin VALUES (?, ?)", origin)?;
-        }
-        let is_apart = payload.len() > INLINE_MAX;
-        if is_apart && self.has_row(channel, id)? {
-            return Ok(());
-        }
-        let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
-        let insert = "INSERT OR IGNORE INTO archived (channel, ts, server, seq, uid, sent, who, size, has_file, payload) \
-                      VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        let values = params![
-            channel,
-            record.ts as i64,
-            id.server as i64,
-            id.number as i64,
-            &*record.uid,
-            record.sent.map(|sent| sent.to_string()),
-            stored.who.as_deref(),
-            is_apart.then_some(payload.len() as i64),
-            has_file.then_some(1),
-            payload_value(record.frame.kind, if is_apart { &[] } else { payload }),
-        ];
-        if self.execute(insert, values)? == 0 {
-            return Ok(());
-        }
-        let is_stub = is_apart && !has_file;
-        let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
-        *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;
-        if is_stub {
-            self.raise_hole(channel, HoleKind::PayloadExpired, id, record.ts as i64)?;
-        }
-        Ok(())
-    }
-
-    fn has_row(&self, channel: i64, id: EntryId) -> Result<bool, Trouble> {
+    pub(super) fn has_row(&self, channel: i64, id: EntryId) -> Result<bool, Trouble> {
         let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ?";
         self.exists(select, key(channel, id))
     }
@@ -236,7 +196,7 @@ impl<'a> Tables<'a> {
     }
 
     /// Records a hole that includes all earlier holes of its server that have this kind or a lesser one.
-    fn raise_hole(
+    pub(super) fn raise_hole(
         &self,
         channel: i64,
         kind: HoleKind,

@@ -1,5 +1,7 @@
 //! One message: `/mles/CHANNEL/messages/ID` (spec: V6.4, V6.5).
 
+use std::time::{Duration, Instant};
+
 use mles_connection::http::{Head, Refusal};
 use mles_sansio::history::{Archived, DeleteRefusal, Deletion};
 use mles_sansio::publish::Caller;
@@ -7,7 +9,7 @@ use mles_sansio::{EntryId, Kind, Record};
 
 use super::reading::{Reading, unavailable};
 use super::{COMMIT_TIMEOUT, Channels, refused, rejected};
-use crate::history::shared::{Commit, Found, Position, Question, Unavailable};
+use crate::history::shared::{Commit, FileReader, Found, Payload, Position, Question, Unavailable};
 use crate::web::message::{Body, Request, Response};
 use crate::web::site::conditions::Validators;
 use crate::web::site::send::cut;
@@ -15,6 +17,9 @@ use crate::web::site::send::cut;
 /// Copies of a message are searched within this time around it, in microseconds, and among this many messages.
 const COPY_SPAN: u64 = 60 * 60 * 1_000_000;
 const COPY_MESSAGES: usize = 50_000;
+
+/// Time between two questions to the archive server whether it has stored a deletion.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Channels {
     pub(super) fn single_message(
@@ -38,7 +43,7 @@ impl Channels {
             },
             // The first request may have got 202, so this one waits for the file too.
             (Found::Gone { .. }, "DELETE") if reading.is_deleted(id) => {
-                erase(&reading, Vec::new()).map(confirmation)
+                erase(&reading, Vec::new()).map(|commit| confirmation(&reading, id, commit))
             }
             (Found::Gone { .. }, _) => Ok(gone()),
             (Found::Unknown, _) => Ok(unknown()),
@@ -61,14 +66,15 @@ impl Download {
         let body = match message.stub.zip(reading.archive) {
             None => Body::Bytes(frame.payload),
             Some((stub, archive)) => {
-                let file = archive
+                let payload = archive
                     .open_payload(&reading.caller.channel, id)
                     .map_err(unavailable)?;
-                let Some(file) = file.filter(|_| !stub.is_expired) else {
-                    return Ok(None);
-                };
                 let length = stub.size;
-                Body::File { file, length }
+                match payload.filter(|_| !stub.is_expired) {
+                    Some(Payload::File(file)) => Body::File { file, length },
+                    Some(Payload::Bytes(bytes)) => Body::Bytes(bytes),
+                    None => return Ok(None),
+                }
             }
         };
         Ok(Some(Self {
@@ -139,7 +145,7 @@ fn delete(
     if !copies.is_empty() {
         commit = erase(reading, copies)?;
     }
-    Ok(confirmation(commit))
+    Ok(confirmation(reading, record.id(), commit))
 }
 
 /// Other messages with the same `sent`, which a second server has accepted. The node finds those of the window (V3.4).
@@ -172,10 +178,29 @@ fn erase(reading: &Reading<'_>, deletions: Vec<Deletion>) -> Result<Commit, Resp
     commit.ok_or_else(|| refused(Refusal::ShuttingDown))
 }
 
-fn confirmation(commit: Commit) -> Response {
-    match commit.is_none_or(|it| it.recv_timeout(COMMIT_TIMEOUT).is_ok()) {
+fn confirmation(reading: &Reading<'_>, id: EntryId, commit: Commit) -> Response {
+    let is_stored = match (commit, reading.archive) {
+        (Some(commit), _) => commit.recv_timeout(COMMIT_TIMEOUT).is_ok(),
+        // Without a history file, the archive is on another server, and only that server can store the deletion.
+        (None, Some(archive)) => becomes_gone(archive, &reading.caller.channel, id),
+        (None, None) => true,
+    };
+    match is_stored {
         true => Response::new(204),
         false => Response::text(202, NOT_STORED),
+    }
+}
+
+fn becomes_gone(archive: &dyn FileReader, channel: &str, id: EntryId) -> bool {
+    let deadline = Instant::now() + COMMIT_TIMEOUT;
+    loop {
+        match archive.find(channel, id) {
+            Ok(Found::Gone { .. }) => return true,
+            Ok(Found::Message(_) | Found::Unknown) if Instant::now() < deadline => {
+                std::thread::sleep(POLL_INTERVAL);
+            }
+            Ok(Found::Message(_) | Found::Unknown) | Err(_) => return false,
+        }
     }
 }
 

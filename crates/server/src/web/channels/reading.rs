@@ -36,7 +36,8 @@ impl Channels {
         let answer = answer.ok_or_else(|| refused(Refusal::ShuttingDown))?;
         let (window, deleted) = answer.map_err(|it| rejected(request.client, &it))?;
         let archive = history.archive(&caller.channel);
-        let is_current = archive.is_some() && history.flush(&caller.channel);
+        let is_local = archive.is_some() && history.remote.is_none();
+        let is_current = is_local && history.flush(&caller.channel);
         Ok(Reading {
             history,
             caller,
@@ -132,6 +133,8 @@ impl Reading<'_> {
         let in_window = in_window.filter(|it| !self.is_archive_enough && Position::of(it) < before);
         let mut in_window = in_window.peekable();
         let mut goes_on = true;
+        // This comes first, because the archive may grow meanwhile.
+        let unarchived = self.unarchived_losses().map_err(unavailable)?;
         let mut holes: Vec<u64> = match self.archive {
             None => self.window.losses.iter().map(|loss| loss.ts).collect(),
             Some(archive) => {
@@ -154,12 +157,24 @@ impl Reading<'_> {
         while goes_on && let Some(record) = in_window.next() {
             goes_on = visit(record.clone().into());
         }
-        // What the window has lost may not be in the archive yet.
-        if self.archive.is_some() && !self.is_archive_enough {
-            holes.extend(self.window.losses.iter().map(|loss| loss.ts));
-        }
+        holes.extend(unarchived);
         holes.retain(|ts| *ts >= floor);
         Ok(holes)
+    }
+
+    /// The times of the window's losses that may not be in the archive yet.
+    fn unarchived_losses(&self) -> Result<Vec<u64>, Unavailable> {
+        let Some(archive) = self.archive.filter(|_| !self.is_archive_enough) else {
+            return Ok(Vec::new());
+        };
+        let losses = self.window.losses.iter();
+        let mut losses = Vec::from_iter(losses.map(|it| (EntryId::new(it.origin, it.seq), it.ts)));
+        if self.history.remote.is_some() {
+            let ids = Vec::from_iter(losses.iter().map(|(id, _)| *id));
+            let unseen = archive.unseen(&self.caller.channel, &ids)?;
+            losses.retain(|(id, _)| unseen.contains(id));
+        }
+        Ok(losses.into_iter().map(|(_, ts)| ts).collect())
     }
 }
 

@@ -1,0 +1,128 @@
+//! Adds messages to the archive.
+
+use std::sync::LazyLock;
+
+use rusqlite::{Statement, ToSql, params};
+
+use super::files::{FileId, INLINE_MAX};
+use super::write::{HoleKind, ROW_COST, Tables};
+use crate::history::database::{Trouble, payload_value};
+use crate::history::queue::Stored;
+
+/// The messages that one statement adds. Each statement has to open the table and its indexes.
+const ROWS: usize = 32;
+
+static INSERT_ONE: LazyLock<String> = LazyLock::new(|| statement(1));
+static INSERT_MANY: LazyLock<String> = LazyLock::new(|| statement(ROWS));
+
+impl Tables<'_> {
+    /// Adds the messages that the archive does not have.
+    pub(super) fn insert_all(&mut self, messages: &[&Stored]) -> Result<(), Trouble> {
+        for part in messages.chunks(ROWS) {
+            let is_inline = |it: &&Stored| it.record.frame.payload.len() <= INLINE_MAX;
+            match part.len() == ROWS && part.iter().all(is_inline) {
+                true => self.insert_many(part)?,
+                false => part.iter().try_for_each(|it| self.insert(it))?,
+            }
+        }
+        Ok(())
+    }
+
+    fn insert_many(&mut self, messages: &[&Stored]) -> Result<(), Trouble> {
+        let mut insert = self.connection.prepare_cached(&INSERT_MANY)?;
+        let mut sizes = Vec::with_capacity(ROWS);
+        for (row, stored) in messages.iter().enumerate() {
+            let (record, channel) = (&stored.record, self.prepare(stored)?);
+            bind(&mut insert, row, (channel, stored), None)?;
+            sizes.push((
+                channel,
+                (record.uid.len() + record.frame.payload.len()) as i64,
+            ));
+        }
+        let added = insert.raw_execute()?;
+        if added < ROWS {
+            // The archive had some of the messages. New rows have the highest ids.
+            let select = "SELECT channel, octet_length(uid) + octet_length(payload) FROM archived ORDER BY id DESC LIMIT ?";
+            let mut select = self.connection.prepare_cached(select)?;
+            let rows = select.query_map([added as i64], |row| Ok((row.get(0)?, row.get(1)?)))?;
+            sizes = rows.collect::<Result<_, _>>()?;
+        }
+        for (channel, bytes) in sizes {
+            *self.growth.entry(channel).or_default() += ROW_COST + bytes;
+        }
+        Ok(())
+    }
+
+    /// Adds a message, unless the archive has it.
+    pub(super) fn insert(&mut self, stored: &Stored) -> Result<(), Trouble> {
+        let (record, channel) = (&stored.record, self.prepare(stored)?);
+        let (id, payload) = (record.id(), &record.frame.payload);
+        let is_apart = payload.len() > INLINE_MAX;
+        if is_apart && self.has_row(channel, id)? {
+            return Ok(());
+        }
+        let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
+        let mut insert = self.connection.prepare_cached(&INSERT_ONE)?;
+        bind(
+            &mut insert,
+            0,
+            (channel, stored),
+            is_apart.then_some(has_file),
+        )?;
+        if insert.raw_execute()? == 0 {
+            return Ok(());
+        }
+        let is_stub = is_apart && !has_file;
+        let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
+        *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;
+        if is_stub {
+            self.raise_hole(channel, HoleKind::PayloadExpired, id, record.ts as i64)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the channel and the origin of a message if they are new. Returns the id of the channel.
+    fn prepare(&mut self, stored: &Stored) -> Result<i64, Trouble> {
+        let record = &stored.record;
+        if self.last_origin.replace(record.origin) != Some(record.origin) {
+            let origin = params![record.id().server as i64, record.origin.0.to_be_bytes()];
+            self.execute("INSERT OR IGNORE INTO origin VALUES (?, ?)", origin)?;
+        }
+        self.channel(&stored.channel)
+    }
+}
+
+fn statement(rows: usize) -> String {
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    format!(
+        "INSERT OR IGNORE INTO archived (channel, ts, server, seq, uid, sent, who, size, has_file, payload) VALUES {values}"
+    )
+}
+
+/// Sets the values of one row. `has_file` is present if the payload is stored apart.
+fn bind(
+    insert: &mut Statement<'_>,
+    row: usize,
+    (channel, stored): (i64, &Stored),
+    has_file: Option<bool>,
+) -> Result<(), Trouble> {
+    let record = &stored.record;
+    let (id, payload) = (record.id(), &record.frame.payload);
+    let inline: &[u8] = if has_file.is_some() { &[] } else { payload };
+    let values: [&dyn ToSql; 10] = [
+        &channel,
+        &(record.ts as i64),
+        &(id.server as i64),
+        &(id.number as i64),
+        &&*record.uid,
+        &record.sent.map(|sent| sent.to_string()),
+        &stored.who.as_deref(),
+        &has_file.map(|_| payload.len() as i64),
+        &has_file.filter(|it| *it),
+        &payload_value(record.frame.kind, inline),
+    ];
+    for (column, value) in values.iter().enumerate() {
+        insert.raw_bind_parameter(row * values.len() + column + 1, value)?;
+    }
+    Ok(())
+}

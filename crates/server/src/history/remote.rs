@@ -1,0 +1,247 @@
+//! Reads the archive of another server: `--archive-server` (`docs/backbone.md`).
+//!
+//! This server checks permissions, hides deleted messages and composes pages, as it does with an archive of its own. The
+//! archive server only answers the queries of [`FileReader`], to anyone who proves the peer key.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use mles_common::io::address::Address;
+use mles_common::io::clock::Clock;
+use mles_common::io::thread::{SERVICE, lock, spawn};
+use mles_sansio::EntryId;
+use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Retentions};
+
+use super::erase::{Candidate, Filter};
+use super::shared::{FileReader, Found, Payload, Position, Unavailable};
+use crate::inbox::Inbox;
+use crate::program::startup::Startup;
+use client::Client;
+use wire::{Answer, Query};
+
+mod client;
+pub(crate) mod service;
+pub(crate) mod wire;
+
+/// The number of threads that answer the node's requests.
+const FETCHERS: usize = 2;
+
+/// The first query of a scan is for this many messages, which is enough for a usual page.
+const FIRST_SCAN: u64 = 64;
+
+/// The archive server may need this long to store a message, in microseconds. An older one is missing there.
+const LAG_MAX: u64 = 5_000_000;
+
+/// Time between two requests while the archive server lags.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// No further payload is loaded while clients have yet to read this many bytes of payloads.
+const DOWNLOADS_MAX: u64 = 32 << 20;
+
+#[derive(Debug)]
+pub(crate) struct RemoteArchive {
+    pub(crate) retentions: Arc<Retentions>,
+    client: Client,
+    downloads: Arc<AtomicU64>,
+}
+
+/// A payload that counts towards [`DOWNLOADS_MAX`] until it is dropped.
+struct Download(Bytes, Arc<AtomicU64>);
+
+impl AsRef<[u8]> for Download {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Drop for Download {
+    fn drop(&mut self) {
+        self.1.fetch_sub(self.0.len() as u64, Ordering::Relaxed);
+    }
+}
+
+impl RemoteArchive {
+    /// Starts the threads that answer the node's requests. They end when the returned sender is dropped.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub(crate) fn start(
+        address: &Address,
+        retentions: &Arc<Retentions>,
+        ready: &Startup,
+        inbox: &Inbox,
+    ) -> Result<(Arc<Self>, Sender<Fetch>), String> {
+        let peering = &ready.node.config().peering;
+        let key = peering
+            .key
+            .as_ref()
+            .ok_or("--archive-server needs a peer key")?;
+        let archive = Arc::new(Self {
+            retentions: retentions.clone(),
+            client: Client::new(address, key, ready.peers().clone()),
+            downloads: Arc::default(),
+        });
+        let (sender, fetches) = channel();
+        let fetches = Arc::new(Mutex::new(fetches));
+        for _ in 0..FETCHERS {
+            let (archive, fetches, inbox) = (archive.clone(), fetches.clone(), inbox.clone());
+            spawn("archive", SERVICE, move || archive.serve(&fetches, &inbox))
+                .map_err(|error| format!("--archive-server: can't start a thread: {error}"))?;
+        }
+        Ok((archive, sender))
+    }
+
+    fn serve(&self, fetches: &Mutex<Receiver<Fetch>>, inbox: &Inbox) {
+        loop {
+            let Ok(fetch) = lock(fetches).recv() else {
+                return;
+            };
+            let fetched = self
+                .progress(&fetch)
+                .and_then(|end| self.fetch(&fetch, end));
+            let fetched = fetched.unwrap_or_else(|why| {
+                why.log();
+                Fetched::failed(fetch.id)
+            });
+            if fetched.progress == Progress::Behind {
+                std::thread::sleep(RETRY_INTERVAL);
+            }
+            inbox.send(Input::Fetched(Box::new(fetched)));
+        }
+    }
+
+    /// Whether the archive has the messages that the window has lost.
+    fn progress(&self, fetch: &Fetch) -> Result<Progress, Unavailable> {
+        let ids = fetch
+            .losses
+            .iter()
+            .map(|it| EntryId::new(it.origin, it.seq));
+        let ids = Vec::from_iter(ids);
+        let unseen = self.unseen(&fetch.channel, &ids)?;
+        let lacking = fetch
+            .losses
+            .iter()
+            .zip(ids)
+            .filter(|(_, id)| unseen.contains(id));
+        Ok(match lacking.map(|(loss, _)| loss.ts).min() {
+            None => Progress::End,
+            Some(ts) if Clock::new().now().unix.abs_diff(ts) < LAG_MAX => Progress::Behind,
+            Some(_) => Progress::Failed,
+        })
+    }
+
+    fn payload(&self, channel: &str, id: EntryId) -> Result<Option<Archived>, Unavailable> {
+        match self.client.ask(channel, &Query::Load(id))? {
+            Answer::Found(Found::Message(it)) if it.stub.is_none() => Ok(Some(*it)),
+            Answer::Found(_) => Ok(None),
+            Answer::Scanned { .. } | Answer::Fetched { .. } | Answer::Unseen(_) => Err(mismatch()),
+        }
+    }
+}
+
+impl FileReader for RemoteArchive {
+    fn scan_back(
+        &self,
+        channel: &str,
+        (mut before, floor): (Position, u64),
+        visit: &mut dyn FnMut(Archived) -> bool,
+    ) -> Result<Vec<u64>, Unavailable> {
+        let mut count = FIRST_SCAN;
+        loop {
+            let query = Query::Scan {
+                before,
+                floor,
+                count,
+            };
+            let Answer::Scanned {
+                messages,
+                has_more,
+                holes,
+            } = self.client.ask(channel, &query)?
+            else {
+                return Err(mismatch());
+            };
+            let oldest = messages.last().map(|it| Position::of(&it.record));
+            let wants_more = messages.into_iter().all(&mut *visit);
+            match oldest.filter(|it| has_more && wants_more && *it < before) {
+                Some(oldest) => (before, count) = (oldest, count.saturating_mul(8)),
+                None => return Ok(holes),
+            }
+        }
+    }
+
+    fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable> {
+        match self.client.ask(channel, &Query::Find(id))? {
+            Answer::Found(found) => Ok(found),
+            Answer::Scanned { .. } | Answer::Fetched { .. } | Answer::Unseen(_) => Err(mismatch()),
+        }
+    }
+
+    fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
+        for message in messages {
+            let Some(stub) = message.stub.as_mut().filter(|it| !it.is_expired) else {
+                continue;
+            };
+            match self.payload(channel, message.record.id())? {
+                Some(whole) => (message.record, message.stub) = (whole.record, None),
+                None => stub.is_expired = true,
+            }
+        }
+        Ok(())
+    }
+
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable> {
+        if self.downloads.load(Ordering::Relaxed) >= DOWNLOADS_MAX {
+            return Err(Unavailable::Busy);
+        }
+        Ok(self.payload(channel, id)?.map(|message| {
+            let payload = message.record.entry.frame.payload;
+            self.downloads
+                .fetch_add(payload.len() as u64, Ordering::Relaxed);
+            Payload::Bytes(Bytes::from_owner(Download(payload, self.downloads.clone())))
+        }))
+    }
+
+    fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable> {
+        let query = Query::Fetch(Box::new(fetch.clone()));
+        let Answer::Fetched {
+            messages,
+            has_more,
+            has_hole,
+            start,
+        } = self.client.ask(&fetch.channel, &query)?
+        else {
+            return Err(mismatch());
+        };
+        let mut fetched = Fetched::new(fetch, if has_more { Progress::More } else { end });
+        (fetched.messages, fetched.has_hole, fetched.start) = (messages, has_hole, start);
+        Ok(fetched)
+    }
+
+    fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        match self.client.ask(channel, &Query::Unseen(ids.to_vec()))? {
+            Answer::Unseen(ids) => Ok(ids),
+            Answer::Scanned { .. } | Answer::Fetched { .. } | Answer::Found(_) => Err(mismatch()),
+        }
+    }
+
+    fn select(&self, _: &Filter, _: &mut dyn FnMut(Candidate<'_>)) -> Result<(), Unavailable> {
+        Err(Unavailable::Failed(
+            "only the archive server can select from its archive".to_owned(),
+        ))
+    }
+
+    fn stores_payload_of(&self, _: usize) -> bool {
+        true
+    }
+}
+
+fn mismatch() -> Unavailable {
+    Unavailable::Failed("the archive server has answered another query".to_owned())
+}

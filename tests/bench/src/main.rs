@@ -90,7 +90,10 @@ fn compare(options: &Options) -> io::Result<()> {
         rounds: options.rounds,
         cases: vec![],
     };
-    for case in cases {
+    for case in cases
+        .into_iter()
+        .filter(|it| runner.servers.iter().any(|server| server.supports(*it)))
+    {
         eprintln!("{case} …");
         results.cases.push(runner.run(case)?);
         results.write(&out)?;

@@ -78,11 +78,11 @@ pub(crate) struct Sizes {
     #[arg(long, value_name = "N", default_value_t = 1000)]
     members: usize,
 
-    /// fanout: bytes of a message.
+    /// fanout: bytes of a message. Servers with another protocol get only the first size.
     #[arg(long, value_name = "N", value_delimiter = ',', default_value_if("quick", "true", "64"), default_values_t = [64, 1024, 16384])]
-    bytes: Vec<usize>,
+    pub(crate) bytes: Vec<usize>,
 
-    /// fanout: messages in flight.
+    /// fanout: messages in flight. With 1, only the first size is measured.
     #[arg(long, value_name = "N", value_delimiter = ',', default_values_t = [64, 1])]
     in_flight: Vec<usize>,
 
@@ -108,6 +108,11 @@ pub(crate) struct Sizes {
     #[arg(long, value_name = "N", default_value_t = 10_000)]
     #[arg(default_value_if("quick", "true", "2000"))]
     sessions: usize,
+
+    /// catch-up: stored messages.
+    #[arg(long, value_name = "N", default_value_t = 1_000_000)]
+    #[arg(default_value_if("quick", "true", "50000"))]
+    messages: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -124,6 +129,16 @@ pub(crate) enum Scenario {
     Connect,
     /// Memory of idle sessions
     Idle,
+    /// Messages that are stored and confirmed
+    Store,
+    /// A new client gets all stored messages
+    CatchUp,
+    /// Stored messages over HTTPS
+    Post,
+    /// Texts to clients that follow a channel over HTTPS
+    Follow,
+    /// The share of the CPU time that the node's thread needs on many small channels
+    Node,
 }
 
 impl Options {
@@ -139,7 +154,7 @@ impl Options {
         servers.extend(self.build.iter().chain(&self.running).cloned());
         if self.quick && self.servers.is_empty() {
             servers.retain(|server| server.protocol() == Protocol::Mles);
-            missing.retain(|(name, _)| name.contains("mles") && !name.contains("entries"));
+            missing.retain(|(name, _)| matches!(*name, "mles" | "mles-std" | "public-mles"));
         }
         let wanted =
             |name: &str| self.servers.is_empty() || self.servers.iter().any(|it| it == name);
@@ -179,7 +194,13 @@ impl Sizes {
         vec![match scenario {
             Scenario::Fanout => {
                 let case = |bytes, in_flight| Case::Fanout(traffic(self.members, bytes, in_flight));
-                let cases = |&in_flight| self.bytes.iter().map(move |it| case(*it, in_flight));
+                // With one message at a time, the system call costs more than the bytes.
+                let sizes = |in_flight| {
+                    self.bytes
+                        .iter()
+                        .take(if in_flight == 1 { 1 } else { usize::MAX })
+                };
+                let cases = |&in_flight| sizes(in_flight).map(move |it| case(*it, in_flight));
                 return self.in_flight.iter().flat_map(cases).collect();
             }
             Scenario::Channels => Case::Channels {
@@ -199,6 +220,16 @@ impl Sizes {
             },
             Scenario::Idle => Case::Idle {
                 sessions: self.sessions,
+            },
+            Scenario::Store => Case::Store,
+            Scenario::CatchUp => Case::CatchUp {
+                messages: self.messages,
+            },
+            Scenario::Post => return [1, 32].map(|connections| Case::Post { connections }).into(),
+            Scenario::Follow => return [1, 64].map(|in_flight| Case::Follow { in_flight }).into(),
+            Scenario::Node => Case::Node {
+                channels: self.channels,
+                traffic: traffic(4, 64, 1),
             },
         }]
     }

@@ -1,6 +1,7 @@
 //! What is known after all rounds.
 
 mod chart;
+mod overview;
 mod table;
 
 use std::path::Path;
@@ -33,7 +34,7 @@ pub(crate) struct CaseResult {
 #[derive(Debug, Serialize)]
 pub(crate) struct ServerResult {
     pub(crate) name: String,
-    /// Of the ratios to the floor of the same round.
+    /// Of the ratios to the case's reference in the same round.
     pub(crate) ratio: Option<Summary>,
     pub(crate) value: Option<Summary>,
     /// Deliveries, joins or connections.
@@ -60,6 +61,8 @@ impl Results {
         fs::write(folder.join("results.json"), json)?;
         fs::write(folder.join("results.md"), &markdown)?;
         fs::write(folder.join("results.svg"), chart::svg(self))?;
+        fs::write(folder.join("overview.md"), overview::markdown(self))?;
+        fs::write(folder.join("overview.svg"), overview::svg(self))?;
         Ok(markdown)
     }
 }
@@ -71,14 +74,16 @@ impl CaseResult {
             let values = samples.iter().map(|sample| sample.as_ref().ok()?.value);
             values.collect()
         };
-        let floor = servers.iter().find(|(name, _)| name == FLOOR);
-        let floor = floor.map_or(vec![], |(_, samples)| values(samples));
+        let reference = servers
+            .iter()
+            .find(|(name, _)| case.reference() == Some(name));
+        let reference = reference.map_or(vec![], |(_, samples)| values(samples));
         let servers = servers.into_iter().map(|(name, samples)| {
             let good = || samples.iter().flatten();
             let all = |value: fn(&Sample) -> Option<f64>| Summary::of(good().filter_map(value));
             ServerResult {
                 name,
-                ratio: Summary::of_ratios(&values(&samples), &floor),
+                ratio: Summary::of_ratios(&values(&samples), &reference),
                 value: all(|it| it.value),
                 per_second: all(|it| it.per_second),
                 resident_at_rest: all(|it| Some(it.resident_at_rest? as f64)),

@@ -35,8 +35,14 @@ impl Runner<'_> {
     }
 
     fn servers_for(&self, case: Case) -> impl Iterator<Item = &Server> {
-        let able = move |server: &&Server| !case.needs_history() || server.has_history();
-        self.servers.iter().filter(able)
+        // Other servers need minutes for a fan-out of large messages.
+        let first_size = self.options.sizes.bytes.first().copied();
+        let is_further_size = matches!(case, Case::Fanout(it) if Some(it.bytes) != first_size);
+        let is_wanted = move |it: &&Server| !is_further_size || it.speaks_mles();
+        self.servers
+            .iter()
+            .filter(move |it| it.supports(case))
+            .filter(is_wanted)
     }
 
     /// Measures all servers in turn, in each round. An error means that a signal has come.
@@ -71,7 +77,7 @@ impl Runner<'_> {
 
     /// Measures a server that has just been started.
     fn measure(&self, case: Case, server: &Server) -> io::Result<Sample> {
-        let started = server.start(&self.place)?;
+        let started = server.start(&self.place, case)?;
         let meter = Meter {
             server: started.process_id,
             cores: [self.place.core, self.load_core],

@@ -4,6 +4,8 @@ mod connect;
 mod fanout;
 mod hello;
 mod join;
+mod stored;
+mod within;
 
 use std::time::Duration;
 use std::{fmt, io};
@@ -12,8 +14,10 @@ use serde::Serialize;
 
 use crate::load::Clients;
 use crate::meter::{Meter, Usage};
+use crate::servers::{FLOOR, JETSTREAM, NTFY};
 pub(crate) use fanout::Traffic;
 pub(crate) use join::Joins;
+pub(crate) use within::THREADS;
 
 /// A scenario with its sizes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -35,6 +39,20 @@ pub(crate) enum Case {
     Connect { connections: usize },
     /// Sessions on which nothing happens.
     Idle { sessions: usize },
+    /// Messages that are stored and confirmed.
+    Store,
+    /// A new client gets all stored messages.
+    CatchUp { messages: u64 },
+    /// Stored messages over HTTPS.
+    Post { connections: usize },
+    /// Texts to clients that follow a channel over HTTPS.
+    Follow { in_flight: u64 },
+    /// The work of the node's thread in the scenario `Channels`.
+    Node {
+        channels: usize,
+        #[serde(flatten)]
+        traffic: Traffic,
+    },
 }
 
 /// The result of one measurement of one server.
@@ -68,7 +86,12 @@ impl Case {
     pub(crate) fn connections(self) -> usize {
         match self {
             Self::Fanout(traffic) => traffic.members,
-            Self::Channels { channels, traffic } => channels * traffic.members,
+            Self::Channels { channels, traffic } | Self::Node { channels, traffic } => {
+                channels * traffic.members
+            }
+            Self::Store | Self::CatchUp { .. } => 2,
+            Self::Post { connections } => connections,
+            Self::Follow { .. } => 2 * (within::FOLLOWERS + 1),
             Self::Hello { receivers } => receivers + 1,
             Self::Join(_) => 6,
             Self::Connect { connections } => connections + 32,
@@ -82,7 +105,13 @@ impl Case {
         let milliseconds = |count: usize| Duration::from_millis(count as u64);
         let preparation = milliseconds(self.connections());
         match self {
-            Self::Fanout(_) | Self::Channels { .. } => preparation + time * 5 / 4,
+            Self::Fanout(_)
+            | Self::Channels { .. }
+            | Self::Node { .. }
+            | Self::Post { .. }
+            | Self::Follow { .. } => preparation + time * 5 / 4,
+            Self::Store => time + stored::WRITING,
+            Self::CatchUp { messages } => Duration::from_micros(messages * 12) + stored::WRITING,
             Self::Hello { .. } => preparation + time,
             Self::Join(sizes) => milliseconds(sizes.joins * 4),
             Self::Connect { .. } | Self::Idle { .. } => preparation,
@@ -97,12 +126,24 @@ impl Case {
             Self::Join(_) => "CPU µs per join, beyond the handshake",
             Self::Connect { .. } => "CPU µs per connection",
             Self::Idle { .. } => "bytes per session",
+            Self::Store | Self::CatchUp { .. } | Self::Post { .. } => "CPU µs per message",
+            Self::Follow { .. } => "× the CPU time for sessions",
+            Self::Node { .. } => "% of the CPU time",
         }
     }
 
-    /// True if only servers with a history can do it.
-    pub(crate) fn needs_history(self) -> bool {
-        matches!(self, Self::Join(_))
+    /// The name of the server that the others are compared with.
+    pub(crate) fn reference(self) -> Option<&'static str> {
+        match self {
+            Self::Fanout(_)
+            | Self::Channels { .. }
+            | Self::Hello { .. }
+            | Self::Connect { .. }
+            | Self::Idle { .. } => Some(FLOOR),
+            Self::Store | Self::CatchUp { .. } => Some(JETSTREAM),
+            Self::Post { .. } => Some(NTFY),
+            Self::Join(_) | Self::Follow { .. } | Self::Node { .. } => None,
+        }
     }
 
     /// Measures a server, for about this time if the case has no number of its own.
@@ -119,6 +160,13 @@ impl Case {
             Self::Join(sizes) => sizes.measure(clients, meter),
             Self::Connect { connections } => connect::connect(clients, meter, connections),
             Self::Idle { sessions } => connect::idle(clients, meter, sessions),
+            Self::Store => stored::publish(clients, meter, time),
+            Self::CatchUp { messages } => stored::catch_up(clients, meter, messages),
+            Self::Post { connections } => stored::post(clients, meter, time, connections),
+            Self::Follow { in_flight } => within::followers(clients, meter, time, in_flight),
+            Self::Node { channels, traffic } => {
+                within::node_share(clients, meter, time, (channels, traffic))
+            }
         }
     }
 }
@@ -132,6 +180,23 @@ impl fmt::Display for Case {
             Self::Join(it) => write!(f, "join with a history of {} × {} B", it.messages, it.bytes),
             Self::Connect { .. } => write!(f, "TLS handshake and join"),
             Self::Idle { sessions } => write!(f, "{sessions} idle sessions"),
+            Self::Store => write!(f, "store {} B, with receipts", stored::STORED_BYTES),
+            Self::CatchUp { messages } => write!(f, "catch up with {messages} messages"),
+            Self::Post { connections: 1 } => {
+                write!(f, "store {} B over HTTPS, 1 connection", stored::POST_BYTES)
+            }
+            Self::Post { connections } => write!(
+                f,
+                "store {} B over HTTPS, {connections} connections",
+                stored::POST_BYTES
+            ),
+            Self::Follow { in_flight } => write!(
+                f,
+                "{} HTTP followers, {} B, {in_flight} in flight",
+                within::FOLLOWERS,
+                within::TEXT_BYTES
+            ),
+            Self::Node { channels, .. } => write!(f, "the node's thread on {channels} channels"),
         }
     }
 }

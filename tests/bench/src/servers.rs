@@ -11,10 +11,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::load::Protocol;
+use crate::scenarios::Case;
 pub(crate) use launch::Place;
 
 /// The name of the floor.
 pub(crate) const FLOOR: &str = "floor";
+pub(crate) const JETSTREAM: &str = "nats-jetstream";
+pub(crate) const NTFY: &str = "ntfy";
 
 /// Folders with servers that are not in everybody's search path. RabbitMQ's program of the same name in /usr/sbin would
 /// change the user.
@@ -27,9 +30,13 @@ enum Kind {
     Mles,
     /// The same, and its clients ask for entries.
     Entries,
+    /// The same with a key file and an archive.
+    Everything,
     /// The public server of the same name.
     PublicMles,
     Nats,
+    JetStream,
+    Ntfy,
     Mosquitto,
     RabbitMq,
     /// It runs already, or several with common channels do. The process id may be unknown.
@@ -84,9 +91,29 @@ impl Server {
         Ok(Self::new(name, file, Kind::Mles))
     }
 
-    /// True if it sends a channel's history to those who join.
-    pub(crate) fn has_history(&self) -> bool {
-        matches!(self.protocol(), Protocol::Mles | Protocol::Entries) && self.kind != Kind::Floor
+    /// Whether it can do the work of a case.
+    pub(crate) fn supports(&self, case: Case) -> bool {
+        let is_ours = matches!(self.kind, Kind::Mles | Kind::Entries | Kind::Everything);
+        let stores = self.kind == Kind::Everything;
+        match case {
+            Case::Join(_) => is_ours || matches!(self.kind, Kind::PublicMles | Kind::Running(..)),
+            Case::Store | Case::CatchUp { .. } => stores || self.kind == Kind::JetStream,
+            Case::Post { .. } => stores || self.kind == Kind::Ntfy,
+            Case::Follow { .. } => self.kind == Kind::Mles,
+            Case::Node { .. } => is_ours && !self.program.ends_with("mles-std"),
+            Case::Fanout(_)
+            | Case::Channels { .. }
+            | Case::Hello { .. }
+            | Case::Connect { .. }
+            | Case::Idle { .. } => !matches!(self.kind, Kind::JetStream | Kind::Ntfy),
+        }
+    }
+
+    pub(crate) fn speaks_mles(&self) -> bool {
+        matches!(
+            self.protocol(),
+            Protocol::Mles | Protocol::Entries | Protocol::Keys
+        )
     }
 
     /// About how long its start takes.
@@ -111,7 +138,9 @@ impl Server {
         match self.kind {
             Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Running(..) => Protocol::Mles,
             Kind::Entries => Protocol::Entries,
-            Kind::Nats => Protocol::Nats,
+            Kind::Everything => Protocol::Keys,
+            Kind::Ntfy => Protocol::Ntfy,
+            Kind::Nats | Kind::JetStream => Protocol::Nats,
             Kind::Mosquitto | Kind::RabbitMq => Protocol::Mqtt,
         }
     }
@@ -125,14 +154,19 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
         Some(program) => servers.push(Server::new(name, program, kind)),
         None => missing.push((name, help)),
     };
-    for (file, package, with_entries) in [
-        ("mles", "runtime-smol", "mles-entries"),
-        ("mles-std", "runtime-std", "mles-std-entries"),
+    for (file, package, [with_entries, with_everything]) in [
+        ("mles", "runtime-smol", ["mles-entries", "mles-all"]),
+        (
+            "mles-std",
+            "runtime-std",
+            ["mles-std-entries", "mles-std-all"],
+        ),
     ] {
         let program = Some(this.with_file_name(file)).filter(|program| program.exists());
         let help = format!("cargo build --profile dist -p {package}");
         add(file, program.clone(), Kind::Mles, help.clone());
-        add(with_entries, program, Kind::Entries, help);
+        add(with_entries, program.clone(), Kind::Entries, help.clone());
+        add(with_everything, program, Kind::Everything, help);
     }
     let public = public.and_then(|program| program.canonicalize().ok());
     let help = "cargo install mles --version 2.9.4 --root DIR, then --public DIR/bin/mles";
@@ -145,6 +179,15 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
         let help = format!("apt install {name}");
         add(name, in_search_path(name), kind, help);
     }
+    let help = "apt install nats-server".to_owned();
+    add(
+        JETSTREAM,
+        in_search_path("nats-server"),
+        Kind::JetStream,
+        help,
+    );
+    let help = "install ntfy 2.21 or later in the search path".to_owned();
+    add(NTFY, in_search_path(NTFY), Kind::Ntfy, help);
     Ok((servers, missing))
 }
 

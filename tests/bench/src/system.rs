@@ -101,6 +101,22 @@ impl CpuTime {
     }
 }
 
+/// The CPU time of the main thread of `mles`, which runs the node, and that of all its other I/O threads.
+pub(crate) fn io_thread_times(pid: u32) -> io::Result<[Duration; 2]> {
+    let mut times = [Duration::ZERO; 2];
+    for task in fs::read_dir(format!("/proc/{pid}/task"))? {
+        let task = task?.path();
+        let read = |file| read_to_string(task.join(file)).unwrap_or_default();
+        let time = Duration::from_nanos(first_number(&read("schedstat")));
+        if task.ends_with(pid.to_string()) {
+            times[0] += time;
+        } else if read("comm").starts_with("mles-io-") {
+            times[1] += time;
+        }
+    }
+    Ok(times)
+}
+
 /// The number that a text begins with, or 0.
 fn first_number(text: &str) -> u64 {
     let word = text.split_whitespace().next();

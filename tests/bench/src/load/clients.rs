@@ -73,24 +73,21 @@ impl Clients {
             let start = self.connections.len();
             for handshakes in batch.chunks(HANDSHAKES) {
                 let new = self.connections.len();
-                for _ in handshakes {
-                    self.connect()?;
+                for member in handshakes {
+                    let channel = format!("{}-{}", self.prefix, member.channel);
+                    self.connect(Member::with_role(channel, member.role))?;
                 }
                 self.wait_for(new, State::Open, receiver)?;
             }
-            for (connection, member) in self.connections[start..].iter_mut().zip(batch) {
-                if let Some(connection) = connection {
-                    let channel = format!("{}-{}", self.prefix, member.channel);
-                    let member = Member { channel, ..*member };
-                    connection.join(member, &mut self.scratch)?;
-                }
+            for connection in self.connections[start..].iter_mut().flatten() {
+                connection.join(&mut self.scratch)?;
             }
             self.wait_for(start, State::Joined, receiver)?;
         }
         Ok(first..self.connections.len())
     }
 
-    fn connect(&mut self) -> io::Result<()> {
+    fn connect(&mut self, member: Member) -> io::Result<()> {
         let name = ServerName::try_from(NAME).map_err(io::Error::other)?;
         let tls = UnbufferedClientConnection::new(self.config.clone(), name);
         let client = self.connections.len();
@@ -98,7 +95,7 @@ impl Clients {
         let mut tls = TlsSocket::new(socket, tls.map_err(io::Error::other)?)?;
         tls.start()?;
         self.poller.add(&tls.socket, client as u64, EDGES)?;
-        let connection = Connection::new(client, tls, self.protocol);
+        let connection = Connection::new(client, tls, self.protocol, member);
         self.connections.push(Some(connection));
         Ok(())
     }

@@ -6,7 +6,7 @@ use rustix::event::epoll::EventFlags;
 use rustls::client::UnbufferedClientConnection;
 
 use super::protocol::Input;
-use super::{Member, Protocol};
+use super::{Member, Protocol, Role, http};
 use crate::certificate::NAME;
 use crate::tls::{Scratch, TlsSocket};
 use crate::websocket;
@@ -31,7 +31,7 @@ struct Session {
     /// The client's number.
     client: usize,
     protocol: Protocol,
-    channel: String,
+    member: Member,
     state: State,
     /// An incomplete WebSocket frame that was received.
     frame: Vec<u8>,
@@ -48,11 +48,12 @@ impl Connection {
         client: usize,
         tls: TlsSocket<UnbufferedClientConnection>,
         protocol: Protocol,
+        member: Member,
     ) -> Self {
         let session = Session {
             client,
             protocol,
-            channel: String::new(),
+            member,
             state: State::Handshake,
             frame: vec![],
             packet: vec![],
@@ -66,20 +67,28 @@ impl Connection {
         self.session.state
     }
 
-    /// Joins a channel.
-    pub(super) fn join(&mut self, member: Member, scratch: &mut Scratch) -> io::Result<()> {
+    /// Joins its channel.
+    pub(super) fn join(&mut self, scratch: &mut Scratch) -> io::Result<()> {
         let session = &mut self.session;
-        let (protocol, out) = (session.protocol, &mut session.outgoing);
-        protocol.push_join(out, session.client, &member);
-        session.channel = member.channel;
+        let (member, out) = (&session.member, &mut session.outgoing);
+        if member.role == Role::HttpPublisher {
+            session.state = State::Joined;
+        } else if member.role == Role::HttpFollower {
+            http::push_follow(out, &member.channel);
+        } else {
+            session.protocol.push_join(out, session.client, member);
+        }
         self.send(scratch)
     }
 
     /// Queues a message.
     pub(super) fn publish(&mut self, payload: &[u8]) {
         let session = &mut self.session;
-        let (protocol, out) = (session.protocol, &mut session.outgoing);
-        protocol.push_message(out, &session.channel, payload);
+        let (member, out) = (&session.member, &mut session.outgoing);
+        match member.role.uses_http() {
+            true => http::push_post(out, session.protocol, &member.channel, payload),
+            false => session.protocol.push_message(out, member, payload),
+        }
     }
 
     /// Sends what is queued, with one write.
@@ -122,6 +131,10 @@ impl Connection {
 
 impl Session {
     fn upgrade(&mut self) {
+        if self.member.role.uses_http() {
+            self.state = State::Open;
+            return;
+        }
         self.state = State::Upgrade;
         let request = format!(
             "GET / HTTP/1.1\r\nHost: {NAME}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\
@@ -145,8 +158,41 @@ impl Session {
         }
     }
 
+    /// Processes the complete responses, or the complete chunks of a follower's response. Returns their length.
+    fn process_http(&mut self, bytes: &[u8], receiver: &mut impl FnMut(usize, &[u8])) -> usize {
+        let mut used = 0;
+        while self.member.role == Role::HttpPublisher || self.state != State::Joined {
+            match http::parse_head(&bytes[used..]) {
+                Ok(Some((head, body))) if used + head + body <= bytes.len() => {
+                    used += head + body;
+                    self.state = State::Joined;
+                    if body > 0 {
+                        receiver(self.client, &bytes[used - body..used]);
+                    }
+                }
+                Ok(_) => return used,
+                Err(error) => {
+                    self.error = Some(error);
+                    return bytes.len();
+                }
+            }
+        }
+        while let Some((length, content)) = http::parse_chunk(&bytes[used..]) {
+            // A line may span chunks, so only its end counts. An empty line is a ping.
+            let lines = content.split_inclusive(|byte| *byte == b'\n');
+            for line in lines.filter(|it| it.ends_with(b"}\n")) {
+                receiver(self.client, line);
+            }
+            used += length;
+        }
+        used
+    }
+
     /// Processes the complete WebSocket frames. Returns their length.
     fn process(&mut self, bytes: &[u8], receiver: &mut impl FnMut(usize, &[u8])) -> usize {
+        if self.member.role.uses_http() {
+            return self.process_http(bytes, receiver);
+        }
         let mut used = 0;
         if self.state == State::Upgrade {
             let Some(end) = bytes.windows(4).position(|end| end == b"\r\n\r\n") else {
@@ -174,13 +220,20 @@ impl Session {
                     let code = code.unwrap_or(1005);
                     self.error = Some(format!("the server closes a session: {code} {reason}"));
                 }
-                // In Mles, these are the announcements of joins, and receipts.
+                websocket::TEXT if self.wants_text(payload) => receiver(self.client, payload),
                 websocket::TEXT => {}
                 _ => self.unpack(payload, receiver),
             }
             used += frame.end;
         }
         used
+    }
+
+    /// In Mles, most text frames are announcements of joins, and receipts.
+    fn wants_text(&self, payload: &[u8]) -> bool {
+        let is_receipt = || payload.windows(10).any(|it| it == br#""accepted""#);
+        self.member.role == Role::Writer && !payload.starts_with(b"{")
+            || self.member.role == Role::StoringPublisher && is_receipt()
     }
 
     /// Processes the payload of a frame.

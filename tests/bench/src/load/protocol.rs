@@ -3,7 +3,12 @@
 mod mqtt;
 mod nats;
 
+use mles_sansio::{Key, auth};
+
 use crate::websocket::{BINARY, PING, TEXT, push_client_frame};
+
+/// The key of all clients, on a server that has a key file.
+pub(crate) const KEY: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
 
 /// A publish/subscribe protocol over WebSockets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,6 +16,10 @@ pub(crate) enum Protocol {
     Mles,
     /// Mles with envelopes and receipts for all clients.
     Entries,
+    /// The same with a key.
+    Keys,
+    /// Only its HTTP API.
+    Ntfy,
     Nats,
     /// MQTT 3.1.1, with QoS 0.
     Mqtt,
@@ -20,8 +29,32 @@ pub(crate) enum Protocol {
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
     pub(crate) channel: String,
-    /// False for a publisher whose own messages would come back to it. In Mles, they don't.
-    pub(crate) subscribes: bool,
+    pub(crate) role: Role,
+}
+
+/// What a client does, and what it passes to the receiver of a measurement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// It passes on each message.
+    Subscriber,
+    /// It does not subscribe, so that its own messages do not come back. In Mles, they never do.
+    Publisher,
+    /// It sends and passes on text frames.
+    Writer,
+    /// It passes on the server's answer to its join, and the receipt for each stored message.
+    StoringPublisher,
+    /// It passes on all stored messages.
+    LateSubscriber,
+    /// It publishes with HTTP requests, and passes on each response.
+    HttpPublisher,
+    /// It passes on each line of an HTTP response.
+    HttpFollower,
+}
+
+impl Role {
+    pub(super) fn uses_http(self) -> bool {
+        matches!(self, Self::HttpPublisher | Self::HttpFollower)
+    }
 }
 
 /// What a server says in NATS or MQTT.
@@ -37,17 +70,23 @@ pub(super) enum Input<'a> {
 
 impl Member {
     pub(crate) fn new(channel: impl Into<String>) -> Self {
-        Self {
-            channel: channel.into(),
-            subscribes: true,
-        }
+        Self::with_role(channel, Role::Subscriber)
+    }
+
+    pub(crate) fn with_role(channel: impl Into<String>, role: Role) -> Self {
+        let channel = channel.into();
+        Self { channel, role }
     }
 
     /// The members of a channel, the first of which publishes.
     pub(crate) fn with_publisher(channel: String, members: usize) -> impl Iterator<Item = Self> {
         (0..members).map(move |index| Self {
             channel: channel.clone(),
-            subscribes: index > 0,
+            role: if index > 0 {
+                Role::Subscriber
+            } else {
+                Role::Publisher
+            },
         })
     }
 }
@@ -56,7 +95,7 @@ impl Protocol {
     /// The name in `Sec-WebSocket-Protocol`.
     pub(super) fn subprotocol(self) -> &'static str {
         match self {
-            Self::Mles | Self::Entries => "mles-websocket",
+            Self::Mles | Self::Entries | Self::Keys | Self::Ntfy => "mles-websocket",
             Self::Nats => "nats",
             Self::Mqtt => "mqtt",
         }
@@ -65,12 +104,20 @@ impl Protocol {
     /// Appends the frames that join a channel. The last one is a ping, which the server answers after the join.
     pub(super) fn push_join(self, out: &mut Vec<u8>, client: usize, member: &Member) {
         match self {
-            Self::Mles | Self::Entries => {
-                let channel = &member.channel;
-                let entries = format!(r#","entries":"token-{client}","sent":0"#);
-                let entries = if self == Self::Entries { &entries } else { "" };
-                let header =
-                    format!(r#"{{"uid":"client-{client}","channel":"{channel}"{entries}}}"#);
+            Self::Mles | Self::Entries | Self::Keys | Self::Ntfy => {
+                let (uid, channel) = (format!("client-{client}"), &member.channel);
+                let mut header = format!(r#"{{"uid":"{uid}","channel":"{channel}""#);
+                if self != Self::Mles {
+                    header += &format!(r#","entries":"token-{client}","sent":0"#);
+                }
+                if self == Self::Keys {
+                    let hash = auth::hash(&uid, channel, Key::new(KEY.as_bytes()).as_ref());
+                    header += &format!(r#","auth":"{hash:016x}""#);
+                }
+                if member.role == Role::LateSubscriber {
+                    header += r#","start":1"#;
+                }
+                header.push('}');
                 push_client_frame(out, TEXT, &[header.as_bytes()]);
                 push_client_frame(out, PING, &[]);
             }
@@ -80,11 +127,19 @@ impl Protocol {
     }
 
     /// Appends a message.
-    pub(super) fn push_message(self, out: &mut Vec<u8>, channel: &str, payload: &[u8]) {
+    pub(super) fn push_message(self, out: &mut Vec<u8>, member: &Member, payload: &[u8]) {
+        let channel = &member.channel;
         match self {
-            Self::Mles | Self::Entries => push_client_frame(out, BINARY, &[payload]),
+            Self::Mles | Self::Entries | Self::Keys | Self::Ntfy => {
+                let opcode = if member.role == Role::Writer {
+                    TEXT
+                } else {
+                    BINARY
+                };
+                push_client_frame(out, opcode, &[payload]);
+            }
             Self::Nats => {
-                let command = format!("PUB {channel} {}\r\n", payload.len());
+                let command = nats::publish(member, payload.len());
                 push_client_frame(out, BINARY, &[command.as_bytes(), payload, b"\r\n"]);
             }
             Self::Mqtt => {
@@ -98,8 +153,8 @@ impl Protocol {
     pub(super) fn parse(self, stream: &[u8]) -> Option<(usize, Input<'_>)> {
         match self {
             // Each frame is a message.
-            Self::Mles => Some((stream.len(), Input::Message(stream))),
-            Self::Entries => {
+            Self::Mles | Self::Ntfy => Some((stream.len(), Input::Message(stream))),
+            Self::Entries | Self::Keys => {
                 let input = match stream.iter().position(|byte| *byte == b'\n') {
                     Some(end) => Input::Message(&stream[end + 1..]),
                     None => Input::Error("a message without an envelope".to_owned()),

@@ -14,7 +14,7 @@ const LINE: f64 = 22.0;
 const TITLE: f64 = 46.0;
 
 /// Text and lines are readable on light and on dark pages.
-const STYLE: &str = "text{font:13px system-ui,sans-serif;fill:#24292f}.title{font-weight:600}.unit{fill:#57606a}\
+pub(super) const STYLE: &str = "text{font:13px system-ui,sans-serif;fill:#24292f}.title{font-weight:600}.unit{fill:#57606a}\
     .bar{fill:#4c8dd6}.floor{fill:#8c959f}.spread{stroke:#24292f;stroke-width:1.5}\
     @media(prefers-color-scheme:dark){text{fill:#e6edf3}.unit{fill:#9da7b1}.spread{stroke:#e6edf3}}";
 
@@ -52,8 +52,10 @@ fn panel(out: &mut String, case: &CaseResult, top: f64) -> f64 {
         let x = |value: f64| NAMES + (value / longest).max(0.0) * BARS;
         let (end, smallest, largest) = (x(value.median), x(value.smallest), x(value.largest));
         let class = if server.is_floor() { "floor" } else { "bar" };
-        let ratio = match server.ratio {
-            Some(ratio) if !server.is_floor() => format!(" ({} × floor)", short(ratio.median)),
+        let ratio = match server.ratio.zip(case.case.reference()) {
+            Some((ratio, reference)) if server.name != reference => {
+                format!(" ({} × {reference})", short(ratio.median))
+            }
             _ => String::new(),
         };
         let _ = writeln!(
@@ -77,6 +79,6 @@ fn panel(out: &mut String, case: &CaseResult, top: f64) -> f64 {
     y - top
 }
 
-fn escape(text: &str) -> String {
+pub(super) fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;")
 }

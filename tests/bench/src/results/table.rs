@@ -17,7 +17,7 @@ pub(super) fn short(value: f64) -> String {
 }
 
 /// The median, and the smallest and largest value if there are several.
-fn spread(summary: Option<Summary>) -> String {
+pub(super) fn spread(summary: Option<Summary>) -> String {
     match summary {
         None => "–".to_owned(),
         Some(all) if all.smallest == all.largest => short(all.median),
@@ -41,7 +41,7 @@ pub(crate) fn markdown(results: &Results) -> String {
     for case in &results.cases {
         let _ = write!(
             out,
-            "\n**{}**\n\n| server | × floor | {} | per second | load generator's core | disturbed rounds |\n|---|---|---|---|---|---|\n",
+            "\n**{}**\n\n| server | ratio | {} | per second | load generator's core | disturbed rounds |\n|---|---|---|---|---|---|\n",
             case.case, case.unit
         );
         for server in &case.servers {

@@ -28,6 +28,22 @@ impl fmt::Display for Traffic {
 }
 
 impl Traffic {
+    /// Joins all members, and warms the server up.
+    pub(super) fn start(
+        self,
+        clients: &mut Clients,
+        time: Duration,
+        channels: usize,
+    ) -> io::Result<Deliveries> {
+        let everybody: Vec<_> = (0..channels)
+            .flat_map(|channel| Member::with_publisher(format!("channel-{channel}"), self.members))
+            .collect();
+        let joined = clients.join(&everybody)?;
+        let mut deliveries = Deliveries::new(joined, self.members, self.bytes);
+        deliveries.run(clients, self.in_flight, time / 4)?;
+        Ok(deliveries)
+    }
+
     pub(super) fn measure(
         self,
         clients: &mut Clients,
@@ -35,12 +51,7 @@ impl Traffic {
         time: Duration,
         channels: usize,
     ) -> io::Result<Sample> {
-        let everybody: Vec<_> = (0..channels)
-            .flat_map(|channel| Member::with_publisher(format!("channel-{channel}"), self.members))
-            .collect();
-        let joined = clients.join(&everybody)?;
-        let mut deliveries = Deliveries::new(joined, self.members, self.bytes);
-        deliveries.run(clients, self.in_flight, time / 4)?;
+        let mut deliveries = self.start(clients, time, channels)?;
         let before = deliveries.count;
         let running = meter.start()?;
         deliveries.run(clients, self.in_flight, time)?;

@@ -8,6 +8,8 @@ use std::{fs, io};
 use super::process::Process;
 use super::{Kind, Server, public_mles, rabbitmq};
 use crate::certificate::Certificate;
+use crate::load::KEY;
+use crate::scenarios::{Case, THREADS};
 
 /// What all servers share.
 pub(crate) struct Place {
@@ -27,7 +29,7 @@ pub(crate) struct Started {
 
 impl Server {
     /// Starts the server on a free port.
-    pub(crate) fn start(&self, place: &Place) -> io::Result<Started> {
+    pub(crate) fn start(&self, place: &Place, case: Case) -> io::Result<Started> {
         if let Kind::Running(addresses, process_id) = &self.kind {
             return Ok(Started {
                 addresses: addresses.clone(),
@@ -52,8 +54,32 @@ impl Server {
                 command.args(["--floor", &address.to_string()]);
                 command.args([chain, key]);
             }
-            Kind::Mles | Kind::Entries => {
-                command.args(["--threads", "1", "--listen", &address.to_string()]);
+            Kind::Mles | Kind::Entries | Kind::Everything => {
+                let threads = if matches!(case, Case::Node { .. }) {
+                    THREADS
+                } else {
+                    1
+                };
+                command.args([
+                    "--threads",
+                    &threads.to_string(),
+                    "--listen",
+                    &address.to_string(),
+                ]);
+                if self.kind == Kind::Everything {
+                    fs::write(
+                        folder.join("keys"),
+                        format!("all {KEY} read+write * rate=none\n"),
+                    )?;
+                    command.args([
+                        "--keys",
+                        "keys",
+                        "--keep",
+                        "1y",
+                        "--history-file",
+                        "history.db",
+                    ]);
+                }
                 // Clients connect one after the other. The rest of the open files is for sessions.
                 command.args(["--filelimit", "256", "--max-sessions", "1000000"]);
                 command.arg("--tls-cert").arg(chain);
@@ -62,13 +88,35 @@ impl Server {
             Kind::PublicMles => {
                 public_mles::prepare(&mut command, address, &place.certificate, &folder)?;
             }
-            Kind::Nats => {
-                let settings = format!(
+            Kind::Nats | Kind::JetStream => {
+                let mut settings = format!(
                     "listen: \"127.0.0.1:-1\"\nmax_connections: 100000\nwebsocket {{\n  listen: \"{address}\"\n  \
                      tls {{ cert_file: {chain:?}, key_file: {key:?} }}\n}}\n",
                 );
+                if self.kind == Kind::JetStream {
+                    // A consumer without flow control needs room for the whole stream.
+                    settings += "jetstream { store_dir: \".\" }\nmax_pending: 1GB\n";
+                }
                 fs::write(folder.join("nats.conf"), settings)?;
                 command.args(["-c", "nats.conf"]).env("GOMAXPROCS", "1");
+            }
+            Kind::Ntfy => {
+                // Without an upstream server, it contacts nobody. JSON is valid YAML.
+                let settings = serde_json::json!({
+                    "listen-http": "127.0.0.1:0",
+                    "listen-https": address,
+                    "cert-file": chain,
+                    "key-file": key,
+                    "upstream-base-url": "",
+                    "cache-file": "cache.db",
+                    "cache-startup-queries": "pragma journal_mode = WAL; pragma synchronous = normal; pragma busy_timeout = 15000;",
+                    "visitor-request-limit-exempt-hosts": "127.0.0.1",
+                    "log-level": "warn",
+                });
+                fs::write(folder.join("server.yml"), settings.to_string())?;
+                command
+                    .args(["serve", "--config", "server.yml"])
+                    .env("GOMAXPROCS", "1");
             }
             Kind::Mosquitto => {
                 // It doesn't start without a listener for plain MQTT.

@@ -1,6 +1,6 @@
 //! MQTT 3.1.1, with QoS 0.
 
-use super::{Input, Member};
+use super::{Input, Member, Role};
 
 const CONNACK: u8 = 2;
 const PUBLISH: u8 = 3;
@@ -29,7 +29,7 @@ pub(super) fn join(client: usize, member: &Member) -> Vec<u8> {
     push_string(&mut out, "MQTT");
     out.extend([4, 2, 0, 0]);
     push_string(&mut out, &id);
-    if member.subscribes {
+    if member.role == Role::Subscriber {
         push_header(&mut out, 0x82, 5 + member.channel.len());
         out.extend([0, 1]);
         push_string(&mut out, &member.channel);

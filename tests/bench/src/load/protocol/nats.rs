@@ -1,13 +1,39 @@
 //! The protocol of NATS clients.
 
-use super::{Input, Member};
+use super::{Input, Member, Role};
+
+/// The subject for the answers of JetStream.
+const INBOX: &str = "inbox";
 
 pub(super) fn join(member: &Member) -> String {
-    let subscribe = match member.subscribes {
-        true => format!("SUB {} 1\r\n", member.channel),
-        false => String::new(),
+    let channel = &member.channel;
+    let request = |api: &str, reply: &str, body: String| {
+        format!(
+            "PUB $JS.API.{api}.bench {reply} {}\r\n{body}\r\n",
+            body.len()
+        )
     };
-    format!("CONNECT {{\"verbose\":false,\"pedantic\":false}}\r\n{subscribe}PING\r\n")
+    let commands = match member.role {
+        Role::Subscriber => format!("SUB {channel} 1\r\n"),
+        Role::StoringPublisher => {
+            let stream = format!(r#"{{"name":"bench","subjects":["{channel}"],"storage":"file"}}"#);
+            format!("SUB {INBOX} 1\r\n") + &request("STREAM.CREATE", INBOX, stream)
+        }
+        Role::LateSubscriber => {
+            let consumer = r#"{"stream_name":"bench","config":{"deliver_subject":"replay","ack_policy":"none"}}"#;
+            "SUB replay 1\r\n".to_owned() + &request("CONSUMER.CREATE", "unread", consumer.into())
+        }
+        Role::Publisher | Role::Writer | Role::HttpPublisher | Role::HttpFollower => String::new(),
+    };
+    format!("CONNECT {{\"verbose\":false,\"pedantic\":false}}\r\n{commands}PING\r\n")
+}
+
+/// The line before a payload.
+pub(super) fn publish(member: &Member, length: usize) -> String {
+    match member.role == Role::StoringPublisher {
+        true => format!("PUB {} {INBOX} {length}\r\n", member.channel),
+        false => format!("PUB {} {length}\r\n", member.channel),
+    }
 }
 
 pub(super) fn parse(stream: &[u8]) -> Option<(usize, Input<'_>)> {
@@ -19,7 +45,11 @@ pub(super) fn parse(stream: &[u8]) -> Option<(usize, Input<'_>)> {
             let digits = line.rsplit(|byte| *byte == b' ').next()?;
             let length: usize = std::str::from_utf8(digits).ok()?.parse().ok()?;
             let payload = stream.get(end..end + length + 2)?;
-            return Some((end + payload.len(), Input::Message(&payload[..length])));
+            let input = match payload.starts_with(br#"{"error""#) {
+                true => Input::Error(String::from_utf8_lossy(payload).into_owned()),
+                false => Input::Message(&payload[..length]),
+            };
+            return Some((end + payload.len(), input));
         }
         b"PONG" => Input::Joined,
         b"PING" => Input::Ping(b"PONG\r\n"),

@@ -1,19 +1,33 @@
-//! Three servers, the database and HAProxy.
+//! Three servers, the archive server, the database and HAProxy.
 
 use std::process::Command;
 
-use black_box::{Binary, Certificate, Engine, Launch, Process, Server, TempDir, unused_port};
+use black_box::{
+    Binary, Certificate, Engine, Launch, PEER_KEY, Process, Server, Signal, TempDir, unused_port,
+};
 
-/// Number of the database in [`Cluster::kill`], after the servers.
-const DATABASE: usize = 3;
+/// The numbers of the processes that can be killed. The servers behind HAProxy come first.
+pub(crate) const ARCHIVE: usize = 3;
+const DATABASE: usize = 4;
+pub(crate) const PROCESSES: usize = 5;
+
+/// The names and keys of the people on each channel.
+pub(crate) const PEOPLE: [(&str, &str); 3] = [
+    ("alice", "cp22plyqf3gpexdflp4ytx5eub"),
+    ("bob", "xm7v36kcyvdxud7dfs7cjl2ofd"),
+    ("carol", "2afiwat5xve2vgzhbt2hftvj2v"),
+];
+pub(crate) const MODERATOR_KEY: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
+
+const LINKED: &str = "linked to peer";
 
 pub(crate) struct Cluster {
     binary: Binary,
     engine: Engine,
-    servers: [Option<Server>; 3],
-    ports: [u16; 3],
-    kills: [u32; 4],
-    killed: usize,
+    servers: [Option<Server>; 4],
+    ports: [u16; 4],
+    kills: [u32; PROCESSES],
+    rolling_restarts: u32,
     _proxy: Process,
     pub(crate) url: String,
     pub(crate) certificate: Certificate,
@@ -23,40 +37,55 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn start(binary: &Binary) -> Self {
         let (certificate, dir) = (Certificate::new(&["localhost"]), TempDir::new());
-        let ports = [(); 3].map(|()| unused_port());
+        let ports = [(); 4].map(|()| unused_port());
         let front = unused_port();
-        let config = dir.file("haproxy.cfg", proxy_config(front, &ports));
+        let config = dir.file("haproxy.cfg", proxy_config(front, &ports[..ARCHIVE]));
         let proxy = Command::new("haproxy").args(["-f", &config]).spawn();
+        let people =
+            PEOPLE.map(|(name, key)| format!("{name} {key} read+write * name={name} rate=none\n"));
+        let moderator = format!("moderator {MODERATOR_KEY} read+write+moderate *\n");
+        dir.replace("keys", people.concat() + &moderator);
         let mut cluster = Self {
             binary: *binary,
             engine: Engine::start(),
-            servers: [None, None, None],
+            servers: Default::default(),
             ports,
-            kills: [0; 4],
-            killed: DATABASE,
+            kills: [0; PROCESSES],
+            rolling_restarts: 0,
             _proxy: Process::of(proxy.expect("haproxy runs")),
             url: format!("wss://localhost:{front}"),
             certificate,
             dir,
         };
         for number in 0..cluster.servers.len() {
-            let server = cluster.launch(number);
-            server.log().wait_for("linked to peer");
-            cluster.servers[number] = Some(server);
+            cluster.restart(number);
         }
         cluster
     }
 
+    pub(crate) fn server(&self, number: usize) -> &Server {
+        self.servers[number].as_ref().unwrap()
+    }
+
     fn launch(&self, number: usize) -> Server {
-        let port = self.ports[number].to_string();
-        let history = self.dir.path().join(format!("history-{number}.db"));
+        let (port, folder) = (self.ports[number], self.dir.path().display());
+        let archive = format!(
+            "--archive-server https://localhost:{} --peer-fingerprint {} --trusted-proxy 127.0.0.1",
+            self.ports[ARCHIVE],
+            self.certificate.fingerprint()
+        );
         Launch::new(&self.binary)
-            .args(&["--port", &port, "--backbone", self.engine.url()])
-            .args(&["--history-file", &history.display().to_string()])
+            .line(&format!("--port {port} --backbone {}", self.engine.url()))
+            .line(&format!(
+                "--history-file {folder}/history-{number}.db --keys {folder}/keys"
+            ))
             .args(&self.certificate.put(&self.dir, "server"))
-            .line("--trusted-proxy 127.0.0.1 --max-sessions 8000")
+            // A window lasts for a minute, so that most messages are only in the archive.
+            .line("--keep 1y --limit 36 --max-sessions 8000")
+            .line(if number == ARCHIVE { "" } else { &archive })
             // One process has all clients here, so that their handshakes take longer than elsewhere.
             .line("--filelimit 8000")
+            .env(PEER_KEY.0, PEER_KEY.1)
             .env("RUST_LOG", "info")
             .start()
     }
@@ -64,24 +93,37 @@ impl Cluster {
     /// Kills a server, or the database, which forgets everything.
     pub(crate) fn kill(&mut self, number: usize) {
         self.kills[number] += 1;
-        self.killed = number;
         match self.servers.get_mut(number) {
             Some(server) => *server = None,
             None => self.engine.kill(),
         }
     }
 
-    /// Starts what was killed last.
-    pub(crate) fn restart(&mut self) {
-        match self.killed {
-            DATABASE => self.engine.restart(),
-            number => self.servers[number] = Some(self.launch(number)),
+    pub(crate) fn restart(&mut self, number: usize) {
+        if number == DATABASE {
+            return self.engine.restart();
+        }
+        let server = self.launch(number);
+        server.log().wait_for(LINKED);
+        self.servers[number] = Some(server);
+    }
+
+    /// Restarts each server as an upgrade does.
+    pub(crate) fn restart_in_turn(&mut self) {
+        self.rolling_restarts += 1;
+        for server in self.servers.iter().flatten() {
+            let links = server.log().count(LINKED);
+            server.signal(Signal::USR2);
+            server.log().wait_for_count(links + 1, LINKED);
         }
     }
 
-    pub(crate) fn kills(&self) -> String {
-        let (servers, database) = self.kills.split_at(DATABASE);
-        format!("killed servers {servers:?} and database {database:?} times")
+    pub(crate) fn failures(&self) -> String {
+        let (servers, restarts) = (&self.kills[..ARCHIVE], self.rolling_restarts);
+        let (archive, database) = (self.kills[ARCHIVE], self.kills[DATABASE]);
+        format!(
+            "kills: servers {servers:?}, archive server {archive}, database {database}; {restarts} rolling restarts"
+        )
     }
 }
 

@@ -1,11 +1,14 @@
-//! Servers behind HAProxy share their channels through a database, while they and the database are killed at random.
-//! Each member checks that it gets each message, once, and those of each sender in order.
+//! Three servers behind HAProxy share their channels through a database, and read the archive of a fourth server. All of
+//! them are killed or restarted at random, while people with two devices each send messages and a moderator deletes some.
+//!
+//! Each device must get each message once, and those of each sender in order. In the end, each server must return every
+//! message that was not deleted, and no other.
 //!
 //! ```sh
-//! FAILOVER_SECONDS=600 cargo test --profile dist -p failover -- --ignored --nocapture smol
+//! FAILOVER_SECONDS=600 cargo test -p failover -- --ignored --nocapture smol
 //! ```
 //!
-//! Also: `FAILOVER_CHANNELS`, `FAILOVER_MEMBERS` of each channel, `FAILOVER_SEED`. It needs `haproxy` and `redis-server`.
+//! Also: `FAILOVER_CHANNELS`, `FAILOVER_SEED`. It needs `haproxy` and `redis-server`.
 
 #![expect(
     clippy::unwrap_used,
@@ -15,11 +18,13 @@
 use std::time::{Duration, Instant};
 
 use black_box::{Binary, Random};
-use cluster::Cluster;
+use cluster::{Cluster, PROCESSES};
 use members::Members;
+use moderator::Moderator;
 
 mod cluster;
 mod members;
+mod moderator;
 
 black_box::suite! {
     #[ignore = "takes minutes, and needs haproxy and redis-server: run by .ci/run deep"]
@@ -28,36 +33,40 @@ black_box::suite! {
 
 fn random_kills(binary: &Binary) {
     let seconds = number("FAILOVER_SECONDS", 60);
-    let channels = number("FAILOVER_CHANNELS", 500);
-    let members = number("FAILOVER_MEMBERS", 6);
+    let channels = number("FAILOVER_CHANNELS", 100) as usize;
     let seed = number("FAILOVER_SEED", 1);
-    eprintln!("{channels} channels of {members} members for {seconds} s, seed {seed}");
+    eprintln!("{channels} channels for {seconds} s, seed {seed}");
     let mut random = Random(seed);
     let mut cluster = Cluster::start(binary);
-    let members = Members::join(&cluster, channels as usize, members as usize);
+    let members = Members::join(&cluster, channels);
+    let mut moderator = Moderator::default();
     eprintln!("all have joined");
     members.start_sending();
     let end = Instant::now() + Duration::from_secs(seconds);
     while Instant::now() < end {
         std::thread::sleep(Duration::from_millis(3000 + random.below(7000)));
-        cluster.kill(random.below(4) as usize);
-        std::thread::sleep(Duration::from_millis(500 + random.below(2500)));
-        cluster.restart();
+        // The next kill may come before the deletions have reached the other servers.
+        moderator.delete_some(&cluster, channels, &mut random);
+        match random.below(PROCESSES as u64 + 1) as usize {
+            PROCESSES => cluster.restart_in_turn(),
+            process => {
+                cluster.kill(process);
+                std::thread::sleep(Duration::from_millis(500 + random.below(2500)));
+                cluster.restart(process);
+            }
+        }
     }
-    let (sent, report) = members.finish();
-    eprintln!("{sent} messages sent; {}; {report:?}", cluster.kills());
+    let report = members.finish(&moderator.deleted);
+    eprintln!("{}; {report:?}", cluster.failures());
+    let archives = moderator.check(&cluster, &members.sent());
+    eprintln!("{} deleted; {archives:?}", moderator.deleted.len());
+    assert!(report.received > 0 && !moderator.deleted.is_empty());
     assert_eq!(report.ended, 0, "clients gave up");
-    assert!(
-        report.missing == 0 || report.gaps > 0,
-        "a gap was not reported"
-    );
-    assert!(
-        report.missing * 1000 <= report.received,
-        "too much is missing"
-    );
-    // What a server delivered just before it was killed is sent again, and the rest may come from its file later.
-    let repeated = report.repeated + report.repeated_after_gap + report.disordered;
-    assert!(repeated * 1000 <= report.received, "too much is repeated");
+    assert_eq!((report.missing, archives.missing), (0, 0), "lost");
+    assert_eq!((report.repeated, report.own), (0, 0), "repeated");
+    assert_eq!(report.disordered, 0, "disordered");
+    assert_eq!(archives.revived, 0, "revived");
+    assert_eq!(archives.different, 0, "the servers return different pages");
 }
 
 fn number(name: &str, default: u64) -> u64 {

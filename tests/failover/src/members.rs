@@ -5,11 +5,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use runtime_smol::client::{Client, Delivery, Event, Frame, Options, Trust};
+use mles_client::{Client, Event, Options, Update};
 use smol::Timer;
 use smol::future::or;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PEOPLE};
+
+/// The members of each channel: two devices of each person.
+const MEMBERS: usize = 2 * PEOPLE.len();
 
 /// Between two messages of a member.
 const SEND_INTERVAL: Duration = Duration::from_secs(10);
@@ -27,8 +30,6 @@ pub(crate) struct Report {
     pub(crate) own: u64,
     /// Messages that came more than once.
     pub(crate) repeated: u64,
-    /// The same, after the client had said that the history was not complete.
-    pub(crate) repeated_after_gap: u64,
     /// Messages that came after later ones of the same sender.
     pub(crate) disordered: u64,
     /// Reconnects after which a client said that messages may be missing.
@@ -56,8 +57,6 @@ struct Member {
 
 #[derive(Default)]
 struct Seen {
-    /// Whether messages may be missing since the last reconnect.
-    has_gap: bool,
     senders: HashMap<usize, Sender>,
 }
 
@@ -75,7 +74,7 @@ pub(crate) struct Members {
 
 impl Members {
     /// Connects them, and waits until all have joined.
-    pub(crate) fn join(cluster: &Cluster, channels: usize, each: usize) -> Self {
+    pub(crate) fn join(cluster: &Cluster, channels: usize) -> Self {
         let member = |number| Member {
             channel: number % channels,
             sent: AtomicU64::new(0),
@@ -83,15 +82,20 @@ impl Members {
         };
         let members = Self {
             channels,
-            all: Arc::new((0..channels * each).map(member).collect()),
+            all: Arc::new((0..channels * MEMBERS).map(member).collect()),
             shared: Arc::default(),
         };
-        let trust = Trust::fingerprint(&cluster.certificate.fingerprint()).unwrap();
+        let fingerprint = cluster.certificate.fingerprint();
         for number in 0..members.all.len() {
-            let channel = members.all[number].channel;
-            let mut options = Options::new(format!("m{number}"), format!("c{channel}"));
-            options.config.patient = true;
-            options.trust = trust.clone();
+            let (channel, (name, key)) = (number % channels, PEOPLE[number / channels / 2]);
+            let options = Options::new(name, &format!("c{channel}"))
+                .key(key)
+                .device(&format!("device-{number:09}"))
+                .last(10)
+                .deletions(true)
+                .resend_after_crash(true)
+                .retry(true)
+                .trust_fingerprint(&fingerprint);
             let client = Client::start(&cluster.url, options).unwrap();
             let (all, shared) = (members.all.clone(), members.shared.clone());
             smol::spawn(async move { run(number, &client, &all[number], &shared).await }).detach();
@@ -105,32 +109,47 @@ impl Members {
         self.shared.sends.store(true, Ordering::Relaxed);
     }
 
-    /// Waits for the last messages. Returns how many were sent, and what became of them.
-    pub(crate) fn finish(self) -> (u64, Report) {
+    /// Waits for the last messages, except for those with these texts. Returns what became of all.
+    pub(crate) fn finish(&self, deleted: &BTreeSet<String>) -> Report {
         self.shared.sends.store(false, Ordering::Relaxed);
-        wait(|| self.incomplete() == 0);
+        wait(|| self.incomplete(deleted) == 0);
         self.shared.stops.store(true, Ordering::Relaxed);
-        let sent = self.all.iter().map(|it| it.sent.load(Ordering::Relaxed));
         let mut sum = self.shared.report.lock().unwrap().clone();
-        sum.missing = self.incomplete();
-        (sent.sum(), sum)
+        sum.missing = self.incomplete(deleted);
+        sum
+    }
+
+    /// The texts that were sent on each channel.
+    pub(crate) fn sent(&self) -> Vec<BTreeSet<String>> {
+        let mut texts = vec![BTreeSet::new(); self.channels];
+        for (from, member) in self.all.iter().enumerate() {
+            let numbers = 1..=member.sent.load(Ordering::Relaxed);
+            texts[member.channel].extend(numbers.map(|number| text(from, number)));
+        }
+        texts
     }
 
     /// Messages that have not come yet.
-    fn incomplete(&self) -> u64 {
-        let mut missing = 0;
+    fn incomplete(&self, deleted: &BTreeSet<String>) -> u64 {
+        let (mut missing, unheard) = (0, Sender::default());
         for (to, member) in self.all.iter().enumerate() {
             let seen = member.seen.lock().unwrap();
             let channel = (member.channel..self.all.len()).step_by(self.channels);
             for from in channel.filter(|from| *from != to) {
                 let sent = self.all[from].sent.load(Ordering::Relaxed);
-                missing += seen.senders.get(&from).map_or(sent, |sender| {
-                    sent - sender.last + sender.missing.len() as u64
-                });
+                let sender = seen.senders.get(&from).unwrap_or(&unheard);
+                let numbers = sender.missing.iter().copied().chain(sender.last + 1..=sent);
+                missing += numbers
+                    .filter(|it| !deleted.contains(&text(from, *it)))
+                    .count() as u64;
             }
         }
         missing
     }
+}
+
+fn text(from: usize, number: u64) -> String {
+    format!("{from} {number}")
 }
 
 async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
@@ -142,23 +161,27 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
             Timer::at(next).await;
             None
         };
-        match or(async { Some(client.next().await) }, timer).await {
+        match or(async { Some(client.next_update().await) }, timer).await {
             None => {
                 next += SEND_INTERVAL;
                 if shared.sends.load(Ordering::Relaxed) {
                     let count = member.sent.load(Ordering::Relaxed) + 1;
-                    let frame = Frame::text(format!("{number} {count}"));
-                    if client.send(frame).await.is_ok() {
+                    if client.send(text(number, count)).await.is_ok() {
                         member.sent.store(count, Ordering::Relaxed);
                     }
                 }
             }
             Some(None) => break,
-            Some(Some(event)) => {
+            Some(Some(update)) => {
                 let mut seen = member.seen.lock().unwrap();
                 let mut report = shared.report.lock().unwrap();
+                if let Update::Message(message) = &update {
+                    seen.receive(message.text().unwrap(), number, &mut report);
+                }
+                let Update::Status(event) = update else {
+                    continue;
+                };
                 match event {
-                    Event::Received(delivery) => seen.receive(&delivery, number, &mut report),
                     Event::CaughtUp { .. } if !joined => {
                         joined = true;
                         shared.joined.fetch_add(1, Ordering::Relaxed);
@@ -166,13 +189,15 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
                     Event::Resumed { gap_possible } => {
                         report.reconnects += 1;
                         report.gaps += u64::from(gap_possible);
-                        seen.has_gap = gap_possible;
                     }
                     Event::Ended { why, .. } => {
-                        eprintln!("m{number}: {why}");
+                        eprintln!("member {number}: {why}");
                         report.ended += 1;
                     }
-                    Event::Waiting { .. } | Event::Connected | Event::CaughtUp { .. } => {}
+                    Event::Received(_)
+                    | Event::Waiting { .. }
+                    | Event::Connected
+                    | Event::CaughtUp { .. } => {}
                 }
             }
         }
@@ -180,11 +205,8 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
 }
 
 impl Seen {
-    fn receive(&mut self, delivery: &Delivery, own: usize, report: &mut Report) {
-        let text = std::str::from_utf8(&delivery.frame.payload).unwrap();
-        let (None, Some((from, number))) = (&delivery.joined, text.split_once(' ')) else {
-            return;
-        };
+    fn receive(&mut self, text: &str, own: usize, report: &mut Report) {
+        let (from, number) = text.split_once(' ').unwrap();
         let from = from.parse().unwrap();
         if from == own {
             report.own += 1;
@@ -198,8 +220,6 @@ impl Seen {
             sender.last = number;
         } else if sender.missing.remove(&number) {
             report.disordered += 1;
-        } else if self.has_gap {
-            report.repeated_after_gap += 1;
         } else {
             report.repeated += 1;
         }

@@ -3,6 +3,7 @@
 use black_box::{Binary, Browser, Message, Server, Tab, TempDir};
 
 use super::archive::{large_photo, scroll_until, send_numbers, with_archive};
+use super::pictures::shoot_state;
 use super::replies::choose;
 use super::user::{
     ALICE_JOINED, JOINED, ORDER, alice_alone, assert_clean, follow, has, join, leave, next_day,
@@ -67,6 +68,7 @@ pub(super) fn scrolling_without_the_server(binary: &Binary) {
         "window.real = [WebSocket.prototype.send, fetch]; {CUT_OFF}"
     ));
     scroll_until(&tab, "0", "document.querySelector('.edge.failed')");
+    shoot_state(&tab, "failed-load");
     tab.run("[WebSocket.prototype.send, window.fetch] = window.real; dispatchEvent(new Event('online'))");
     tab.wait_for(&has("bob", "69"));
     assert_clean(&tab, &[]);
@@ -183,6 +185,7 @@ pub(super) fn the_storage_is_full(binary: &Binary) {
     tab.run("IDBObjectStore.prototype.put = () => { throw new DOMException('', 'QuotaExceededError'); }");
     server.join("bob", "example").send_and_settle("bob: one");
     tab.wait_for("document.getElementById('toast').textContent.includes('cannot store')");
+    shoot_state(&tab, "storage-full");
     tab.run(CUT_OFF);
     say(&tab, "two");
     tab.wait_for("document.querySelector('.sending')?.textContent.includes('Keep this page open')");

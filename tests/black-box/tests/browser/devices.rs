@@ -2,6 +2,7 @@
 
 use black_box::{Binary, Browser, Server, Tab, TempDir, Tool};
 
+use super::pictures::shoot_state;
 use super::private::{CHANNEL, SECRET, command};
 use super::user::{
     JOINED, ROWS, add, assert_clean, has, is_shown, join, leave, page_of, pick, say,
@@ -44,6 +45,7 @@ fn open_pairing_dialog(tab: &Tab) {
 fn pairing_link(tab: &Tab) -> String {
     open_pairing_dialog(tab);
     tab.wait_for("document.querySelector('#pairing canvas')");
+    shoot_state(tab, "pairing");
     let link = tab.value("document.getElementById('pairing-link').value");
     tab.click("#pairing header button");
     link.as_str().unwrap().to_owned()
@@ -103,6 +105,7 @@ pub(super) fn one_person_on_three_devices(binary: &Binary) {
     tablet.resize(500, 800);
     tablet.go(&link);
     tablet.wait_for("document.getElementById('pair')");
+    shoot_state(&tablet, "pair");
     tablet.click("#pair");
     tablet.wait_for(&format!("{TITLES} === 'club,family,gifts'"));
     pick(&phone, "club");
@@ -190,6 +193,7 @@ pub(super) fn a_second_name_becomes_the_first(binary: &Binary) {
         has("Bob", "old")
     ));
     tab.expect("document.querySelectorAll('.name .badge').length", 1);
+    shoot_state(&tab, "badge");
     tab.expect(
         "document.getElementById('members').textContent.includes('Bob-2')",
         false,

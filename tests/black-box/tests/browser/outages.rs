@@ -2,6 +2,7 @@
 
 use black_box::{Binary, Browser, Server, Signal};
 
+use super::pictures::shoot_state;
 use super::proxy::Proxy;
 use super::user::{
     ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, WITHOUT_ENTRIES, alice_alone, assert_clean,
@@ -84,6 +85,7 @@ pub(super) fn a_server_without_entries(binary: &Binary) {
     let server = server.successor().start();
     // The history is gone, so nobody can tell: it is not sent by itself.
     tab.wait_for("document.querySelector('[data-sending=doubt] .sending button') !== null");
+    shoot_state(&tab, "doubt");
     let mut bob = server.join("bob", "example");
     tab.run("document.querySelector('[data-sending=doubt] .sending button').click()");
     bob.expect([ALICE_JOINED, "alice: Is this safe?"]);

@@ -77,6 +77,18 @@ pub(super) fn shoot(tab: &Tab, name: &str) {
     }
 }
 
+/// With `WRITE_PICTURES=1`, takes pictures of a state that another test has reached, on a phone and on a desktop.
+pub(super) fn shoot_state(tab: &Tab, name: &str) {
+    if std::env::var_os("WRITE_PICTURES").is_none() || !tab.is_chromium() {
+        return;
+    }
+    for (device, width) in [("phone", 390), ("desktop", 1100)] {
+        set_screen(tab, width, device == "phone");
+        shoot(tab, &format!("{name}-{device}"));
+    }
+    tab.devtools("Emulation.clearDeviceMetricsOverride", &json!({}));
+}
+
 pub(super) fn pictures(binary: &Binary) {
     let (server, tab) = (Server::start(binary, ""), Browser::start().open());
     if !tab.is_chromium() {
@@ -85,6 +97,9 @@ pub(super) fn pictures(binary: &Binary) {
     set_screen(&tab, 1100, false);
     tab.go(&format!("{}?lang=en#channel=Family", page_of(&server)));
     tab.run(MORNING);
+    tab.run("document.getElementById('storage-advice').hidden = false"); // As in Safari.
+    shoot_state(&tab, "storage-advice");
+    set_screen(&tab, 1100, false);
     tab.type_into("#name", "Kim\u{e007}");
     tab.wait_for(JOINED);
     let write = |name: &str, channel: &str, frame: Message| {

@@ -48,7 +48,7 @@ fn describe(action: &Action) -> String {
             format!("erase {:?}", Vec::from_iter(ranges.iter().map(|it| it.low)))
         }
         Action::Report { losses, .. } => format!("report {}", losses[0].seq),
-        other => panic!("{other:?}"),
+        Action::ListChannels { .. } | Action::IgnoreChannels | _ => panic!("{action:?}"),
     }
 }
 

@@ -32,7 +32,7 @@ mod seen;
 use alarms::Alarms;
 use mentions::Mentions;
 
-/// An older message from another node causes no notification. In microseconds.
+/// An older message causes no notification. In microseconds.
 const NEWS_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
 
 /// The endpoint and the channel.
@@ -213,7 +213,7 @@ impl Subscribers {
             return;
         }
         // V5.7: a peer's archive may supply the messages of months.
-        if is_remote && cx.now.unix.saturating_sub(it.ts) > NEWS_AGE_MAX {
+        if cx.now.unix.saturating_sub(it.ts) > NEWS_AGE_MAX {
             return;
         }
         let channel = cx.channels.get(group).map_or("", |channel| &channel.name);

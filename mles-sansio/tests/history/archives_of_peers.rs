@@ -321,3 +321,27 @@ fn a_late_survey_starts_the_catch_up() {
     answer(&mut server, 9);
     assert_eq!(server.take(peer.conn), "a2 a3");
 }
+
+#[test]
+fn a_link_may_bring_four_mebibytes_while_the_backlog_is_high() {
+    // V5.8
+    let mut server = Server::kept(1);
+    let peer = join(&mut server, B, 1, Some(0));
+    server.step(history::Input::Backlog(Backlog::High));
+    for seq in 1..=4 {
+        let mut large = record(B, seq, seq);
+        large.entry.frame = Frame::text("x".repeat(1 << 20));
+        server.forward(peer, &large);
+        let pause = history::Output::Pause(ConnId(peer.conn));
+        assert_eq!(server.history_outputs().any(|it| *it == pause), seq == 4);
+    }
+}
+
+#[test]
+fn a_survey_does_not_read_a_full_window_again() {
+    // V5.6
+    let mut server = server();
+    server.hold_fetches();
+    join(&mut server, B, 1, Some(0));
+    assert_eq!(server.read(9).messages, []);
+}

@@ -339,7 +339,7 @@ impl Server {
         let (conn, ts) = (self.conns, self.world.now.unix);
         let mut fields = json!({"channel": "any", "auth": auth, "path": [], "ts": ts, "max": 1000});
         if has_history {
-            fields["history"] = 1.into();
+            (fields["history"], fields["prefixes"]) = (1.into(), true.into());
         }
         let peer = Peer { conn, uid };
         self.tell(peer, fields);

@@ -8,6 +8,7 @@ mod feeds;
 mod gaps;
 mod harness;
 mod links;
+mod prefixes;
 mod random_runs;
 mod retention;
 mod slowdown;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mles_backbone::history::{Event, LOG_BYTES, Losses, cost};
+use mles_backbone::history::{LOG_BYTES, Losses, cost};
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Entry, Name, NodeId};
 
@@ -73,15 +73,6 @@ impl Engine {
     pub(crate) fn deletions(&self) -> (u64, Vec<Deletion>) {
         let log = &self.deletions;
         (log.count, log.records.values().cloned().collect())
-    }
-
-    /// One name of the list of channels.
-    #[allow(dead_code, reason = "only the simulated networks list channels")]
-    pub(crate) fn list(&self, cursor: u64) -> Event {
-        let names = self.channels.keys().skip(cursor as usize).take(1);
-        let names = Vec::from_iter(names.cloned());
-        let cursor = if names.is_empty() { 0 } else { cursor + 1 };
-        Event::Channels { names, cursor }
     }
 
     /// Records a node's loss, unless that number was added or lost before (V5.3). Returns the count

@@ -28,12 +28,12 @@ type Position = (u64, NodeId, u64);
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Engine {
     pub(crate) limits: Limits,
-    channels: BTreeMap<Name, Channel>,
+    pub(crate) channels: BTreeMap<Name, Channel>,
     deletions: history::DeletionLog,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Channel {
+pub(crate) struct Channel {
     /// The number of messages ever added.
     count: u64,
     /// The highest sequence number and time stamp of each origin.

@@ -53,7 +53,11 @@ impl Session {
             }
             Request::ListChannels { cursor } => {
                 self.hears_names = true;
-                self.answers.push_back(engine.list(cursor));
+                // Each part has one name.
+                let names = engine.channels.keys().skip(cursor as usize).take(1);
+                let names = Vec::from_iter(names.cloned());
+                let cursor = if names.is_empty() { 0 } else { cursor + 1 };
+                self.answers.push_back(Answer::Channels { names, cursor });
             }
             Request::IgnoreChannels => self.hears_names = false,
             Request::ReadDeletions => {

@@ -9,9 +9,9 @@ use super::{CaseResult, Results, ServerResult};
 /// The server that the chart shows: `mles` with keys, entries and an archive.
 const OURS: &str = "mles-all";
 
-const WIDTH: usize = 760;
+const WIDTH: usize = 840;
 /// Width of the workloads' names, and of the longer bar.
-const NAMES: usize = 290;
+const NAMES: usize = 390;
 const BARS: f64 = 300.0;
 const ROW: usize = 46;
 

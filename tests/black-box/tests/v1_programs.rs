@@ -60,9 +60,11 @@ impl Host {
         keeper.stdout().wait_for("ready");
         let (id, upstream) = (keeper.id(), format!("10.77.{number}.1"));
         let host = Self { keeper, upstream };
+        // An IPv6 address would appear a moment later. Chromium then aborts its requests, because the network has changed.
         let up = |end| {
             format!(
-                "ip address add 10.77.{number}.{end}/24 dev v{number}; ip link set v{number} up"
+                "ip address add 10.77.{number}.{end}/24 dev v{number}; ip link set v{number} addrgenmode none; \
+                 ip link set v{number} up"
             )
         };
         let link = format!("ip link add v{number} type veth peer name v{number} netns {id}");

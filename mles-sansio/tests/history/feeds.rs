@@ -51,8 +51,9 @@ fn below_an_upstream_a_feed_waits_for_the_history_of_exact_names() {
     let mut server = Server::new(9);
     let peer = server.link_above(B);
     let [exact, prefix] = [ROOM, "*"].map(|list| feed(&mut server, list, 1));
-    assert_eq!(server.envelope_with(prefix, "feed")["gap"], true);
     server.wait(Duration::ZERO);
+    server.tell(peer, json!({"found": [], "complete": false}));
+    assert_eq!(server.envelope_with(prefix, "feed")["gap"], true);
     assert_eq!(server.envelope_with(peer.conn, "have")["channel"], ROOM);
     server.tell(peer, json!({"channel": ROOM, "have": {}}));
     // The last two messages are newer than the feed.

@@ -144,6 +144,17 @@ fn what_the_archive_lacks_is_reported_before_later_messages() {
 }
 
 #[test]
+fn a_hole_is_reported_although_its_last_message_has_arrived() {
+    // V5.7: the hole stands for a2 as well.
+    let (mut server, peer) = held_catch_up();
+    server.store.records.remove(1);
+    let hole = Loss::new(ROOM.into(), A, 3, START + 3);
+    server.store.holes.push(hole);
+    answer(&mut server, 1);
+    assert_eq!(server.take(peer.conn), "lost(3) a3");
+}
+
+#[test]
 fn live_messages_and_done_follow_the_catch_up() {
     // V5.7
     let (mut server, peer) = held_catch_up();

@@ -228,11 +228,13 @@ fn write_answer(
     let (mut messages, mut missing) = (answer.messages, answer.missing);
     let ids = messages.iter().map(|it| it.record.id());
     let highest: BTreeMap<u64, u64> = ids.map(|id| (id.server, id.number)).collect();
-    let is_passed = |server, number| highest.get(&server).is_some_and(|it| *it > number);
+    let is_reached = |server, number| highest.get(&server).is_some_and(|it| *it >= number);
     missing.sort_unstable();
     for (id, ts) in missing {
         let (origin, seq) = (channel.origin_of(cx.node_id, id.server), id.number);
-        let is_due = answer.progress != Progress::More || is_passed(id.server, seq);
+        // The last message of a lost range may have arrived after all. The next request starts
+        // after that message, so the range is reported now.
+        let is_due = answer.progress != Progress::More || is_reached(id.server, seq);
         if is_due && sync.lacks(origin, seq) {
             let noticed = Noticed::Earlier;
             let mark = Mark {
@@ -246,7 +248,7 @@ fn write_answer(
     }
     // The archive has no announcements, and they cannot follow a higher number.
     let announcements = channel.history.iter().filter(|it| {
-        is_passed(it.id().server, it.seq) && announces(&it.frame, &it.uid, &channel.name)
+        is_reached(it.id().server, it.seq + 1) && announces(&it.frame, &it.uid, &channel.name)
     });
     messages.extend(announcements.cloned().map(Archived::from));
     sort_for_link(&mut messages);

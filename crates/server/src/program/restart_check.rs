@@ -9,7 +9,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::config::{Exit, HANDOVER_VARIABLE, LISTENING_VARIABLE};
@@ -68,8 +68,9 @@ pub(super) fn run(program: &Path) -> Result<String, String> {
         .arg(OPTION)
         .env_remove(HANDOVER_VARIABLE)
         .env(LISTENING_VARIABLE, Vec::from_iter(addresses).join(" "));
-    let (is_success, output) =
+    let (status, output) =
         output_of(command).map_err(|it| format!("cannot run '{shown}': {it}"))?;
+    let is_success = status.success();
     let start = format!("{MARK} {} ", handover::VERSION);
     let version = output.lines().find_map(|line| line.strip_prefix(&start));
     if let Some(version) = version.filter(|_| is_success) {
@@ -83,13 +84,14 @@ pub(super) fn run(program: &Path) -> Result<String, String> {
         (true, _) => format!(
             "'{shown}' does not support this kind of restart: stop the server and start it again"
         ),
+        (false, "") if output.trim().is_empty() => format!("'{shown}' has failed with {status}"),
         (false, "") => format!("'{shown}' has failed: {:.200}", output.trim()),
         (false, _) => errors,
     })
 }
 
-/// Whether the command has succeeded, and what it has written to both streams.
-fn output_of(mut command: Command) -> io::Result<(bool, String)> {
+/// How the command has ended, and what it has written to both streams.
+fn output_of(mut command: Command) -> io::Result<(ExitStatus, String)> {
     // Unlike a pipe, a socket has a timeout.
     let (mut ours, theirs) = UnixStream::pair()?;
     ours.set_read_timeout(Some(Duration::from_millis(100)))?;
@@ -107,10 +109,7 @@ fn output_of(mut command: Command) -> io::Result<(bool, String)> {
             (Ok(count @ 1..), _) if output.len() < OUTPUT_MAX => output.extend(&buffer[..count]),
             (Ok(1..), _) => {}
             (_, Some(status)) => {
-                return Ok((
-                    status.success(),
-                    String::from_utf8_lossy(&output).into_owned(),
-                ));
+                return Ok((status, String::from_utf8_lossy(&output).into_owned()));
             }
             (_, None) => std::thread::sleep(Duration::from_millis(1)),
         }

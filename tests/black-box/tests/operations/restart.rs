@@ -99,6 +99,7 @@ fn a_failed_check_changes_nothing(binary: &Binary) {
     }
     for (script, error) in [
         ("exit 0", "does not support this kind of restart"),
+        ("exit 9", "has failed with exit status: 9"),
         (
             r"printf 'crash\033[2J' >&2; exit 9",
             r"has failed: crash\u{1b}[2J",
@@ -111,7 +112,7 @@ fn a_failed_check_changes_nothing(binary: &Binary) {
     it.run("restart").assert_error("cannot run");
     it.server
         .log()
-        .wait_for_count(6, "no restart, the server keeps running");
+        .wait_for_count(7, "no restart, the server keeps running");
     member.settle();
 }
 

@@ -245,6 +245,9 @@ impl Soak {
     fn on_the_page(&self) -> Vec<String> {
         let mut texts: Vec<String> = Vec::new();
         be_patient(|| {
+            // After an outage, the page stays at the first unread message.
+            self.page
+                .run("document.querySelector('#jump:not([hidden])')?.click()");
             let shown = self.page.value(
                 "[...document.querySelectorAll('.message')].map((it) => \
                  `${it.querySelector('.name').firstChild.textContent}: ${it.querySelector('.text')?.textContent}`)",

@@ -13,7 +13,7 @@ import { Sharing, adoptRead, settingOf } from './model/sharing.js';
 import { EMPTY, keyOf, merge } from './model/snapshot.js';
 import { PAIRING_ITEM, loadPairing, storePairing } from './person.js';
 import { PersonalChannel } from './personal-channel.js';
-import { Keys } from './private.js';
+import { Keys, newSecret } from './private.js';
 import { closeProblem, joinProblem } from './problems.js';
 import { explainKey, server } from './server.js';
 import { CHANNELS_MAX } from './storage.js';
@@ -91,9 +91,10 @@ function explain(event) {
  * @param {Omit<PairingRecord, 'person'>} record
  * @param {(isEmpty: boolean) => void} [check] Can throw an error to stop the pairing. `isEmpty`: no
  *   device has shared anything under the secret.
+ * @param {import('./model/snapshot.js').State} [first] A snapshot that the server must accept first.
  * @returns {Promise<void>} Rejected with an error whose message is for the user.
  */
-export async function pair(record, check = () => {}) {
+export async function pair(record, check = () => {}, first = EMPTY) {
   const { person } = await Keys.of(record.secret);
   let state = EMPTY;
   await new Promise((resolve, reject) => {
@@ -106,7 +107,11 @@ export async function pair(record, check = () => {}) {
       {
         snapshot: (snapshot) => (state = merge(state, snapshot)),
         ignored: () => {}, // the lasting connection reports it
-        live: () => (trial.mayWrite ? resolve(trial.close()) : fail(t('pairingDisabled'))),
+        live() {
+          if (!trial.mayWrite) return fail(t('pairingDisabled'));
+          if (first === EMPTY) return resolve(trial.close());
+          trial.finishWith(first).then(resolve, () => fail(t('pairingFailed', '')));
+        },
         failed: (event) => fail(explain(event)),
       },
     );
@@ -118,6 +123,20 @@ export async function pair(record, check = () => {}) {
   if (record.invitation !== null && channels.size === 0) invitations.offer(record.invitation);
   adding.clear();
   lock.take(true);
+}
+
+/**
+ * Moves this device's state to a new personal secret. The server has the channels when this
+ * returns, so the link works even if the user closes the page at once.
+ *
+ * @param {Omit<PairingRecord, 'person' | 'secret'>} record
+ */
+export function pairWithNewSecret(record) {
+  const sharing = new Sharing(record.sharing);
+  // A device that is paired already has its channels in the state, and `sync()` applies the changes.
+  if (sharing.state === EMPTY) sharing.reconcile(allChannels().map(localOf));
+  const renewed = { ...record, secret: newSecret(), sharing: sharing.toJSON() };
+  return pair(renewed, undefined, sharing.state);
 }
 
 /** This device keeps its channels, and no longer shares them. */

@@ -100,6 +100,17 @@ export class PersonalChannel {
     this.#client.send(JSON.stringify(this.#shared));
   }
 
+  /**
+   * Sends the state, and closes the connection when the server has accepted it.
+   *
+   * @param {State} state
+   * @returns {Promise<void>} Rejected if the snapshot may not have arrived.
+   */
+  finishWith(state) {
+    this.share(state);
+    return this.#client.finish();
+  }
+
   close() {
     clearTimeout(this.#timer);
     this.#client.close();

@@ -7,9 +7,16 @@ import { channels } from '../channel.js';
 import { confirmStep } from '../confirm.js';
 import { button, element, emit, icon, label, make, nameElement, toast } from '../dom.js';
 import { keyOf } from '../model/snapshot.js';
-import { credentialsOf, identityOf, pair, pairingProblem, unpair } from '../pairing.js';
+import {
+  credentialsOf,
+  identityOf,
+  pair,
+  pairWithNewSecret,
+  pairingProblem,
+  unpair,
+} from '../pairing.js';
 import { loadPairing } from '../person.js';
-import { newSecret, parseSecretLink } from '../private.js';
+import { parseSecretLink } from '../private.js';
 import { qrElement } from '../private-page.js';
 import { server } from '../server.js';
 import { t } from '../strings.js';
@@ -75,7 +82,7 @@ function linkOf(record) {
 async function startAnew(record) {
   const dialog = openDialog(t('addDevice'), element('p', '', t('connecting')));
   try {
-    await pair({ ...record, secret: newSecret() });
+    await pairWithNewSecret(record);
     if (dialog.open) showLink();
   } catch (error) {
     openDialog(t('addDevice'), hintElement(/** @type {Error} */ (error).message));

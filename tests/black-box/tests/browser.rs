@@ -57,6 +57,7 @@ black_box::suite! {
     an_invited_guest_is_put_out,
     one_person_on_three_devices,
     a_free_name_on_paired_devices,
+    a_pairing_link_works_at_once,
     a_second_name_becomes_the_first,
     a_lost_phone,
     pairing_that_is_refused,

@@ -164,6 +164,20 @@ pub(super) fn a_free_name_on_paired_devices(binary: &Binary) {
     ));
 }
 
+/// The first device can send nothing more from the moment at which it shows the link.
+pub(super) fn a_pairing_link_works_at_once(binary: &Binary) {
+    let (server, browser) = (Server::start(binary, ""), Browser::start());
+    let (laptop, phone) = (browser.open(), browser.open());
+    join(&laptop, &server, "Kim", "");
+    laptop.run(
+        "new MutationObserver(() => {
+             if (document.getElementById('pairing-link')) WebSocket.prototype.send = () => {};
+         }).observe(document.body, { childList: true })",
+    );
+    pair(&phone, &pairing_link(&laptop));
+    phone.wait_for(&format!("{TITLES} === 'example'"));
+}
+
 /// Y2.3
 pub(super) fn a_second_name_becomes_the_first(binary: &Binary) {
     let (folder, tab) = (TempDir::new(), Browser::start().open());

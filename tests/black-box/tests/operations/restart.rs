@@ -157,9 +157,12 @@ fn listeners_follow_the_settings(binary: &Binary) {
         socket.display()
     );
     let it = Operated::launch(binary, folder, Launch::new(binary), (&settings, ""));
+    // Each listener's thread opens /dev/null as a spare descriptor, possibly after the restart has been reported.
     let descriptors = || {
         fs::read_dir(format!("/proc/{}/fd", it.server.id()))
             .unwrap()
+            .filter_map(|entry| fs::read_link(entry.ok()?.path()).ok())
+            .filter(|target| target.as_os_str() != "/dev/null")
             .count()
     };
     it.output("restart");

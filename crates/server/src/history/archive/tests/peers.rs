@@ -50,6 +50,17 @@ fn holes_and_messages_before_the_start_are_missing() {
     assert_eq!(missing(&[id(1, 4), id(2, 5)], start + 3), []);
 }
 
+/// V5.7
+#[test]
+fn a_hole_is_missing_although_its_last_message_has_arrived() {
+    let (mut fixture, start) = fixture();
+    fixture.add(vec![message("room", (2, 5), start + 5, 1)], Vec::new());
+    let mut fetch = Fetch::new("room".into());
+    fetch.since = vec![id(1, 4), id(2, 3)];
+    let missing = fixture.read("room", |it| it.missing(&fetch, (0, 0)));
+    assert_eq!(missing, [(id(2, 5), start + 5)]);
+}
+
 /// V4.6, V5.7
 #[test]
 fn a_hole_of_unknown_messages_is_reported_for_each_server() {

@@ -219,22 +219,30 @@ def build(folder: Path) -> Path:
 
 # Tests of the contract with the runtime panic when they are right.
 PANICKING = "contract::"
-# Tests that take this many times their CPU time without a fault will never end. Unlike the clock's, these seconds are
-# the same on a busy machine.
+# A group of tests counts as endless if it needs this many times its CPU time without a fault, plus the margin. Unlike
+# elapsed time, CPU time is the same on a busy machine.
 SLOWDOWN_MAX = 2
+MARGIN_SECONDS = 10
 # Limit on the run without a fault.
 CPU_SECONDS = 600
 # Tests are asked in groups, the quickest first. These are the limits of the groups, in seconds for a test.
 GROUPS = [0.02, 0.2, 0.6, 2, 6]
 
 
-def run(program: Path, folder: Path, fault: int, groups: list[list[str]], cpu_seconds: int) -> str | None:
+class Group(NamedTuple):
+    """Tests that run in one process, and the limit on its CPU time."""
+
+    tests: list[str]
+    cpu_seconds: int
+
+
+def run(program: Path, folder: Path, fault: int, groups: list[Group]) -> str | None:
     """What a test says of this fault; none if no test notices."""
     environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "PROPTEST_MAX_SHRINK_ITERS": "0"}
     environment.pop("TEST_PART", None)  # a part of a search may take longer than the cases of everyday
     for group in groups:
-        limited = ["sh", "-c", f'ulimit -t {cpu_seconds}; exec "$@"', "sh"]
-        command = [*limited, str(program), "--test-threads", "1", "--nocapture", "--exact", *group]
+        limited = ["sh", "-c", f'ulimit -t {group.cpu_seconds}; exec "$@"', "sh"]
+        command = [*limited, str(program), "--test-threads", "1", "--nocapture", "--exact", *group.tests]
         done = subprocess.run(
             command, cwd=folder / "mles-sansio", env=environment, stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE, text=True, check=False,
@@ -247,20 +255,28 @@ def run(program: Path, folder: Path, fault: int, groups: list[list[str]], cpu_se
     return None
 
 
-def by_duration(program: Path, folder: Path) -> list[list[str]]:
-    """Runs each test without a fault. Gives their names in groups."""
+def by_duration(program: Path, folder: Path) -> list[Group]:
+    """Runs each test without a fault, and returns the tests in groups."""
     listed = subprocess.check_output([program, "--list", "--skip", PANICKING], text=True)
-    groups: list[list[str]] = [[] for _ in range(len(GROUPS) + 1)]
+    groups: list[dict[str, float]] = [{} for _ in range(len(GROUPS) + 1)]
 
     def measure(test: str) -> None:
         begin = time.monotonic()
-        if said := run(program, folder, 0, [[test]], CPU_SECONDS):
+        if said := run(program, folder, 0, [Group([test], CPU_SECONDS)]):
             sys.exit(f"{test} fails without any fault: {said}")
-        groups[bisect(GROUPS, time.monotonic() - begin)].append(test)
+        took = time.monotonic() - begin
+        groups[bisect(GROUPS, took)][test] = took
 
+    before = os.times().children_user
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         list(pool.map(measure, re.findall(r"^(\S+): test$", listed, re.MULTILINE)))
-    return [group for group in groups if group]
+    total = os.times().children_user - before
+    # A group needs no more CPU time than the time that it took, and no more than all tests together.
+    return [
+        Group(list(group), round(SLOWDOWN_MAX * min(sum(group.values()), total)) + MARGIN_SECONDS)
+        for group in groups
+        if group
+    ]
 
 
 def main() -> None:
@@ -280,14 +296,12 @@ def main() -> None:
         print(*chosen, *(f"can't be broken: {line}" for line in solid), sep="\n")
         return
     program = build(folder)
-    before = os.times().children_user
     groups = by_duration(program, folder)
-    cpu_seconds = round(SLOWDOWN_MAX * (os.times().children_user - before))
     survivors = 0
 
     def attempt(fault: Fault) -> tuple[Fault, str | None, float]:
         begin = time.monotonic()
-        return fault, run(program, folder, fault.number, groups, cpu_seconds), time.monotonic() - begin
+        return fault, run(program, folder, fault.number, groups), time.monotonic() - begin
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for fault, said, took in pool.map(attempt, chosen):

@@ -29,7 +29,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     servers: Vec<String>,
 
-    /// Another build of `mles` to measure.
+    /// Another build of `mles` to measure. `NAME-all` is the same build with keys, entries and an archive.
     #[arg(long, value_name = "NAME=FILE", value_parser = Server::parse_build)]
     build: Vec<Server>,
 
@@ -151,7 +151,10 @@ impl Options {
         let public = self.public.clone();
         let public = public.or_else(|| std::env::var_os("MLES_PUBLIC").map(PathBuf::from));
         let (mut servers, mut missing) = search(public)?;
-        servers.extend(self.build.iter().chain(&self.running).cloned());
+        for build in &self.build {
+            servers.extend([build.clone(), build.with_everything()]);
+        }
+        servers.extend(self.running.iter().cloned());
         if self.quick && self.servers.is_empty() {
             servers.retain(|server| server.protocol() == Protocol::Mles);
             missing.retain(|(name, _)| matches!(*name, "mles" | "mles-std" | "public-mles"));

@@ -91,6 +91,12 @@ impl Server {
         Ok(Self::new(name, file, Kind::Mles))
     }
 
+    /// The same build of `mles`, with keys, entries and an archive.
+    pub(crate) fn with_everything(&self) -> Self {
+        let name = format!("{}-all", self.name);
+        Self::new(&name, self.program.clone(), Kind::Everything)
+    }
+
     /// Whether it can do the work of a case.
     pub(crate) fn supports(&self, case: Case) -> bool {
         let is_ours = matches!(self.kind, Kind::Mles | Kind::Entries | Kind::Everything);

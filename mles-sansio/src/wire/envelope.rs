@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt::Write;
 
 use crate::access::Rights;
@@ -143,30 +144,34 @@ pub fn sender(token: &str) -> u64 {
 
 /// An entry with its envelope (E1.3).
 pub(crate) fn entry(record: &Record) -> Frame {
-    let mut line = entry_fields(record, record.frame.payload.len());
-    line.push_str("}\n");
-    let mut bytes = line.into_bytes();
-    bytes.extend_from_slice(&record.frame.payload);
+    let bytes = with_entry_fields(record, b"}\n", &record.frame.payload);
     let (kind, payload) = (record.frame.kind, bytes.into());
     Frame { kind, payload }
 }
 
-/// An entry's envelope without its closing brace, in a buffer with room for the payload.
-pub(crate) fn entry_fields(record: &Record, payload: usize) -> String {
-    let mut line = start(record, payload);
-    // N4.2: a tag is only for servers.
-    if let Some(sent) = record.sent.filter(|_| Tag::of(record).is_none()) {
-        let sent = Digits::pair(sent.sender, 16, sent.number.get());
-        line.extend([r#","sent":""#, sent.as_str(), "\""]); // E3.3
-    }
+/// An entry's envelope without its closing brace, in a buffer with room for `more` bytes.
+pub(crate) fn entry_fields(record: &Record, more: usize) -> String {
+    let mut line = String::from_utf8(with_entry_fields(record, b"", b"")).unwrap_or_default();
+    line.reserve_exact(more);
     line
+}
+
+/// The fields of an entry's envelope, followed by `end` and `payload`.
+fn with_entry_fields(record: &Record, end: &[u8], payload: &[u8]) -> Vec<u8> {
+    // N4.2: a tag is only for servers.
+    let Some(sent) = record.sent.filter(|_| Tag::of(record).is_none()) else {
+        return with_common_fields(record, [end, payload]);
+    };
+    let sent = Digits::pair(sent.sender, 16, sent.number.get());
+    let rest = [br#","sent":""#, sent.as_bytes(), b"\"", end, payload]; // E3.3
+    with_common_fields(record, rest)
 }
 
 /// The receipt for an entry that is message number `accepted` of its sender (E3.1).
 pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
-    let mut line = start(record, 0);
-    line.extend([r#","accepted":"#, Digits::decimal(accepted).as_str(), "}\n"]);
-    Frame::text(line)
+    let accepted = Digits::decimal(accepted);
+    let rest = [br#","accepted":"#, accepted.as_bytes(), b"}\n"];
+    Frame::text(with_common_fields(record, rest))
 }
 
 /// The answer to `sent` in a header (E3.2, E2.2). `more` has further fields, each after a comma.
@@ -181,22 +186,29 @@ pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights, more: &str) -> Fr
     Frame::text(line + more + "}\n")
 }
 
-/// The members that all envelopes of entries have, in a buffer with room for the payload (E1.4).
-fn start(record: &Record, payload: usize) -> String {
-    let mut line = String::with_capacity(USUAL_LENGTH + record.uid.len() + payload);
-    line.push_str(r#"{"uid":""#);
-    json::escape(&record.uid, &mut line);
-    let id = record.id();
+/// The fields that all envelopes of entries have (E1.4), followed by `rest`. The buffer has no spare
+/// capacity, so it becomes a frame without a further allocation.
+#[inline]
+fn with_common_fields<const N: usize>(record: &Record, rest: [&[u8]; N]) -> Vec<u8> {
+    let (uid, id) = (json::escaped(&record.uid), record.id());
     let (ts, at) = (
         Digits::decimal(record.ts),
         Digits::pair(id.server, 12, id.number),
     );
-    line.extend([r#"","ts":"#, ts.as_str(), r#","at":""#, at.as_str(), "\""]);
-    line
+    let fields = [
+        br#"{"uid":""#,
+        uid.as_bytes(),
+        br#"","ts":"#,
+        ts.as_bytes(),
+        br#","at":""#,
+        at.as_bytes(),
+        b"\"",
+    ];
+    let parts = fields.iter().chain(&rest);
+    let mut bytes = Vec::with_capacity(parts.clone().map(|part| part.len()).sum());
+    parts.for_each(|part| bytes.extend_from_slice(part));
+    bytes
 }
-
-/// Bytes of an envelope without its uid, unless numbers have more than ten digits.
-const USUAL_LENGTH: usize = 101;
 
 /// What a header with a token asks for (E1.1).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

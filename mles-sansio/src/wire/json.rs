@@ -1,6 +1,7 @@
 //! The JSON of headers (RFC 8259). The parser builds no tree and reports members as they come.
 //! Unlike most parsers it rejects repeated members (spec: H1).
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -58,8 +59,7 @@ impl Text {
 
 /// Appends a string without its quotes, and escapes exactly what J3.2 lists.
 pub(crate) fn escape(text: &str, out: &mut String) {
-    let is_plain = |byte: u8| byte >= b' ' && byte != b'"' && byte != b'\\';
-    if text.bytes().all(is_plain) {
+    if is_plain(text) {
         return out.push_str(text);
     }
     for letter in text.chars() {
@@ -74,6 +74,21 @@ pub(crate) fn escape(text: &str, out: &mut String) {
             _ => out.push(letter),
         }
     }
+}
+
+/// Like [`escape`], but a text that needs no escapes is not copied.
+pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
+    if is_plain(text) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::new();
+    escape(text, &mut out);
+    Cow::Owned(out)
+}
+
+fn is_plain(text: &str) -> bool {
+    text.bytes()
+        .all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\')
 }
 
 /// Parses a text that is one JSON object. Returns the values of the members with these names.

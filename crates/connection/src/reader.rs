@@ -291,7 +291,15 @@ impl<S: FrameSink> FrameSink for LineSink<'_, S> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.write_unsent()?;
         let part = &bytes[..bytes.len().min(PIECE)];
-        if let Some(taken) = self.0.convert_shared(part) {
+        if let Some((taken, output)) = self.0.convert_shared(part) {
+            let sent = match output.is_empty() {
+                true => 0,
+                false => match self.1.write(&output) {
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => 0,
+                    written => written?,
+                },
+            };
+            self.0.unsent.bytes.extend_from_slice(&output[sent..]);
             return Ok(taken);
         }
         self.0.convert(part);

@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 use mles_sansio::Name;
 
@@ -15,8 +16,10 @@ const CONVERSIONS_MAX: usize = 40;
 
 struct Conversion {
     channel: Name,
+    is_chunked: bool,
     frames: Vec<u8>,
-    lines: String,
+    /// The lines, as they appear in the response.
+    output: Rc<[u8]>,
 }
 
 thread_local! {
@@ -25,9 +28,9 @@ thread_local! {
 }
 
 impl Reader {
-    /// Queues the lines for the whole messages at the start of `bytes`, and returns their length. `None` if the lines
-    /// could depend on this reader.
-    pub(super) fn convert_shared(&mut self, bytes: &[u8]) -> Option<usize> {
+    /// Converts the whole messages at the start of `bytes`. Returns their length and the output, or `None` if the output
+    /// could depend on this reader. The reader must have no unsent bytes.
+    pub(super) fn convert_shared(&mut self, bytes: &[u8]) -> Option<(usize, Rc<[u8]>)> {
         let is_between_frames = self.current.is_none() && self.frame_head.is_empty();
         let Format::Channel(channel) = &self.format else {
             return None;
@@ -36,25 +39,30 @@ impl Reader {
             return None;
         }
         let frames = Some(whole_messages(bytes)).filter(|it| !it.is_empty())?;
-        let channel = channel.clone();
-        CONVERSIONS.with_borrow_mut(|all| {
-            let is_same = |it: &&Conversion| it.frames == frames && it.channel == channel;
+        let (channel, is_chunked) = (channel.clone(), self.is_chunked);
+        let output = CONVERSIONS.with_borrow_mut(|all| {
+            let is_same = |it: &&Conversion| {
+                it.is_chunked == is_chunked && it.channel == channel && it.frames == frames
+            };
             if let Some(known) = all.iter().rev().find(is_same) {
-                return self.queue(&known.lines);
+                return known.output.clone();
             }
             let lines = self.lines_of(frames);
             self.queue(&lines);
+            let output = Rc::from(std::mem::take(&mut self.unsent).rest());
             // A gap notice at the end changes the next line.
             if !self.has_gap && self.stage == Stage::Live {
                 all.drain(..(all.len() + 1).saturating_sub(CONVERSIONS_MAX));
                 all.push_back(Conversion {
                     channel,
+                    is_chunked,
                     frames: frames.to_vec(),
-                    lines,
+                    output: Rc::clone(&output),
                 });
             }
+            output
         });
-        Some(frames.len())
+        Some((frames.len(), output))
     }
 }
 

@@ -70,6 +70,17 @@ fn body(reader: &mut Reader, frames: &[u8], piece: usize, room: usize) -> String
     String::from_utf8(socket.taken).unwrap()
 }
 
+fn unchunked(mut chunks: &str) -> String {
+    let mut text = String::new();
+    while !chunks.is_empty() {
+        let (size, rest) = chunks.split_once("\r\n").unwrap();
+        let (chunk, rest) = rest.split_at(usize::from_str_radix(size, 16).unwrap());
+        text.push_str(chunk);
+        chunks = rest.strip_prefix("\r\n").unwrap();
+    }
+    text
+}
+
 fn message() -> impl Strategy<Value = Result<String, Vec<u8>>> {
     let times = prop_oneof![4 => Just(1_usize), 1 => 1..4000_usize];
     let text = "[a\"\\\\\u{0}-\u{1f}\u{7f}-\u{a0}\u{2028}\u{1f44d}]{0,30}";
@@ -158,8 +169,9 @@ fn only_a_complete_response_has_its_end() {
 /// Q5.1: followers share their conversions, although a gap, a ping or a join concerns only some of them.
 #[test]
 fn followers_on_one_thread_get_their_own_lines() {
-    let follower = |channel: &str| {
-        let mut reader = Reader::new(Frame::text(""), channel.into(), Vec::new(), true, false);
+    let follower = |(channel, is_chunked): (&str, bool)| {
+        let (header, channel) = (Frame::text(""), channel.into());
+        let mut reader = Reader::new(header, channel, Vec::new(), true, is_chunked);
         body(&mut reader, &mark(), usize::MAX, usize::MAX);
         reader
     };
@@ -178,11 +190,13 @@ fn followers_on_one_thread_get_their_own_lines() {
         &[&text[..], &ping].concat(),
         &text,
     ];
-    for channel in ["c", "c", "d"] {
-        let (mut shared, mut alone) = (follower(channel), follower(channel));
+    for kind in [("c", false), ("c", false), ("d", false), ("c", true)] {
+        let (mut shared, mut alone) = (follower(kind), follower((kind.0, false)));
         for piece in pieces {
-            let expected = body(&mut alone, piece, 1, usize::MAX);
-            assert_eq!(body(&mut shared, piece, usize::MAX, usize::MAX), expected);
+            // The socket takes only a part of the shared lines at a time.
+            let output = body(&mut shared, piece, usize::MAX, 7);
+            let lines = if kind.1 { unchunked(&output) } else { output };
+            assert_eq!(lines, body(&mut alone, piece, 1, usize::MAX));
             assert_eq!(
                 shared.take_answer(CONN, true),
                 alone.take_answer(CONN, true)

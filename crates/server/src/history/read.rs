@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::fs::File;
 use std::path::Path;
 
+use bytes::Bytes;
 use mles_sansio::history::{self, Deletion, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
@@ -150,12 +151,18 @@ pub(crate) fn stored(
 
 /// The frame of a payload; `None` if no server writes such a value.
 pub(crate) fn frame_of(payload: ValueRef<'_>) -> Option<Frame> {
+    frame_with(payload, Bytes::copy_from_slice)
+}
+
+/// Like [`frame_of`], but `copy` provides the memory for the payload.
+pub(crate) fn frame_with(
+    payload: ValueRef<'_>,
+    copy: impl FnOnce(&[u8]) -> Bytes,
+) -> Option<Frame> {
     match payload {
         // What is not UTF-8 would break the connections of those who get it.
-        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => {
-            Some(Frame::text(text.to_vec()))
-        }
-        ValueRef::Blob(bytes) => Some(Frame::binary(bytes.to_vec())),
+        ValueRef::Text(text) if std::str::from_utf8(text).is_ok() => Some(Frame::text(copy(text))),
+        ValueRef::Blob(bytes) => Some(Frame::binary(copy(bytes))),
         ValueRef::Text(_) | ValueRef::Null | ValueRef::Integer(_) | ValueRef::Real(_) => None,
     }
 }

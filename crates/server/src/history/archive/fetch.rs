@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use bytes::{Bytes, BytesMut};
 use mles_sansio::EntryId;
 use mles_sansio::history::{Archived, FETCH_BYTES, Fetch, Fetched, Progress, Stub};
 
@@ -10,6 +11,9 @@ use super::read::{Channel, Hole};
 use super::write::{HoleKind, key};
 use crate::history::database::Trouble;
 use crate::history::shared::Position;
+
+/// Bytes of an allocation for small payloads.
+const BLOCK: usize = 16 << 10;
 
 /// The highest number that the client has of each server.
 type Since = BTreeMap<u64, u64>;
@@ -159,11 +163,12 @@ impl Channel<'_> {
         stubs: Option<u64>,
         messages: &mut Vec<Archived>,
     ) -> Result<bool, Trouble> {
-        let (mut cost, mut is_full) = (0, false);
+        let (mut cost, mut is_full, mut block) = (0, false, BytesMut::new());
         while !is_full && let Some(Reverse(head)) = heads.pop() {
             let other = heads.peek().map(|Reverse(other)| *other);
             let rest = "AND server = ? AND seq >= ? ORDER BY seq";
-            self.scan(rest, key(self.id, head.id), |mut message| {
+            let copy = |payload: &[u8]| copy_to_block(payload, &mut block);
+            self.scan_with(rest, key(self.id, head.id), copy, |mut message| {
                 let position = Position::of(&message.record);
                 let size = apply_stubs(&mut message, stubs);
                 is_full = cost > 0 && cost + size > FETCH_BYTES;
@@ -212,6 +217,19 @@ impl Channel<'_> {
             false => self.load(message),
         }
     }
+}
+
+/// Lets small payloads share an allocation. Each of them keeps the whole block alive, so this is not for messages that
+/// stay in memory.
+fn copy_to_block(payload: &[u8], block: &mut BytesMut) -> Bytes {
+    if payload.len() > BLOCK / 16 {
+        return Bytes::copy_from_slice(payload);
+    }
+    if block.capacity() < payload.len() {
+        *block = BytesMut::with_capacity(BLOCK);
+    }
+    block.extend_from_slice(payload);
+    block.split().freeze()
 }
 
 /// Replaces a payload above `stubs` by a stub. Returns what the message will cost in the answer.

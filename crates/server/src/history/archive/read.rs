@@ -1,19 +1,21 @@
 //! Queries of one channel of the archive. Each uses an index, so its time does not depend on the archive's size.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use bytes::Bytes;
 use mles_sansio::history::{Archived, Deletion, Stub};
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 
 use super::files::{FileId, locate};
 use super::write::{ALL_CHANNELS, HoleKind, key};
 use crate::history::database::Trouble;
-use crate::history::read::frame_of;
+use crate::history::read::frame_with;
 use crate::history::shared::{Found, Position};
 
 pub(crate) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
@@ -36,7 +38,7 @@ pub(crate) struct Channel<'a> {
     pub(super) connection: &'a Connection,
     folder: &'a Path,
     pub(crate) id: i64,
-    origins: RefCell<HashMap<i64, NodeId>>,
+    origins: RefCell<BTreeMap<i64, NodeId>>,
     /// The uid of the last row, which the next one often shares.
     last_uid: RefCell<Name>,
 }
@@ -65,6 +67,17 @@ impl<'a> Channel<'a> {
         &self,
         rest: &str,
         values: impl Params,
+        visit: impl FnMut(Archived) -> Result<bool, Trouble>,
+    ) -> Result<(), Trouble> {
+        self.scan_with(rest, values, Bytes::copy_from_slice, visit)
+    }
+
+    /// Like [`scan`](Self::scan), but `copy` provides the memory for each payload.
+    pub(super) fn scan_with(
+        &self,
+        rest: &str,
+        values: impl Params,
+        mut copy: impl FnMut(&[u8]) -> Bytes,
         mut visit: impl FnMut(Archived) -> Result<bool, Trouble>,
     ) -> Result<(), Trouble> {
         let select = format!(
@@ -73,7 +86,7 @@ impl<'a> Channel<'a> {
         let mut select = self.connection.prepare_cached(&select)?;
         let mut rows = select.query(values)?;
         while let Some(row) = rows.next()? {
-            if !visit(self.message(row)?)? {
+            if !visit(self.message(row, &mut copy)?)? {
                 break;
             }
         }
@@ -96,24 +109,29 @@ impl<'a> Channel<'a> {
         )
     }
 
-    fn message(&self, row: &Row<'_>) -> Result<Archived, Trouble> {
+    fn message(
+        &self,
+        row: &Row<'_>,
+        copy: impl FnOnce(&[u8]) -> Bytes,
+    ) -> Result<Archived, Trouble> {
         let damaged = || Trouble::Passing("the archive has an invalid row".to_owned());
-        let uid = row.get_ref(3)?.as_str().map_err(|_| damaged())?;
-        let mut last_uid = self.last_uid.borrow_mut();
-        if **last_uid != *uid {
-            *last_uid = uid.into();
+        let (uid, mut last_uid) = (row.get_ref(3)?, self.last_uid.borrow_mut());
+        if uid != ValueRef::Text(last_uid.as_bytes()) {
+            *last_uid = uid.as_str().map_err(|_| damaged())?.into();
         }
         let entry = Entry {
             origin: self.origin(row.get(1)?)?,
             seq: row.get::<_, i64>(2)? as u64,
             ts: row.get::<_, i64>(0)? as u64,
             uid: last_uid.clone(),
-            frame: frame_of(row.get_ref(7)?).ok_or_else(damaged)?,
+            frame: frame_with(row.get_ref(7)?, copy).ok_or_else(damaged)?,
         };
         let sent = row.get_ref(4)?.as_str().ok().and_then(Sent::parse);
         let mut message = Archived::from(Record { entry, sent });
-        let (size, has_file): (Option<i64>, Option<bool>) = (row.get(5)?, row.get(6)?);
-        message.stub = size.map(|size| Stub::new(size as u64, has_file != Some(true)));
+        if let Some(size) = row.get::<_, Option<i64>>(5)? {
+            let has_file: Option<bool> = row.get(6)?;
+            message.stub = Some(Stub::new(size as u64, has_file != Some(true)));
+        }
         Ok(message)
     }
 

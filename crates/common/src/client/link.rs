@@ -183,7 +183,11 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 /// A name as people see it. Names that look the same become the same: the server compares bytes (H2.4).
 #[must_use]
 pub fn visible(name: &str) -> String {
-    name.trim_matches(is_blank).nfc().collect()
+    let name = name.trim_matches(is_blank);
+    match name.is_ascii() {
+        true => name.to_owned(),
+        false => name.nfc().collect(),
+    }
 }
 
 #[cfg(test)]

@@ -6,12 +6,13 @@ use std::fs::Metadata;
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use mles_common::io::file::with_suffix;
 use mles_sansio::{DateCorrection, Input, Kind, Name};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
-use rusqlite::{Connection, ErrorCode, OpenFlags, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, params};
 
 use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
@@ -77,9 +78,10 @@ pub(crate) struct Database {
     pub(crate) is_replacement: bool,
     connection: Connection,
     /// Dropped after the connection.
-    lock: Lock,
+    _lock: Lock,
     path: PathBuf,
-    /// Device and number of the write-ahead log.
+    /// Device and number of the file, and of the write-ahead log.
+    file: Option<(u64, u64)>,
     log: Option<(u64, u64)>,
     /// Ids of channels that the transaction uses.
     channels: HashMap<Name, i64>,
@@ -149,7 +151,8 @@ impl Database {
             empty_log_at: None,
             is_replacement: false,
             connection,
-            lock,
+            file: identity(lock.database.metadata()),
+            _lock: lock,
             path: path.to_owned(),
             log: identity(with_suffix(path, "-wal").metadata()),
             channels: HashMap::new(),
@@ -169,7 +172,7 @@ impl Database {
 
     /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
     pub(crate) fn is_in_place(&self) -> bool {
-        identity(self.path.metadata()) == identity(self.lock.database.metadata())
+        identity(self.path.metadata()) == self.file
             && identity(with_suffix(&self.path, "-wal").metadata()) == self.log
     }
 
@@ -228,9 +231,11 @@ impl Database {
         for entries in many.chunks(ROWS).chain(rest.chunks(1)) {
             let channels = entries.iter().map(|it| self.channel(&it.channel));
             let channels: Vec<i64> = channels.collect::<Result<_, _>>()?;
-            let insert = "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent, who) VALUES ";
-            let rows = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?)"; entries.len()].join(", ");
-            let mut insert = self.connection.prepare_cached(&format!("{insert}{rows}"))?;
+            let insert = match entries.len() {
+                1 => &INSERT_ONE,
+                _ => &INSERT_MANY,
+            };
+            let mut insert = self.connection.prepare_cached(insert)?;
             for (row, (stored, channel)) in entries.iter().zip(channels).enumerate() {
                 self.last_id += 1;
                 self.window_bytes += stored.record.cost();
@@ -299,11 +304,15 @@ impl Database {
         if let Some(id) = self.channels.get(name) {
             return Ok(*id);
         }
-        let insert = "INSERT OR IGNORE INTO channel (name) VALUES (?)";
         let connection = &self.connection;
-        connection.prepare_cached(insert)?.execute([&**name])?;
         let mut select = connection.prepare_cached("SELECT id FROM channel WHERE name = ?")?;
-        let id = select.query_row([&**name], |row| row.get(0))?;
+        let id = match select.query_row([&**name], |row| row.get(0)).optional()? {
+            Some(id) => id,
+            None => {
+                let insert = "INSERT INTO channel (name) VALUES (?)";
+                connection.prepare_cached(insert)?.insert([&**name])?
+            }
+        };
         self.channels.insert(name.clone(), id);
         Ok(id)
     }
@@ -321,6 +330,13 @@ impl Database {
             archive.forget_transaction(&self.connection);
         }
     }
+}
+
+fn insert_statement(rows: usize) -> String {
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    format!(
+        "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent, who) VALUES {values}"
+    )
 }
 
 fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
@@ -416,6 +432,9 @@ const VERSION: i64 = 2;
 
 /// Entries that one statement adds.
 const ROWS: usize = 16;
+
+static INSERT_ONE: LazyLock<String> = LazyLock::new(|| insert_statement(1));
+static INSERT_MANY: LazyLock<String> = LazyLock::new(|| insert_statement(ROWS));
 
 const SCHEMA: &str = include_str!("schema.sql");
 

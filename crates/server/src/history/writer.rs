@@ -179,12 +179,11 @@ impl Writer {
             if is_closed && self.queue.is_saved() {
                 return;
             }
-            if let Err(trouble) = self.flush() {
+            let [file, log] = self.database.as_ref().map_or([0; 2], Database::sizes);
+            self.counters.set(file + log, self.missed);
+            if let Err(trouble) = self.flush(log) {
                 self.fail(trouble);
             }
-            let sizes = self.database.as_ref().map(Database::sizes);
-            let bytes = sizes.into_iter().flatten().sum();
-            self.counters.set(bytes, self.missed);
             if self.is_complete {
                 self.counters.set_waiting(None);
             }
@@ -361,12 +360,11 @@ impl Writer {
         Ok(())
     }
 
-    /// Syncs committed transactions to the disk, and limits the write-ahead log.
-    fn flush(&mut self) -> Result<(), Trouble> {
+    /// Syncs committed transactions to the disk, and limits the write-ahead log, which has `log` bytes.
+    fn flush(&mut self, log: u64) -> Result<(), Trouble> {
         let Some(database) = &mut self.database else {
             return Ok(());
         };
-        let [_, log] = database.sizes();
         // The archive counts as failed if one wait for the disk is long, so it waits in small steps.
         let is_keeping = !self.settings.retentions.keeps_nothing();
         let log_max = if is_keeping { LOG_KEPT } else { LOG_MAX };

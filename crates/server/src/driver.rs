@@ -4,8 +4,10 @@ use mles_connection::admission::refusals;
 use mles_connection::connections::Command;
 use mles_connection::instruction::Instruction;
 use mles_sansio::access::Denial;
-use mles_sansio::publish::{Identity, Rejection};
-use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
+use mles_sansio::publish::{Caller, Identity, Published, Rejection};
+use mles_sansio::{
+    Action, CloseReason, Closing, Event, Frame, Input, Instant, Notice, Now, Output,
+};
 use mles_sansio::{control, history};
 
 use crate::Node;
@@ -15,7 +17,7 @@ use crate::inbox::Message;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::DialTarget;
 use crate::push::Push;
-use crate::web::channels::Call;
+use crate::web::channels::{Call, Submission};
 
 mod questions;
 
@@ -72,6 +74,7 @@ impl<'a> Driver<'a> {
         match message {
             Message::Input(input) => _ = self.step(now, input, &mut execute),
             Message::Call(call) => self.answer(now, call, &mut execute),
+            Message::Submission(it) => self.submit(now, *it, &mut execute),
             Message::Session(arrival) => return Some(arrival),
             Message::ListHistory => self.history.list(self.node),
             Message::History(request) => self.answer_question(now, request.0, &mut execute),
@@ -95,17 +98,42 @@ impl<'a> Driver<'a> {
             }
             Call::Publish(caller, frame, reply) => {
                 let channel = caller.channel.clone();
-                let answer = self.step(now, Input::Publish { caller, frame }, execute);
-                if let Some(Output::Published(result)) = answer {
-                    self.count_use(result.as_ref().map(|it| &it.sender));
-                    let receipt = result.map(|mut published| {
-                        published.is_kept |= self.history.keeps(&channel);
-                        (published, self.history.commit(Some(&channel)))
-                    });
+                if let Some(result) = self.publish(now, caller, frame, execute) {
+                    let receipt = result.map(|it| (it, self.history.commit(Some(&channel))));
                     let _ = reply.try_send(receipt);
                 }
             }
         }
+    }
+
+    fn submit(&mut self, now: Now, it: Submission, execute: &mut impl FnMut(Instruction)) {
+        let channel = it.caller.channel.clone();
+        if let Some(result) = self.publish(now, it.caller, it.frame, execute) {
+            let is_kept = result.as_ref().is_ok_and(|it| it.is_kept);
+            let _ = it.reply.try_send(result);
+            if is_kept {
+                self.history.confirm(channel, it.stored);
+            }
+        }
+    }
+
+    fn publish(
+        &mut self,
+        now: Now,
+        caller: Caller,
+        frame: Frame,
+        execute: &mut impl FnMut(Instruction),
+    ) -> Option<Result<Published, Rejection>> {
+        let is_archived = self.history.keeps(&caller.channel);
+        let answer = self.step(now, Input::Publish { caller, frame }, execute);
+        let Some(Output::Published(mut result)) = answer else {
+            return None;
+        };
+        self.count_use(result.as_ref().map(|it| &it.sender));
+        if let Ok(published) = &mut result {
+            published.is_kept |= is_archived;
+        }
+        Some(result)
     }
 
     fn count_use(&self, result: Result<&Identity, &Rejection>) {

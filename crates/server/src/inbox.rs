@@ -8,7 +8,7 @@ use mles_common::io::thread::lock;
 use mles_sansio::Input;
 
 use crate::accept::Arrival;
-use crate::web::channels::Call;
+use crate::web::channels::{Call, Submission};
 use crate::{control, history};
 
 /// What another thread wants from the node's thread. [`Driver::receive`](crate::Driver::receive) handles it.
@@ -19,6 +19,8 @@ pub enum Message {
     Input(Input),
     /// An input from an HTTP request, which waits for the answer.
     Call(Call),
+    /// A message from an HTTP request, which waits until the message is stored.
+    Submission(Box<Submission>),
     /// A connection that becomes a session.
     Session(Box<Arrival>),
     /// The writer of the history file needs the next part of the history.

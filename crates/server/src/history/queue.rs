@@ -14,6 +14,9 @@ use mles_sansio::{BATCH, DateCorrection, Name, NodeId, Record, StoredAt, header}
 
 use crate::history::backlog::{Backlog, Turn, WriterState};
 use crate::inbox::Inbox;
+use group::Group;
+
+mod group;
 
 /// An entry and its channel.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +57,7 @@ struct State {
     cost: u64,
     thinned_cost: u64,
     backlog: Backlog,
+    group: Group,
     /// The level that the node was last told.
     level: Level,
     /// Since when that level is above the lowest.
@@ -133,11 +137,14 @@ pub(crate) struct Batch {
     /// For the archive.
     pub(crate) kept: Vec<Stored>,
     pub(crate) changes: Changes,
+    /// Each gets a signal when the file has the messages of its channel, as with [`Queue::commit`].
+    pub(crate) publishers: Vec<(Name, SyncSender<()>)>,
 }
 
 impl Batch {
     pub(crate) fn is_empty(&self) -> bool {
-        self.new.is_empty() && self.kept.is_empty() && self.changes.is_empty()
+        let has_messages = !self.new.is_empty() || !self.kept.is_empty();
+        !has_messages && self.changes.is_empty() && self.publishers.is_empty()
     }
 }
 
@@ -167,11 +174,21 @@ impl Queue {
         if !batch.changes.is_empty() {
             state.apply(std::mem::take(&mut batch.changes));
         }
-        if was_idle || state.is_urgent || state.cost >= COST_HIGH || state.backlog.is_due() {
+        let has_group = state.group.join(batch.publishers.len());
+        for (channel, waiter) in batch.publishers.drain(..) {
+            state.add_waiter(Some(&channel), waiter);
+        }
+        // A writer that waits for a group has a deadline already.
+        let is_full = state.group.is_empty() && (state.cost >= COST_HIGH || state.backlog.is_due());
+        let wakes = was_idle || has_group || is_full || state.is_urgent;
+        self.announce_level(&mut state);
+        let oldest = state.waiting.oldest;
+        // Otherwise the writer would wake up only to wait for the lock.
+        drop(state);
+        if wakes {
             self.filled.notify_one();
         }
-        self.announce_level(&mut state);
-        state.waiting.oldest
+        oldest
     }
 
     /// Drops the entries that the window has evicted meanwhile, if many are waiting. The queue therefore never holds
@@ -206,14 +223,7 @@ impl Queue {
     pub(crate) fn commit(&self, channel: Option<&str>) -> Receiver<()> {
         let (waiter, signal) = sync_channel(1);
         let mut state = lock(&self.state);
-        let waiter = match channel {
-            Some(channel) => state.backlog.wait(channel, waiter),
-            None => Some(waiter),
-        };
-        // A writer that hangs takes none. Those that are dropped learn it at once.
-        if state.waiting.waiters.len() < WAITERS_MAX && !state.backlog.has_failed() {
-            state.waiting.waiters.extend(waiter);
-        }
+        state.add_waiter(channel, waiter);
         self.hurry(&mut state);
         signal
     }
@@ -309,15 +319,19 @@ impl Queue {
                 (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
             let wakes = [not_before, until].into_iter().flatten().min();
             // Without a time to wake at, any long time will do.
-            let left = wakes.map_or(HOUR, |at| at.saturating_duration_since(Instant::now()));
+            let now = Instant::now();
+            let left = wakes.map_or(HOUR, |at| at.saturating_duration_since(now));
             // After the end of the node, only a list can still come.
             let is_over = state.is_closed && !self.is_listing.load(Ordering::Relaxed);
             let is_full = state.cost >= COST_HIGH || has_backlog && state.backlog.is_due();
-            if state.is_urgent || is_over || is_full || left.is_zero() {
+            let is_due = is_full || left.is_zero() || !state.group.is_empty();
+            let delay = state.group.delay(now);
+            if state.is_urgent || is_over || is_due && delay.is_none() {
                 break;
             }
-            state = wait(&self.filled, state, left);
+            state = wait(&self.filled, state, delay.unwrap_or(left));
         }
+        state.group.begin_transaction();
         let mut taken = std::mem::take(&mut state.waiting);
         (state.cost, state.thinned_cost, state.is_urgent) = (0, 0, false);
         taken.is_closed = state.is_closed;
@@ -331,6 +345,7 @@ impl Queue {
     pub(crate) fn finish_turn(&self, cost: u64) {
         let mut state = lock(&self.state);
         state.backlog.finish_turn(cost);
+        state.group.end_transaction(Instant::now());
         self.announce_level(&mut state);
     }
 
@@ -396,6 +411,17 @@ impl State {
 
     fn is_idle_but_for_backlog(&self) -> bool {
         self.waiting.new.is_empty() && self.waiting.changes.is_empty()
+    }
+
+    fn add_waiter(&mut self, channel: Option<&str>, waiter: SyncSender<()>) {
+        let waiter = match channel {
+            Some(channel) => self.backlog.wait(channel, waiter),
+            None => Some(waiter),
+        };
+        // A writer that hangs takes none. Those that are dropped learn it at once.
+        if self.waiting.waiters.len() < WAITERS_MAX && !self.backlog.has_failed() {
+            self.waiting.waiters.extend(waiter);
+        }
     }
 
     /// Applies changes to the entries that wait, and queues them for the file.

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender};
+use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -257,6 +257,15 @@ impl Recorder {
         let writer = self.writer.as_mut()?;
         writer.put();
         Some(writer.queue.commit(channel))
+    }
+
+    /// Like [`commit`](Self::commit), but all publishers of this iteration share a transaction. Without a file,
+    /// `stored` gets its signal at once.
+    pub(crate) fn confirm(&mut self, channel: Name, stored: SyncSender<()>) {
+        match &mut self.writer {
+            Some(writer) => writer.batch.publishers.push((channel, stored)),
+            None => _ = stored.try_send(()),
+        }
     }
 
     /// Corrects dates as the node has done, and warns.

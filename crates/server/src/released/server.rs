@@ -77,6 +77,7 @@ impl Server {
                 Message::Input(NodeInput::Push(_)) => _ = to_push.send(message),
                 Message::Call(call) => _ = to_calls.send(call),
                 Message::Input(_)
+                | Message::Submission(_)
                 | Message::ListHistory
                 | Message::History(_)
                 | Message::Control(_)

@@ -46,6 +46,7 @@ mod publishing;
 mod query;
 mod reading;
 mod search;
+mod submission;
 mod target;
 mod uploads;
 mod webhook;
@@ -54,6 +55,8 @@ mod webhook;
 pub use crate::released::Host;
 #[doc(hidden)]
 pub use fuzz::fuzz;
+#[doc(hidden)]
+pub use submission::Submission;
 
 /// A question to the node, with the place for its answer.
 #[derive(Debug)]
@@ -260,12 +263,14 @@ impl Channels {
             None => _ = self.inbox.send(Message::Call(call(reply))),
             Some(host) => host.call(call(reply)),
         }
-        match answer.recv() {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(rejection)) => Err(rejected(client, &rejection)),
-            Err(_) => Err(refused(Refusal::ShuttingDown)),
-        }
+        unless_rejected(client, answer.recv().ok())
     }
+}
+
+/// `answer` is `None` if the node has ended.
+fn unless_rejected<T>(client: IpAddr, answer: Option<Result<T, Rejection>>) -> Result<T, Response> {
+    let answer = answer.ok_or_else(|| refused(Refusal::ShuttingDown))?;
+    answer.map_err(|rejection| rejected(client, &rejection))
 }
 
 /// The response to a rejection. A denial is logged as that of a join.

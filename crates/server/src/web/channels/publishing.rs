@@ -11,7 +11,8 @@ use mles_sansio::{Frame, Kind};
 
 use super::content::{Content, Warning};
 use super::patience::Patience;
-use super::{COMMIT_TIMEOUT, Call, Channels, uploads};
+use super::{COMMIT_TIMEOUT, Call, Channels, Submission, unless_rejected, uploads};
+use crate::inbox::Message;
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
 
@@ -109,16 +110,32 @@ impl Channels {
             .history
             .as_ref()
             .and_then(|it| it.archive(&caller.channel));
-        let call = |reply| Call::Publish(caller.clone(), frame, reply);
+        let mut outcome = if self.history.is_none() {
+            self.submit_as_call(request, caller.clone(), frame)?
+        } else {
+            let (submission, pending) = Submission::new(caller.clone(), frame);
+            self.inbox.send(Message::Submission(Box::new(submission)));
+            unless_rejected(request.client, pending.wait(COMMIT_TIMEOUT))?
+        };
+        self.senders
+            .count(caller, &outcome.published.sender, length);
+        outcome.is_stored &= archive.is_none_or(|(_, it)| it.stores_payload_of(length)); // Q3.5
+        Ok(outcome)
+    }
+
+    /// The interface of version 0.1 knows only calls.
+    fn submit_as_call(
+        &self,
+        request: &Request<'_, '_>,
+        caller: Caller,
+        frame: Frame,
+    ) -> Result<Outcome, Response> {
+        let call = |reply| Call::Publish(caller, frame, reply);
         let (published, commit) = self.ask(request.client, call)?;
-        self.senders.count(caller, &published.sender, length);
-        // Q3.5
         let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
-        let is_stored = published.is_kept && commit.is_none_or(is_written);
-        let is_stored = is_stored && archive.is_none_or(|(_, it)| it.stores_payload_of(length));
         Ok(Outcome {
+            is_stored: published.is_kept && commit.is_none_or(is_written), // Q3.5
             published,
-            is_stored,
         })
     }
 }

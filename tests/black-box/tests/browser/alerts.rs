@@ -165,24 +165,23 @@ pub(super) fn an_urgent_notification_stays(binary: &Binary) {
         return;
     }
     switch_bell(&phone, "all", "all");
-    phone.run(
-        "document.hasFocus = () => false;
-         const watch = async () => {
-           const shown = await (await navigator.serviceWorker.getRegistration('mles/')).getNotifications();
-           const describe = (it) => `${it.title}|${it.body}|${it.requireInteraction}`;
-           document.body.dataset.shown = shown.map(describe).sort().join('; ');
-           setTimeout(watch, 50);
-         };
-         watch()",
-    );
+    // Chromium can lose a notification if a script lists the notifications while it appears, so the test must not poll.
+    let report = "const original = ServiceWorkerRegistration.prototype.showNotification;
+        ServiceWorkerRegistration.prototype.showNotification = async function (...values) {
+          await original.apply(this, values);
+          const describe = (it) => `${it.title}|${it.body}|${it.requireInteraction}`;
+          const shown = (await this.getNotifications()).map(describe).sort().join('; ');
+          new BroadcastChannel('test').postMessage(shown);
+        }";
+    super::phone::run_in_worker(&phone, report);
+    phone.run(&format!("document.hasFocus = () => false; {report}"));
     let wait_for =
-        |shown: &str| phone.wait_for(&format!("document.body.dataset.shown === {shown:?}"));
+        |shown: &str| phone.wait_for(&format!("document.body.dataset.worker === {shown:?}"));
     let deliver = |push: &Value| {
         let origin = phone.value("location.origin");
         let push = json!({ "origin": origin, "registrationId": "0", "data": push.to_string() });
         phone.devtools("ServiceWorker.deliverPushMessage", &push);
     };
-    phone.devtools("ServiceWorker.enable", &json!({}));
     let mut sensor = server.join("NAS", "example");
     sensor.send("NAS: **Smoke**\nSensor 3 (priority urgent)");
     wait_for("example: Smoke|NAS: Sensor 3|true");

@@ -64,6 +64,25 @@ fn push_and_click(tab: &Tab, push: &Value, shown: &str, hash: &str) {
         ));
         return;
     }
+    // The worker tells the page what it has shown.
+    let expression = "const original = registration.showNotification.bind(registration);
+        registration.showNotification = async (...values) => {
+          await original(...values);
+          const [notification] = await registration.getNotifications();
+          test.postMessage(`${notification.title} | ${notification.body}`);
+          dispatchEvent(new NotificationEvent('notificationclick', { notification }));
+        };";
+    run_in_worker(tab, expression);
+    // A new profile counts its registrations from 0.
+    let origin = tab.value("location.origin");
+    let push = json!({ "origin": origin, "registrationId": "0", "data": push.to_string() });
+    tab.devtools("ServiceWorker.deliverPushMessage", &push);
+    tab.wait_for(&format!("document.body.dataset.worker === {shown:?}"));
+}
+
+/// Runs a script in Chromium's service worker. What it passes to `test.postMessage` appears in the page's
+/// `document.body.dataset.worker`.
+pub(super) fn run_in_worker(tab: &Tab, script: &str) {
     tab.devtools("ServiceWorker.enable", &json!({}));
     let scope = json!({ "scopeURL": tab.value("new URL('mles/', location).href") });
     tab.devtools("ServiceWorker.startWorker", &scope);
@@ -72,27 +91,14 @@ fn push_and_click(tab: &Tab, push: &Value, shown: &str, hash: &str) {
     let worker = targets.find(|it| it["url"].as_str().unwrap().contains("/mles/worker.js"));
     let target = json!({ "targetId": worker.expect("a worker")["targetId"] });
     let session = tab.devtools("Target.attachToTarget", &target);
-    // The worker tells the page what it has shown, and when it is ready to.
-    let expression = "const original = registration.showNotification.bind(registration);
-        const test = new BroadcastChannel('test');
-        registration.showNotification = async (...values) => {
-          await original(...values);
-          const [notification] = await registration.getNotifications();
-          test.postMessage(`${notification.title} | ${notification.body}`);
-          dispatchEvent(new NotificationEvent('notificationclick', { notification }));
-        };
-        test.postMessage('ready')";
+    let expression =
+        format!("const test = new BroadcastChannel('test'); {script}; test.postMessage('ready')");
     tab.run("window.test = new BroadcastChannel('test'); test.onmessage = ({ data }) => { document.body.dataset.worker = data; }");
     let message =
         json!({ "id": 1, "method": "Runtime.evaluate", "params": { "expression": expression } });
     let message = json!({ "sessionId": session["sessionId"], "message": message.to_string() });
     tab.devtools("Target.sendMessageToTarget", &message);
     tab.wait_for("document.body.dataset.worker === 'ready'");
-    // A new profile counts its registrations from 0.
-    let origin = tab.value("location.origin");
-    let push = json!({ "origin": origin, "registrationId": "0", "data": push.to_string() });
-    tab.devtools("ServiceWorker.deliverPushMessage", &push);
-    tab.wait_for(&format!("document.body.dataset.worker === {shown:?}"));
 }
 
 /// Three people, two channels, a phone that sleeps for an hour, and a notification that opens the right channel.

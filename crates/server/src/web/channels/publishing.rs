@@ -123,7 +123,7 @@ impl Channels {
         Ok(outcome)
     }
 
-    /// The interface of version 0.1 knows only calls.
+    /// For a program that uses the [interface of version 0.1](crate::released), which cannot receive a [`Submission`].
     fn submit_as_call(
         &self,
         request: &Request<'_, '_>,

@@ -29,14 +29,14 @@ pub(super) struct Pending {
 
 impl Submission {
     pub(super) fn new(caller: Caller, frame: Frame) -> (Self, Pending) {
-        let ((reply, answer), (stored, signal)) = (sync_channel(1), sync_channel(1));
+        let (reply, answer) = sync_channel(1);
+        let (signal, stored) = sync_channel(1);
         let submission = Self {
             caller,
             frame,
             reply,
-            stored,
+            stored: signal,
         };
-        let stored = signal;
         (submission, Pending { answer, stored })
     }
 }

@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use mles_page::internal::{FILES, INDEX};
 
 use super::Response;
 
@@ -21,18 +22,13 @@ const POLICIES: &str = "Referrer-Policy: no-referrer\r\n\
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n\
     Cross-Origin-Opener-Policy: same-origin\r\n";
 
-static INDEX: &[u8] = include_bytes!("../../../../page/index.html");
-
-/// The other files below `page/`, sorted by their paths. `build.rs` lists them.
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
-
 /// The value of the header `Mles-Page`. An open page compares it to notice an upgrade of the server.
 pub(super) static VERSION: LazyLock<String> =
     LazyLock::new(|| version_of([("", INDEX)].iter().chain(FILES)));
 
 /// `version.json` tells the page which files it has to store for use without a network.
 static FILE_LIST: LazyLock<String> = LazyLock::new(|| {
-    // `build.rs` accepts no name that JSON would have to escape.
+    // `page/build.rs` accepts no name that JSON would have to escape.
     let names: Vec<_> = FILES.iter().map(|it| format!("\"{}\"", it.0)).collect();
     let (version, names) = (&*VERSION, names.join(","));
     format!("{{\"version\":\"{version}\",\"files\":[{names}]}}\n")

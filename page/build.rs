@@ -5,13 +5,10 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// Relative to this crate.
-const PAGE: &str = "../../page";
-
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo::rerun-if-changed={PAGE}");
+    println!("cargo::rerun-if-changed=.");
     let mut names = Vec::new();
-    collect("", &mut names).map_err(|error| format!("can't list {PAGE}: {error}"))?;
+    collect("", &mut names).map_err(|error| format!("can't list the page's files: {error}"))?;
     names.sort_unstable();
     let mut code = String::from("&[\n");
     for name in names {
@@ -20,7 +17,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             let advice = "use only ASCII letters, digits, '-', '_' and '.' in its name";
             return Err(format!("can't serve page/{name}: {advice}").into());
         }
-        let path = format!(r#"concat!(env!("CARGO_MANIFEST_DIR"), "/{PAGE}/{name}")"#);
+        let path = format!(r#"concat!(env!("CARGO_MANIFEST_DIR"), "/{name}")"#);
         writeln!(code, r#"    ("{name}", include_bytes!({path})),"#)?;
     }
     code.push_str("]\n");
@@ -30,7 +27,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Adds the served files below `folder`, which is empty or ends with a slash.
 fn collect(folder: &str, names: &mut Vec<String>) -> io::Result<()> {
-    for entry in fs::read_dir(Path::new(PAGE).join(folder))? {
+    for entry in fs::read_dir(Path::new(".").join(folder))? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if name.starts_with('.') || name == "testing" || name == "node_modules" {

@@ -1,5 +1,5 @@
 # Publishes a release for each tag. docs/contributing.md says how to make one.
-# packaging/test/workflow runs the commands of the job "build" in a clean Debian 12.
+# packaging/test/workflow runs its commands, except for the last one, in a clean Debian 12.
 name: release
 
 on:
@@ -10,7 +10,13 @@ permissions:
   contents: read
 
 jobs:
+  # One job for all architectures could exceed its time limit.
   build:
+    strategy:
+      matrix:
+        arch: [amd64, arm64, armhf]
+    env:
+      RELEASE_ARCH: ${{ matrix.arch }}
     runs-on: ubuntu-latest
     # Programs run on the system that they are built on, and on newer ones.
     container:
@@ -34,10 +40,10 @@ jobs:
             gcc-arm-linux-gnueabihf libc6-dev-armhf-cross libgcc-s1:armhf
           rustup target add aarch64-unknown-linux-gnu armv7-unknown-linux-gnueabihf
           git config --global --add safe.directory "$PWD"
-      - run: packaging/release
+      - run: packaging/release "$RELEASE_ARCH"
       - uses: actions/upload-artifact@v7
         with:
-          name: release
+          name: release-${{ matrix.arch }}
           path: target/packaging/${{ github.ref_name }}/
           if-no-files-found: error
 
@@ -50,8 +56,22 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          name: release
+          pattern: release-*
+      - id: merge
+        name: Merge the files of all architectures
+        # Each part also contains the libraries and the notes.
+        run: |
+          mkdir release
+          for part in release-*; do
+            (cd "$part" && sha256sum --check --quiet SHA256SUMS)
+            cp "$part"/* release
+          done
+          cd release
+          rm SHA256SUMS
+          sums=$(sha256sum -- *)
+          echo "$sums" > SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Mles ${GITHUB_REF_NAME#v}" --notes-file README.md ./*
+        working-directory: release
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

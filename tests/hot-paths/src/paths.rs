@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 
-use mles_connection::outbound::{FrameSink, Outbound, Step, Written};
+use mles_connection::outbound::{FrameSink, Outbound, SessionLimits, Step, Written};
 use mles_sansio::{
     Action, Config, ConnId, Entry, Event, Frame, Instant, Node, Nonces, Now, PeerId, Role, Seed,
     Source, header,
@@ -69,9 +69,12 @@ fn join(count: usize, full: bool) -> Repetition {
 
 /// A client sends a message to `members` others, whose sockets accept everything.
 fn broadcast(count: usize, members: u64) -> Repetition {
-    let args = ["mles", "--threads", "1"].into_iter().map(Into::into);
-    let config = mles_server::config::Config::load(args, &|_| None, &|_| Vec::new());
-    let mut outbound = Outbound::new(&config.expect("a valid command line"));
+    // The defaults of a server with one thread.
+    let mut outbound = Outbound::new(SessionLimits {
+        outbox: 1 << 20,
+        max_message: 16 << 20,
+        budget: 64 << 20,
+    });
     let mut node = Node::new(Config::default(), &Seed([1; 32]));
     for conn in (0..=members).map(ConnId) {
         outbound.open(conn);

@@ -16,6 +16,8 @@ An addition to the API only adds lines, and a break removes at least one. Each l
 
 A type has one name in all lines: the path under which the release described it. So a definition can move to any module
 or crate of the workspace, as long as the released paths re-export it.
+
+A module with the name `internal` connects the crates of the workspace, and is not part of the API.
 """
 
 from collections import defaultdict
@@ -52,6 +54,8 @@ class Surface:
             self.collect_paths(workspace.root(crate), crate, ())
 
     def collect_paths(self, target: Item | str, path: str, parents: tuple[Item, ...]) -> None:
+        if isinstance(target, Item) and target.kind == "module" and target.name == "internal":
+            return
         self.paths[target].append(path)
         if isinstance(target, Item) and target.kind == "module" and target not in parents:
             for (name, _), child in self.exports(target, ()).items():

@@ -43,6 +43,7 @@ BREAKS = {
 }
 
 COMPATIBLE = {
+    "plumbing": ("#[doc(hidden)] pub mod internal { pub fn f() {} }", ""),
     "additions": ("pub struct S;", "#[derive(Clone)] pub struct S; impl S { pub fn f() {} } pub fn f() {}"),
     "open_struct": ("pub struct S { pub a: u8, b: u8 }", "pub struct S { pub a: u8, pub c: u8, d: u8 }"),
     "open_enum": ("#[non_exhaustive] pub enum E { A }", "#[non_exhaustive] pub enum E { A, B }"),

@@ -200,7 +200,6 @@ class Command(Case):
             (40000, "--delay", "10m"),
             (40000, "--template", "yes"),
             (40000, "--no-cache"),
-            (40000, "--click", "javascript:alert(1)"),
         ]:
             with self.subTest(options):
                 self.assert_refused(code, *options)

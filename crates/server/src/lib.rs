@@ -30,6 +30,7 @@
 
 mod accept;
 pub mod acme;
+mod alert_text;
 pub mod backbone;
 pub mod config;
 pub mod control;

@@ -111,6 +111,16 @@ macro_rules! suite {
     };
 }
 
+/// Like [`suite!`], for code that both programs share. The tests of the second program run only on request.
+#[macro_export]
+macro_rules! shared {
+    ($($name:ident),+ $(,)?) => {
+        $crate::tests_of!(shared_smol: &black_box::SMOL; $($name),+);
+        $crate::tests_of!(shared_std: &black_box::STD;
+            #![ignore = "the same code as in mles: run by .ci/run second_server"] $($name),+);
+    };
+}
+
 /// Makes a test for each order of the two server programs of each function in the list, which are functions of a
 /// [`Pair`]. Attributes may stand before a name.
 #[macro_export]

@@ -13,6 +13,7 @@ mod feeds;
 mod load;
 mod manual;
 mod mistakes;
+mod publishing;
 
 suite! {
     members_get_what_is_published,

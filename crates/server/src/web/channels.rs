@@ -42,8 +42,10 @@ mod message;
 mod ntfy;
 mod page;
 mod patience;
+mod plain;
 mod publishing;
 mod query;
+mod raw_json;
 mod reading;
 mod search;
 mod submission;
@@ -177,11 +179,13 @@ impl Channels {
             }
             ("POST" | "PUT", Resource::Channel) => {
                 let caller = caller(target.channel)?;
-                self.publish(request, caller, accepted).map(Reply::Response)
+                let publication = self.publish(request, caller, accepted, plain::Plain)?;
+                Ok(Reply::Response(publication.response()))
             }
             ("POST" | "PUT", Resource::Webhook) => {
                 let caller = caller(target.channel)?;
-                self.webhook(request, caller, accepted).map(Reply::Response)
+                let publication = self.publish(request, caller, accepted, webhook::Webhook)?;
+                Ok(Reply::Response(publication.response()))
             }
             (_, Resource::Webhook) => Err(Response::text(405, "Send a webhook with POST.")
                 .with("Allow", "OPTIONS, POST, PUT")),

@@ -1,22 +1,20 @@
-//! Turns the body of a request into a message (spec: Q3.6 to Q3.9, Q3.11).
+//! Turns the parts of a request into a message, in the same way for every route (spec: Q3.6 to Q3.9, Q3.11).
 //!
 //! Nothing here refuses a request. If a step is impossible, the body keeps its bytes, and the sender gets a warning.
 
 use mles_common::client::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
-use mles_connection::http::Head;
 use mles_sansio::Frame;
 use mles_sansio::alert::{Captioned, Fields};
 
 use super::fields::{self, Given};
-use super::target::parameter;
+use crate::alert_text::fit_text;
 pub(super) use content_type::{Category, ContentType};
-pub(super) use form::is_form;
 pub(super) use warning::Warning;
 
 mod charset;
 mod content_type;
-mod form;
+pub(super) mod form;
 mod warning;
 
 /// A message, and what its sender should know about it.
@@ -26,144 +24,153 @@ pub(super) struct Content {
     pub(super) warnings: Vec<Warning>,
 }
 
-impl Content {
-    /// `name` is the value of `?name=`, and `limit` is the largest message in bytes. A conversion or a file name is
-    /// applied only if the result fits.
-    pub(super) fn new(
-        head: &Head<'_>,
-        name: Option<&str>,
-        mut body: Vec<u8>,
-        limit: usize,
-    ) -> Self {
-        let declared = ContentType::of(head);
-        let mut warnings = Vec::from_iter(form::warning(declared.category, &body));
-        warnings.extend(Warning::for_unsupported_options(head));
-        let mut given = Given::read(|field| fields::option(head, &[field.name()]));
-        warnings.extend(given.invalid.iter().copied().map(Warning::InvalidField));
-        if declared.category == Category::Multipart && has_caption(&given) {
-            given = Given::default();
-            warnings.push(Warning::FieldsOfForm);
+/// The parts of a message. A route fills them in from its own form of request.
+#[derive(Debug, Default)]
+pub(super) struct Draft<'a> {
+    /// The value of `?name=`.
+    name: Option<&'a str>,
+    /// The largest message, in bytes.
+    limit: usize,
+    /// The text, or the content of the file. It can have many megabytes, so it is changed in place.
+    pub(super) body: Vec<u8>,
+    pub(super) file_name: Option<String>,
+    pub(super) given: Given,
+    /// Whether the body may come from a stranger. It must then never pass for a title, a marker or a caption.
+    pub(super) is_quoted: bool,
+    pub(super) warnings: Vec<Warning>,
+}
+
+impl<'a> Draft<'a> {
+    pub(super) fn new(body: Vec<u8>, name: Option<&'a str>, limit: usize) -> Self {
+        Self {
+            name,
+            limit,
+            body,
+            ..Self::default()
         }
-        let frame = match file_name(head) {
-            Some(Ok(file_name)) => file((&file_name, name), &given, body, limit, &mut warnings),
-            Some(Err(warning)) => {
-                warnings.push(warning);
-                Err(body)
+    }
+
+    /// Converts a text to UTF-8 without a byte order mark (Q3.6).
+    ///
+    /// # Errors
+    /// The body seems to be a text that members cannot read.
+    pub(super) fn convert_charset(&mut self, declared: &ContentType) -> Result<(), Warning> {
+        if !declared.may_be_text() {
+            return Ok(());
+        }
+        // `curl -T` sends a file without a type.
+        let keeps_bytes = declared.category == Category::Missing;
+        match charset::convert(declared, &self.body, self.room_for_text())? {
+            Some(_) if keeps_bytes => return Err(Warning::Utf16NotConverted),
+            Some(text) => self.body = text.into_bytes(),
+            None if keeps_bytes => {}
+            None => remove_byte_order_mark(&mut self.body),
+        }
+        Ok(())
+    }
+
+    /// An invalid name only causes a warning (Q3.7).
+    pub(super) fn set_file_name(&mut self, name: Vec<u8>) {
+        let name = fields::decode_text(name);
+        match !name.is_empty() && chat::compose_file(None, &name, Vec::new()).is_ok() {
+            true => self.file_name = Some(name),
+            false => self.warnings.push(Warning::InvalidFileName),
+        }
+    }
+
+    /// Cuts the field `Message` to the length of a caption.
+    pub(super) fn fit_message(&mut self) {
+        if fit_text(&mut self.given.message) {
+            self.warnings.push(Warning::TextWasCut);
+        }
+    }
+
+    /// Composes the message, and leaves out the parts that do not fit.
+    pub(super) fn finish(mut self) -> Content {
+        let file_name = self.file_name.take();
+        let trailer = file_name.and_then(|name| self.file_trailer(&name));
+        let frame = match trailer.or_else(|| self.add_fields()) {
+            Some(trailer) => {
+                self.body.reserve_exact(trailer.len());
+                self.body.extend(trailer);
+                self.body.shrink_to_fit(); // The history keeps it.
+                Frame::binary(self.body)
             }
-            None if declared.may_be_text() => {
-                let prefix = name.map_or(0, |name| chat::compose(name, "").payload.len());
-                match charset::convert(&declared, &body, limit.saturating_sub(prefix)) {
-                    Ok(Some(text)) => body = text.into_bytes(),
-                    Ok(None) => remove_byte_order_mark(&mut body),
-                    Err(warning) => warnings.push(warning),
-                }
-                Err(body)
+            None => {
+                self.body.shrink_to_fit();
+                chat::message(self.name, self.body) // Q3.3
             }
-            None => Err(body),
         };
-        let frame = frame.unwrap_or_else(|body| unnamed(name, &given, body, limit, &mut warnings));
-        Self { frame, warnings }
+        let warnings = self.warnings;
+        Content { frame, warnings }
     }
-}
 
-fn has_caption(given: &Given) -> bool {
-    !given.fields.is_empty() || !given.message.is_empty()
-}
-
-/// The message for a body with a file name (Q3.7). Returns the body if not even that name fits.
-fn file(
-    (file_name, name): (&str, Option<&str>),
-    given: &Given,
-    mut body: Vec<u8>,
-    limit: usize,
-    warnings: &mut Vec<Warning>,
-) -> Result<Frame, Vec<u8>> {
-    let fits = |trailer: &Vec<u8>| body.len() + trailer.len() <= limit;
-    let mut trailer = file_trailer(file_name, name, given).filter(fits);
-    if trailer.is_none() {
-        trailer = file_trailer(file_name, name, &Given::default()).filter(fits);
-        warnings.push(match trailer {
-            Some(_) => Warning::NoRoomForFields,
-            None => Warning::NoRoomForFileName,
-        });
-    }
-    let Some(trailer) = trailer else {
-        return Err(body);
-    };
-    body.reserve_exact(trailer.len());
-    body.extend(trailer);
-    Ok(Frame::binary(body))
-}
-
-/// The message for a text, an image or other bytes without a file name.
-fn unnamed(
-    name: Option<&str>,
-    given: &Given,
-    mut body: Vec<u8>,
-    limit: usize,
-    warnings: &mut Vec<Warning>,
-) -> Frame {
-    match str::from_utf8(&body) {
-        _ if !has_caption(given) => {}
-        Ok(text) => {
-            warnings.extend((!given.message.is_empty()).then_some(Warning::MessageBesideText));
-            let (before, after) = given.fields.around(text);
-            let prefix = name.map_or(0, |name| chat::compose(name, "").payload.len());
-            if prefix + before.len() + body.len() + after.len() > limit {
-                warnings.push(Warning::NoRoomForFields);
-            } else if !given.fields.is_empty() {
-                body = alert(&given.fields, body);
-            }
+    /// What follows the content of a file. Returns `None` if not even the file name fits.
+    fn file_trailer(&mut self, file_name: &str) -> Option<Vec<u8>> {
+        let plain = chat::compose_file(self.name, file_name, Vec::new())
+            .ok()?
+            .payload;
+        // A quoted body needs its trailer, even if the message is then refused for its size.
+        if self.body.len() + plain.len() > self.limit && !self.is_quoted {
+            self.warnings.push(Warning::NoRoomForFileName);
+            return None;
         }
-        Err(_) if chat::image(&body).is_some() => {
-            match file_trailer("", name, given).filter(|it| body.len() + it.len() <= limit) {
-                Some(trailer) => {
-                    body.reserve_exact(trailer.len());
-                    body.extend(trailer);
-                    return Frame::binary(body);
-                }
-                None => warnings.push(Warning::NoRoomForFields),
-            }
+        self.caption_trailer(file_name).or(Some(plain.into()))
+    }
+
+    fn caption_trailer(&mut self, file_name: &str) -> Option<Vec<u8>> {
+        if self.given.is_empty() {
+            return None;
         }
-        Err(_) => warnings.push(Warning::FieldsNeedFileName),
+        self.fit_message();
+        let caption = self.given.fields.compose_caption(&self.given.message);
+        let trailer = Captioned::trailer(file_name, self.name.unwrap_or_default(), &caption);
+        let trailer = trailer.filter(|trailer| self.body.len() + trailer.len() <= self.limit);
+        self.warnings
+            .extend(trailer.is_none().then_some(Warning::NoRoomForFields));
+        trailer
     }
-    chat::message(name, body) // Q3.3
-}
 
-/// Adds the fields to a text in place, because the text can have many megabytes.
-pub(super) fn alert(fields: &Fields, mut text: Vec<u8>) -> Vec<u8> {
-    let (before, after) = fields.around(str::from_utf8(&text).unwrap_or_default());
-    text.reserve_exact(before.len() + after.len());
-    text.splice(..0, before.into_bytes());
-    text.extend(after.into_bytes());
-    text
-}
-
-/// What follows the content of a file, with a caption if there is one. `None` for an invalid file name.
-pub(super) fn file_trailer(file_name: &str, name: Option<&str>, given: &Given) -> Option<Vec<u8>> {
-    if !has_caption(given) {
-        let empty_file = chat::compose_file(name, file_name, Vec::new());
-        return Some(empty_file.ok()?.payload.into());
+    /// Adds the fields to a body without a file name. Returns the trailer that an image needs for them.
+    fn add_fields(&mut self) -> Option<Vec<u8>> {
+        if self.given.is_empty() && !self.is_quoted {
+            return None;
+        }
+        let Ok(mut text) = str::from_utf8(&self.body) else {
+            if chat::image(&self.body).is_some() {
+                return self.caption_trailer("");
+            }
+            self.warnings.push(Warning::FieldsNeedFileName);
+            return None;
+        };
+        if !self.given.message.is_empty() {
+            self.warnings.push(Warning::MessageBesideText);
+        }
+        if self.name.is_some() {
+            // A byte order mark would hide a title, until the name takes its place.
+            text = text.trim_start_matches('\u{feff}');
+        }
+        let (before, after) = self.given.fields.around(text);
+        if before.len() + text.len() + after.len() > self.room_for_text() {
+            self.warnings.push(Warning::NoRoomForFields);
+            self.given.fields = Fields::default();
+        }
+        if self.is_quoted || !self.given.fields.is_empty() {
+            let (before, after) = self.given.fields.around(text);
+            let marks = self.body.len() - text.len();
+            self.body.reserve_exact(before.len() + after.len());
+            self.body.splice(..marks, before.into_bytes());
+            self.body.extend(after.into_bytes());
+        }
+        None
     }
-    let caption = given.fields.compose_caption(&given.message);
-    Captioned::trailer(file_name, name.unwrap_or_default(), &caption)
-}
 
-/// The file name of a request (Q3.7). A header overrides the query.
-fn file_name(head: &Head<'_>) -> Option<Result<String, Warning>> {
-    let header = head
-        .values("filename")
-        .chain(head.values("x-filename"))
-        .next();
-    let bytes = header.map(<[u8]>::to_vec);
-    let bytes = bytes.or_else(|| parameter(head, "filename").map(fields::decode_form_value))?;
-    let is_valid = |it: &String| !it.is_empty() && chat::compose_file(None, it, Vec::new()).is_ok();
-    Some(
-        String::from_utf8(bytes)
-            .ok()
-            .filter(is_valid)
-            .ok_or(Warning::InvalidFileName),
-    )
+    fn room_for_text(&self) -> usize {
+        let prefix = self
+            .name
+            .map_or(0, |name| chat::compose(name, "").payload.len());
+        self.limit.saturating_sub(prefix)
+    }
 }
 
 /// JSON parsers reject a text that starts with a byte order mark.

@@ -1,12 +1,14 @@
 //! The title, priority, tags and link of a request, in its headers or its query (spec: Q3.11).
 
 use data_encoding::BASE64_NOPAD;
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, WINDOWS_1252};
 use mles_connection::http::Head;
-use mles_sansio::alert::{Fields, Priority};
+use mles_sansio::alert::{Alert, Fields, Priority};
 use percent_encoding::percent_decode_str;
 
+use super::content::Warning;
 use super::target::parameter;
+use crate::alert_text::fit_title;
 
 /// A part of an alert that a sender can set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,85 +40,129 @@ impl Field {
             Self::Click => "Click",
         }
     }
-
-    /// Completes a sentence about an invalid value. It needs no escapes in JSON.
-    pub(super) fn advice(self) -> &'static str {
-        match self {
-            Self::Title | Self::Message => "write it in UTF-8",
-            Self::Priority => "use min, low, default, high or urgent",
-            Self::Tags => {
-                "write tags in UTF-8, with commas between them, and without control characters"
-            }
-            Self::Click => {
-                "use an http:// or https:// address of at most 2,000 bytes, without spaces"
-            }
-        }
-    }
 }
 
-/// The valid fields of a request, and which ones are invalid.
+/// The valid fields of a request.
 #[derive(Debug, Default)]
 pub(super) struct Given {
     pub(super) fields: Fields,
     pub(super) message: String,
-    pub(super) invalid: Vec<Field>,
 }
 
 impl Given {
-    /// `value` returns the bytes of a field, if the request has it.
-    pub(super) fn read(mut value: impl FnMut(Field) -> Option<Vec<u8>>) -> Self {
+    /// `value` returns the bytes of a field, if the request has it. An invalid field only causes a warning.
+    pub(super) fn read(
+        warnings: &mut Vec<Warning>,
+        mut value: impl FnMut(Field) -> Option<Vec<u8>>,
+    ) -> Self {
         let mut given = Self::default();
         for field in Field::ALL {
-            if let Some(bytes) = value(field) {
-                let text = String::from_utf8(bytes).ok();
-                let is_valid = text.is_some_and(|text| given.set(field, text));
-                given.invalid.extend((!is_valid).then_some(field));
-            }
+            warnings.extend(value(field).and_then(|bytes| given.set(field, bytes).err()));
         }
         given
     }
 
-    /// Returns whether the value is valid.
-    fn set(&mut self, field: Field, text: String) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
+        self.fields.is_empty() && self.message.is_empty()
+    }
+
+    /// Programs compare tags and follow links, so the encoding of those is never guessed.
+    fn set(&mut self, field: Field, bytes: Vec<u8>) -> Result<(), Warning> {
         match field {
-            Field::Title => self.fields.set_title(&text),
-            Field::Message => self.message = text,
-            Field::Priority => {
-                return Priority::parse(&text)
-                    .map(|it| self.fields.set_priority(it))
-                    .is_some();
+            Field::Title => {
+                let mut title = decode_text(bytes);
+                let was_cut = fit_title(&mut title);
+                self.fields.set_title(&title);
+                if was_cut {
+                    return Err(Warning::TitleWasCut);
+                }
             }
-            Field::Tags => return self.fields.set_tags(&text).is_ok(),
-            Field::Click => return self.fields.set_link(text.trim()).is_ok(),
+            Field::Message => self.message = decode_text(bytes),
+            Field::Priority => {
+                let priority = str::from_utf8(&bytes).ok().and_then(Priority::parse);
+                self.fields
+                    .set_priority(priority.ok_or(Warning::InvalidPriority)?);
+            }
+            Field::Tags => {
+                let list = str::from_utf8(&bytes).or(Err(Warning::InvalidTags))?;
+                self.fields.set_tags(list).or(Err(Warning::InvalidTags))?;
+                let length = |tag: &str| tag.trim().chars().count();
+                let kept: usize = Alert::parse(&self.fields.compose(""))
+                    .tags()
+                    .map(length)
+                    .sum();
+                if kept < list.split(',').map(length).sum() {
+                    return Err(Warning::TagsWereCut);
+                }
+            }
+            Field::Click => {
+                let link = str::from_utf8(&bytes).or(Err(Warning::InvalidLink))?;
+                self.fields
+                    .set_link(link.trim())
+                    .or(Err(Warning::InvalidLink))?;
+            }
         }
-        true
+        Ok(())
     }
 }
 
-/// The value of an option that is not empty. The option is a header, a header with the prefix `X-`, or
-/// a parameter in lower case. Headers take precedence, and may use RFC 2047.
+/// The value of an option that is not empty: a [`header`], or else a parameter. As a parameter, the first name may
+/// have any case and the prefix `x-`. The other names are abbreviations.
 pub(super) fn option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
-    let is_named = |header: &str| {
-        let unprefixed = header
-            .get(..2)
-            .filter(|it| it.eq_ignore_ascii_case("x-"))
-            .map(|_| &header[2..]);
-        names
+    exact_option(head, names).or_else(|| {
+        let mut parameters = head
+            .query()?
+            .split('&')
+            .filter_map(|pair| pair.split_once('='));
+        let found = parameters.find(|(name, value)| is_named(name, names[0]) && !value.is_empty());
+        found.map(|(_, value)| decode_form_value(value))
+    })
+}
+
+/// Like [`option`], but a parameter must be in lower case, without a prefix.
+pub(super) fn exact_option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
+    header(head, names).or_else(|| {
+        head.query()?;
+        let mut values = names
             .iter()
-            .any(|name| unprefixed.unwrap_or(header).eq_ignore_ascii_case(name))
-    };
+            .filter_map(|name| parameter(head, &name.to_ascii_lowercase()));
+        values
+            .find(|value| !value.is_empty())
+            .map(decode_form_value)
+    })
+}
+
+/// The value of a header that is not empty. The header may have the prefix `X-`, and may use RFC 2047.
+pub(super) fn header(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
     // Browsers and proxies send the `Priority` header of RFC 9218.
     let is_standard = |name: &str, value: &[u8]| {
         name.eq_ignore_ascii_case("priority") && (value == b"i" || value.contains(&b'='))
     };
-    let mut headers = head.fields();
-    let header =
-        headers.find(|(name, it)| is_named(name) && !it.is_empty() && !is_standard(name, it));
-    header.map(|(_, value)| decode_words(value)).or_else(|| {
-        head.query()?;
-        let named =
-            |name: &&str| parameter(head, &name.to_ascii_lowercase()).filter(|it| !it.is_empty());
-        names.iter().find_map(named).map(decode_form_value)
+    let found = head.fields().find(|(given, value)| {
+        names.iter().any(|name| is_named(given, name))
+            && !value.is_empty()
+            && !is_standard(given, value)
+    });
+    found.map(|(_, value)| decode_words(value))
+}
+
+fn is_named(given: &str, name: &str) -> bool {
+    let unprefixed = given.strip_prefix("x-").or(given.strip_prefix("X-"));
+    unprefixed.unwrap_or(given).eq_ignore_ascii_case(name)
+}
+
+/// Reads a text that has no declared charset, such as a title. Python and Node.js send headers in Latin-1.
+pub(super) fn decode_text(bytes: Vec<u8>) -> String {
+    String::from_utf8(bytes).unwrap_or_else(|error| {
+        let bytes = error.as_bytes();
+        let is_damaged_utf8 = bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
+        match is_damaged_utf8 {
+            true => String::from_utf8_lossy(bytes).into_owned(),
+            false => WINDOWS_1252
+                .decode_without_bom_handling(bytes)
+                .0
+                .into_owned(),
+        }
     })
 }
 
@@ -126,7 +172,7 @@ pub(super) fn decode_form_value(value: &str) -> Vec<u8> {
 }
 
 /// Decodes the encoded words of RFC 2047, with which clients put any text into a header.
-fn decode_words(value: &[u8]) -> Vec<u8> {
+pub(super) fn decode_words(value: &[u8]) -> Vec<u8> {
     let Some(text) = str::from_utf8(value).ok().filter(|it| it.contains("=?")) else {
         return value.to_vec();
     };

@@ -10,7 +10,9 @@ use mles_sansio::feed::List;
 use mles_sansio::{Frame, Kind, Name};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::content::Content;
+use super::content::{Content, Draft};
+use super::plain::Plain;
+use super::publishing::Form;
 use super::query::PageQuery;
 use super::target::{self, Resource, Selection, Target};
 use super::{feed, fields, ntfy, webhook};
@@ -103,13 +105,20 @@ fn check_strangers(head: &Head<'_>, body: &[u8]) {
         });
         alert.priority != Priority::Default || alert.link.is_some()
     };
-    let has_options =
-        fields::option(head, &["priority", "prio", "p", "click", "attach", "a"]).is_some();
-    if let Ok(content) = webhook::convert(head, None, body) {
+    let options = [
+        "priority", "prio", "p", "click", "attach", "a", "actions", "action",
+    ];
+    let has_options = options
+        .iter()
+        .any(|name| fields::option(head, &[name]).is_some());
+    let draft = || Draft::new(body.to_vec(), None, usize::MAX);
+    if let Ok(content) = webhook::Webhook.compose(head, draft()) {
         assert!(has_options || !is_marked(&content.frame), "a webhook");
     }
-    if let Some(frame) = ntfy::fuzz_publish(head, body) {
-        let is_json = body.trim_ascii().starts_with(b"{");
+    for is_json in [false, true] {
+        let Ok(Content { frame, .. }) = ntfy::Ntfy::new(is_json).compose(head, draft()) else {
+            continue;
+        };
         assert!(
             has_options || is_json || !is_marked(&frame),
             "a message of ntfy"
@@ -138,7 +147,9 @@ fn read_body(mut framing: Framing, bytes: &[u8], piece: usize) -> Result<Vec<u8>
 
 /// Q3.6, Q3.7: the message is the body, a file that contains the body, or a text without the body's encoding.
 fn check_content(head: &Head<'_>, name: Option<&str>, body: &[u8], limit: usize) {
-    let Content { frame, warnings } = Content::new(head, name, body.to_vec(), limit);
+    let content = Plain.compose(head, Draft::new(body.to_vec(), name, limit));
+    let Content { frame, warnings } = content.expect("no body is refused");
+    let has_field = |name: &&str| fields::option(head, &[name]).is_some();
     for sentence in warnings.iter().map(ToString::to_string) {
         let needs_escape = |c: char| c.is_control() || matches!(c, '"' | '\\');
         assert!(!sentence.contains(needs_escape), "{sentence}");
@@ -159,14 +170,12 @@ fn check_content(head: &Head<'_>, name: Option<&str>, body: &[u8], limit: usize)
             let file = chat::file(&frame.payload).map(|file| (file.content, file.name));
             assert_eq!(file, Some((body, name)), "a file keeps its bytes");
         }
-        Kind::Text if fields::option(head, &["title", "priority", "tags", "click"]).is_some() => {}
+        Kind::Text if ["title", "priority", "tags", "click"].iter().any(has_field) => {}
         Kind::Text => {
-            let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
-            let has_mark = marks.iter().any(|mark| body.starts_with(mark));
             let has_type = head.values("content-type").next().is_some();
-            assert!(has_mark || has_type, "the server guesses no encoding");
+            assert!(has_type, "a body without a type keeps its bytes");
             assert!(
-                body.starts_with(marks[0]) || !frame.payload.contains(&0),
+                body.starts_with(b"\xef\xbb\xbf") || !frame.payload.contains(&0),
                 "binary data is not converted"
             );
         }

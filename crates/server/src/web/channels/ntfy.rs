@@ -23,10 +23,11 @@ use error::Error;
 mod error;
 mod event;
 mod file;
+mod options;
 mod publish;
 mod subscribe;
 
-pub(super) use publish::fuzz_publish;
+pub(super) use publish::Ntfy;
 pub(super) use subscribe::fuzz_subscribe;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -203,7 +204,9 @@ fn caller(request: &Request<'_, '_>, topic: Name) -> Result<Caller, Response> {
     let authorization = auth
         .as_deref()
         .or_else(|| head.values("authorization").next());
-    let caller = target::caller_with(head, topic, authorization)?;
+    let mut caller = target::caller_with(head, topic, authorization)?;
+    // ntfy has no such parameter, and would accept any value.
+    caller.name = target::sender_name(head).unwrap_or_default();
     Ok(from_client(caller, request.client))
 }
 

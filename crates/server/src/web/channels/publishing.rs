@@ -1,20 +1,49 @@
-//! The steps that all ways of publishing share, and `POST /mles/CHANNEL` (spec: Q3).
+//! The one path from a request to a message: key, budget, the route's form, limits and submission (spec: Q3).
 
+use std::io::Read;
 use std::sync::mpsc::Receiver;
 
 use mles_connection::admission::Accepted;
+use mles_connection::http::Head;
 use mles_connection::incoming::Reservation;
 use mles_connection::json;
 use mles_sansio::access::Rights;
 use mles_sansio::publish::{Caller, Published};
-use mles_sansio::{Frame, Kind};
+use mles_sansio::{Frame, Kind, Name, header};
 
-use super::content::{Content, Warning};
+use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
+use super::raw_json::JSON_MAX;
 use super::{COMMIT_TIMEOUT, Call, Channels, Submission, unless_rejected, uploads};
 use crate::inbox::Message;
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
+
+/// How the requests of a route express a message.
+pub(super) trait Form {
+    type Error: From<Response>;
+
+    /// Whether a request needs a body, which must have no content coding (Q3.1).
+    const NEEDS_BODY: bool = true;
+
+    /// Finds the text, the file and the fields. At first, the draft contains the body of the request.
+    fn fill(&mut self, head: &Head<'_>, draft: &mut Draft<'_>) -> Result<(), Self::Error>;
+
+    fn compose(&mut self, head: &Head<'_>, mut draft: Draft<'_>) -> Result<Content, Self::Error> {
+        self.fill(head, &mut draft)?;
+        Ok(draft.finish())
+    }
+
+    /// The channel that [`fill`](Self::fill) has found in the body.
+    fn channel_in_body(&self) -> Option<Name> {
+        None
+    }
+
+    /// Refuses a message that the clients of this route could not receive.
+    fn check(_: &Channels, _channel: &str, _: &Frame) -> Result<(), Self::Error> {
+        Ok(())
+    }
+}
 
 /// A message that the node has accepted.
 pub(super) struct Outcome {
@@ -23,89 +52,113 @@ pub(super) struct Outcome {
     pub(super) is_stored: bool,
 }
 
-impl Channels {
-    pub(super) fn publish(
-        &self,
-        request: &mut Request<'_, '_>,
-        caller: Caller,
-        accepted: &Accepted,
-    ) -> Result<Response, Response> {
-        let (body, reservation) = self.receive_message(request, &caller, accepted)?;
-        let content = Content::new(request.head, caller.name.as_deref(), body, self.max_message);
-        self.submit_content(request, caller, content, &reservation)
-    }
+/// Everything that a route needs for its response.
+pub(super) struct Publication {
+    pub(super) channel: Name,
+    pub(super) content: Content,
+    pub(super) outcome: Outcome,
+    /// The message counts against the budget for as long as this copy exists.
+    _reservation: Reservation,
+}
 
-    /// Like [`receive`](Self::receive), for a body that must not be empty.
-    pub(super) fn receive_message(
+impl Channels {
+    /// Publishes a request. The caller's channel is empty if the body is JSON that names the channel.
+    pub(super) fn publish<F: Form>(
         &self,
         request: &mut Request<'_, '_>,
-        caller: &Caller,
+        mut caller: Caller,
         accepted: &Accepted,
-    ) -> Result<(Vec<u8>, Reservation), Response> {
-        if !request.head.has_body() && request.head.content_length().is_none() {
-            return Err(Response::text(411, NO_LENGTH)); // Q3.1
+        mut form: F,
+    ) -> Result<Publication, F::Error> {
+        let head = request.head;
+        if F::NEEDS_BODY {
+            check_framing(head)?;
         }
-        let (body, reservation) = self.receive(request, caller, accepted)?;
-        match body.is_empty() {
-            true => Err(Response::text(400, EMPTY)),
-            false => Ok((body, reservation)),
+        let (body, reservation) = self.receive(request, &caller, accepted)?;
+        if F::NEEDS_BODY && body.is_empty() {
+            return Err(Response::text(400, EMPTY).into());
         }
+        let mut content = {
+            let _turn = self
+                .uploads
+                .turn_to_parse(&reservation, body.len(), &self.inbox);
+            let draft = Draft::new(body, caller.name.as_deref(), self.max_message);
+            let content = form.compose(head, draft)?;
+            uploads::count(&reservation, content.frame.payload.len(), &self.inbox);
+            content
+        };
+        let Content { frame, warnings } = &mut content;
+        let length = frame.payload.len() as u64;
+        if let Some(channel) = form.channel_in_body() {
+            caller.channel = channel;
+            self.admit(request, &caller, Some(length))?;
+        }
+        let channel = caller.channel.clone();
+        F::check(self, &channel, frame)?;
+        self.uploads.check_length(length)?;
+        let mut outcome = self.submit(request, caller, frame.clone())?;
+        if changed_link::is_fragment(&channel) {
+            warnings.push(Warning::LinkAsChannel);
+        }
+        if header::announces(frame, &outcome.published.sender.uid, &channel) {
+            outcome.is_stored = false;
+            warnings.push(Warning::Announcement);
+        }
+        Ok(Publication {
+            channel,
+            content,
+            outcome,
+            _reservation: reservation,
+        })
     }
 
     /// Reads a body, which counts against the budget until the reservation is dropped.
-    pub(super) fn receive(
+    fn receive(
         &self,
         request: &mut Request<'_, '_>,
         caller: &Caller,
         accepted: &Accepted,
     ) -> Result<(Vec<u8>, Reservation), Response> {
         let head = request.head;
-        self.uploads.check_head(head)?;
+        self.uploads
+            .check_length(head.content_length().unwrap_or(0))?;
+        if caller.channel.is_empty() {
+            // The key cannot be checked yet, so the client gets little room and no extra time.
+            let mut json = (&mut request.body).take(JSON_MAX as u64 + 1);
+            return self.uploads.read(&mut json, accepted, &self.inbox);
+        }
+        self.admit(request, caller, head.content_length())?;
+        let _patience = Patience::for_body(head, &accepted.stream);
+        self.uploads.read(request.body, accepted, &self.inbox)
+    }
+
+    /// Checks the key, and waits until the archive has room for a message of this length.
+    fn admit(
+        &self,
+        request: &Request<'_, '_>,
+        caller: &Caller,
+        length: Option<u64>,
+    ) -> Result<(), Response> {
         // Q3.1. A small body has arrived anyway, and saves a call.
-        if uploads::is_worth_a_check(head) {
+        if uploads::is_worth_a_check(request.head) {
             self.ask(request.client, |reply| {
                 Call::Identify(caller.clone(), Rights::Write, reply)
             })?;
         }
         if let Some(history) = &self.history {
-            history.wait_for_room(&caller.channel, head.content_length()); // V4.7
+            history.wait_for_room(&caller.channel, length); // V4.7
         }
-        let _patience = Patience::for_body(head, &accepted.stream);
-        self.uploads.read(request.body, accepted, &self.inbox)
-    }
-
-    /// Publishes a message, and answers with its id and the warnings.
-    pub(super) fn submit_content(
-        &self,
-        request: &Request<'_, '_>,
-        caller: Caller,
-        Content {
-            frame,
-            mut warnings,
-        }: Content,
-        reservation: &Reservation,
-    ) -> Result<Response, Response> {
-        warnings
-            .extend(changed_link::is_fragment(&caller.channel).then_some(Warning::LinkAsChannel));
-        let kind = frame.kind;
-        let outcome = self.submit(request, caller, frame, reservation)?;
-        let status = if outcome.is_stored { 200 } else { 202 };
-        let answer = answer(&outcome.published, kind, &warnings);
-        Ok(Response::uncached(status, "", "application/json", answer))
+        Ok(())
     }
 
     /// Passes a message to the node, and waits for the history file.
-    pub(super) fn submit(
+    fn submit(
         &self,
         request: &Request<'_, '_>,
         caller: Caller,
         frame: Frame,
-        reservation: &Reservation,
     ) -> Result<Outcome, Response> {
         let length = frame.payload.len();
-        self.uploads.check_length(length as u64)?;
-        // A text may have grown in its conversion to UTF-8.
-        uploads::count(reservation, length, &self.inbox);
         let archive = self
             .history
             .as_ref()
@@ -140,21 +193,46 @@ impl Channels {
     }
 }
 
-/// The JSON object that confirms a message (Q3.5).
-fn answer(published: &Published, kind: Kind, warnings: &[Warning]) -> String {
-    let (id, time) = (published.id, json::time(published.ts));
-    let kind = match kind {
-        Kind::Text => "text",
-        Kind::Binary => "binary",
-    };
-    let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}""#);
-    if !warnings.is_empty() {
-        let sentences = Vec::from_iter(warnings.iter().map(Warning::to_string));
-        answer += &format!(r#","warning":"{}""#, sentences.join(" "));
+impl Publication {
+    /// The value of the field `warning` (Q3.8).
+    pub(super) fn warning(&self) -> Option<String> {
+        let sentences = Vec::from_iter(self.content.warnings.iter().map(Warning::to_string));
+        (!sentences.is_empty()).then(|| sentences.join(" "))
     }
-    answer + "}\n"
+
+    /// The response of the routes below `/mles/` (Q3.5).
+    pub(super) fn response(&self) -> Response {
+        let Outcome {
+            published,
+            is_stored,
+        } = &self.outcome;
+        let (id, time) = (published.id, json::time(published.ts));
+        let kind = match self.content.frame.kind {
+            Kind::Text => "text",
+            Kind::Binary => "binary",
+        };
+        let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}""#);
+        if let Some(warning) = self.warning() {
+            answer += &format!(r#","warning":"{warning}""#);
+        }
+        let status = if *is_stored { 200 } else { 202 };
+        Response::uncached(status, "", "application/json", answer + "}\n")
+    }
 }
 
+/// Q3.1
+fn check_framing(head: &Head<'_>) -> Result<(), Response> {
+    if !head.has_body() && head.content_length().is_none() {
+        return Err(Response::text(411, NO_LENGTH));
+    }
+    let mut codings = head.elements("content-encoding");
+    match codings.all(|coding| coding.is_empty() || coding.eq_ignore_ascii_case(b"identity")) {
+        true => Ok(()),
+        false => Err(Response::text(415, ENCODED)),
+    }
+}
+
+const ENCODED: &str = "Send the body as it is, without a Content-Encoding.";
 const NO_LENGTH: &str =
     "Send the message as the body, as curl -d TEXT does, with a Content-Length header or chunked.";
 const EMPTY: &str = "The message is empty: send it as the body, as curl -d TEXT does.";

@@ -57,10 +57,25 @@ impl Target {
 
 /// Who sends a request (Q2.1, Q2.3).
 pub(super) fn caller(head: &Head<'_>, channel: Name) -> Result<Caller, Response> {
-    caller_with(head, channel, head.values("authorization").next())
+    let mut caller = caller_with(head, channel, head.values("authorization").next())?;
+    caller.name = sender_name(head)?;
+    Ok(caller)
 }
 
-/// The same with another value for the header `Authorization`.
+/// The value of `?name=`.
+pub(super) fn sender_name(head: &Head<'_>) -> Result<Option<Name>, Response> {
+    let parse = |value: &str| {
+        let name = decode(&value.replace('+', " ")).and_then(|name| usable_name(&name));
+        name.ok_or_else(|| Response::text(400, BAD_NAME))
+    };
+    parameter(head, "name").map(parse).transpose()
+}
+
+fn usable_name(bytes: &[u8]) -> Option<Name> {
+    name(bytes).filter(|name| chat::is_usable(name))
+}
+
+/// A caller without `?name=`, for a value of the header `Authorization`.
 pub(super) fn caller_with(
     head: &Head<'_>,
     channel: Name,
@@ -72,12 +87,7 @@ pub(super) fn caller_with(
     let key = parameter(head, "key").map(|key| Cow::from(percent_decode_str(key)));
     let key = key.and_then(|key| Key::new(&key));
     caller.key = key.or_else(|| Key::new(&password));
-    let usable = |bytes: &[u8]| name(bytes).filter(|name| chat::is_usable(name));
-    caller.user = usable(&user);
-    if let Some(value) = parameter(head, "name") {
-        let name = decode(&value.replace('+', " ")).and_then(|name| usable(&name));
-        caller.name = Some(name.ok_or_else(|| Response::text(400, BAD_NAME))?);
-    }
+    caller.user = usable_name(&user);
     // Q1.1
     let longest = header::announcement("", &caller.channel).payload.len() + UID_ROOM;
     match longest <= HEADER_MAX {

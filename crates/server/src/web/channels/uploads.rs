@@ -1,12 +1,15 @@
 //! Reads the bodies of requests within the limits for messages (spec: Q3.1).
 
 use std::io::{ErrorKind, Read};
+use std::sync::{Mutex, MutexGuard};
 
 use crate::config::{Config, session_budget};
+use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
 
+use super::raw_json::JSON_MAX;
 use crate::inbox::Inbox;
 use crate::web::message::{Response, from_bytes};
 
@@ -14,6 +17,7 @@ use crate::web::message::{Response, from_bytes};
 pub(super) struct Uploads {
     max_message: u64,
     budget: IncomingBudget,
+    parser: Mutex<()>,
 }
 
 /// Whether the client should learn of a refusal before it sends its body.
@@ -27,18 +31,21 @@ impl Uploads {
         Self {
             max_message: config.max_message as u64,
             budget: shared.unwrap_or_else(|| IncomingBudget::new(session_budget(config))),
+            parser: Mutex::default(),
         }
     }
 
-    pub(super) fn check_head(&self, head: &Head<'_>) -> Result<(), Response> {
-        let mut codings = head.elements("content-encoding");
-        if codings.any(|coding| !coding.is_empty() && !coding.eq_ignore_ascii_case(b"identity")) {
-            return Err(Response::text(
-                415,
-                "Send the body as it is, without a Content-Encoding.",
-            ));
-        }
-        self.check_length(head.content_length().unwrap_or(0))
+    /// Waits until no other large body is being parsed, and counts a decoded copy of this body against the budget.
+    /// A complete upload is never evicted, so without turns, all of them could exceed the budget at once.
+    pub(super) fn turn_to_parse(
+        &self,
+        reservation: &Reservation,
+        length: usize,
+        inbox: &Inbox,
+    ) -> Option<MutexGuard<'_, ()>> {
+        let turn = (length as u64 > SMALL).then(|| lock(&self.parser))?;
+        count(reservation, length + length.min(JSON_MAX), inbox);
+        Some(turn)
     }
 
     pub(super) fn check_length(&self, length: u64) -> Result<(), Response> {
@@ -62,9 +69,7 @@ impl Uploads {
         let read = self.read_within(&reservation, body, inbox);
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
         reservation.complete().map_err(evicted)?;
-        let mut bytes = read?;
-        bytes.shrink_to_fit(); // The history keeps it.
-        Ok((bytes, reservation))
+        Ok((read?, reservation))
     }
 
     fn read_within(

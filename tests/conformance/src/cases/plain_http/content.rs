@@ -20,6 +20,11 @@ pub(super) fn cases() -> Vec<Case> {
             stay(test, &[("image/x-raw", &utf16("hello")), (other, LATIN_1)])
         })
         .title("a body whose media type is not a text keeps its bytes"),
+        http_case("Q3.6/no-media-type", |test| {
+            stay(test, &[("", &utf16("hello")), ("", b"\xef\xbb\xbfa,b")])
+        })
+        .title("a body without a media type keeps its bytes")
+        .should(),
         http_case("Q3.6/valid-utf-8", |test| {
             let types = [LATIN_1_TEXT, "text/plain; charset=utf-16"];
             stay(test, &types.map(|it| (it, "grüße!".as_bytes())))
@@ -63,6 +68,7 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 const LATIN_1: &[u8] = b"viele Gr\xfc\xdfe aus dem Garten";
+const FORM: &str = "application/x-www-form-urlencoded";
 const LATIN_1_TEXT: &str = "text/plain; charset=iso-8859-1";
 
 /// Encodes a text as UTF-16LE with a byte order mark.
@@ -95,9 +101,9 @@ fn byte_order_marks(test: &mut ServerTest) -> Judged {
     let little = utf16(TEXT);
     let big = Vec::from_iter(little.chunks(2).flat_map(|unit| [unit[1], unit[0]]));
     let calls = [
-        typed(test, "", &little),
+        typed(test, FORM, &little),
         typed(test, LATIN_1_TEXT, &big),
-        typed(test, "", format!("\u{feff}{TEXT}").as_bytes()),
+        typed(test, FORM, format!("\u{feff}{TEXT}").as_bytes()),
     ];
     are_delivered(test, calls.map(|call| (call, Message::text(TEXT))))
 }
@@ -120,8 +126,8 @@ fn not_texts(test: &mut ServerTest) -> Judged {
         (LATIN_1_TEXT, b"gr\xfc\xdfe\x01"),
         ("text/plain", &lone_surrogate),
         ("text/plain", &utf16("")),
-        ("", &utf16("a\u{e000}")),
-        ("", &utf16("日本")),
+        (FORM, &utf16("a\u{e000}")),
+        (FORM, &utf16("日本")),
     ];
     stay(test, &bodies)
 }

@@ -240,7 +240,7 @@ fn content() -> Vec<Mutant> {
         mutant("converts nothing", || declares("application/octet-stream"))
             .noticed_by("Q3.6/byte-order-mark Q3.6/charset"),
         mutant("converts every media type", || declares("text/plain"))
-            .noticed_by("Q3.6/other-media-type"),
+            .noticed_by("Q3.6/other-media-type Q3.6/no-media-type"),
         mutant("always converts from ISO-8859-1", || {
             changes_bodies(from_latin_1)
         })

@@ -51,7 +51,7 @@ pub(super) fn convert(
                 None => Err(Warning::InvalidInCharset),
             }
         }
-        _ if is_utf16(body) => Err(Warning::Utf16WithoutMark),
+        _ if is_utf16(body) => Err(Warning::Utf16NotConverted),
         _ if is_utf8 => Ok(None),
         None if declared.charset.is_some() => Err(Warning::UnknownCharset),
         _ if declared.is_text() || !body.iter().copied().any(is_binary_byte) => {

@@ -49,6 +49,14 @@ impl ContentType {
         Self { category, charset }
     }
 
+    /// Treats a body without a type as one of `curl -d`, which may be converted.
+    pub(in crate::web::channels) fn or_unspecific(mut self) -> Self {
+        if self.category == Category::Missing {
+            self.category = Category::UrlEncoded;
+        }
+        self
+    }
+
     /// Whether the body may be converted. Some libraries add a charset to every type, so a charset alone proves nothing.
     pub(in crate::web::channels) fn may_be_text(&self) -> bool {
         !matches!(self.category, Category::Multipart | Category::Binary)

@@ -4,7 +4,7 @@ use super::Warning;
 use super::content_type::Category;
 
 /// The warning for a body that is a form.
-pub(super) fn warning(category: Category, body: &[u8]) -> Option<Warning> {
+pub(in crate::web::channels) fn warning(category: Category, body: &[u8]) -> Option<Warning> {
     match category {
         Category::Multipart => Some(Warning::Multipart),
         Category::UrlEncoded => is_form(body).then_some(Warning::UrlEncodedForm),

@@ -7,14 +7,17 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 
 use super::*;
-use crate::web::channels::fields::Field;
+use crate::web::channels::plain::Plain;
+use crate::web::channels::publishing::Form;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
 fn content(query: &str, lines: &str, name: Option<&str>, body: &[u8], limit: usize) -> Content {
     let head = format!("POST /mles/c?{query} HTTP/1.1\r\nHost: h\r\n{lines}\r\n");
     let (head, _) = parse_head(head.as_bytes()).unwrap().unwrap();
-    Content::new(&head, name, body.to_vec(), limit)
+    Plain
+        .compose(&head, Draft::new(body.to_vec(), name, limit))
+        .unwrap()
 }
 
 fn typed(media_type: &str, body: &[u8]) -> Content {
@@ -41,9 +44,9 @@ fn text_in_a_known_encoding_becomes_utf8() {
         ("text/plain", b"\xff\xfe\x14\x04\x30\x04", "Да"),
         ("text/plain; charset=utf-8", b"\xfe\xff\0o\0k", "ok"),
         (FORM, b"\xff\xfeo\0k\0\r\0\n\0", "ok\r\n"),
-        ("", b"\xff\xfeT\0\xfc\0r\0", "Tür"),
+        (FORM, b"\xff\xfeT\0\xfc\0r\0", "Tür"),
         ("application/json", b"\xef\xbb\xbf{}", "{}"),
-        ("", b"\xef\xbb\xbf{}", "{}"),
+        (FORM, b"\xef\xbb\xbf{}", "{}"),
         // UTF-8 with a wrong label.
         ("text/plain; charset=ISO-8859-1", "Tür".as_bytes(), "Tür"),
         ("text/plain; charset=unheard-of", "Tür".as_bytes(), "Tür"),
@@ -77,7 +80,9 @@ fn other_bodies_keep_their_bytes() {
         (FORM, b"\xff\xfe\x31\x7a\x9c\x55", Some(InvalidInCharset)),
         (FORM, b"\xff\xfea\0\x12\xe3", Some(InvalidInCharset)),
         (FORM, b"\xff\xfea\0\x01\0", Some(InvalidInCharset)),
-        ("", b"o\0k\0", Some(Utf16WithoutMark)),
+        ("", b"\xff\xfeo\0k\0", Some(Utf16NotConverted)),
+        ("", b"\xef\xbb\xbfa,b", None),
+        ("", b"o\0k\0", Some(Utf16NotConverted)),
         (
             "multipart/form-data; boundary=b",
             b"--b\r\n",
@@ -159,7 +164,7 @@ fn a_file_name_adds_the_trailer_to_unchanged_bytes() {
             .warnings
             .is_empty()
     );
-    for invalid in ["", "%FC", "a%00b", &format!("{longest}n")] {
+    for invalid in ["", "a%00b", &format!("{longest}n")] {
         let Content { frame, warnings } =
             content(&format!("filename={invalid}"), "", None, b"x", 999);
         assert_eq!(
@@ -218,19 +223,9 @@ fn fields_become_a_title_and_markers() {
 #[test]
 fn a_field_that_cannot_be_used_is_a_warning() {
     for (query, body, limit, warning) in [
-        (
-            "priority=9",
-            &b"x"[..],
-            99,
-            Warning::InvalidField(Field::Priority),
-        ),
-        (
-            "click=javascript:a",
-            b"x",
-            99,
-            Warning::InvalidField(Field::Click),
-        ),
-        ("title=%FF", b"x", 99, Warning::InvalidField(Field::Title)),
+        ("priority=9", &b"x"[..], 99, Warning::InvalidPriority),
+        ("click=javascript:a", b"x", 99, Warning::InvalidLink),
+        ("tags=%FF", b"x", 99, Warning::InvalidTags),
         ("message=a", b"x", 99, Warning::MessageBesideText),
         ("title=a", b"x", 4, Warning::NoRoomForFields),
         ("title=a", b"\0\xff\0", 99, Warning::FieldsNeedFileName),

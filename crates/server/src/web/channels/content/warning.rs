@@ -4,14 +4,14 @@ use std::fmt;
 
 use mles_connection::http::Head;
 
-use crate::web::channels::fields::{Field, option};
+use crate::web::channels::fields::option;
 
 /// Why members may not see what the sender intended. A warning contains nothing that the client sent (X1.2), and no
 /// character that JSON would have to escape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::web::channels) enum Warning {
     NotUtf8,
-    Utf16WithoutMark,
+    Utf16NotConverted,
     UnknownCharset,
     InvalidInCharset,
     TooLargeToConvert,
@@ -19,18 +19,30 @@ pub(in crate::web::channels) enum Warning {
     NoRoomForFileName,
     Multipart,
     UrlEncodedForm,
-    /// One of [`UNSUPPORTED_OPTIONS`].
+    /// The name of an option.
     Unsupported(&'static str),
-    InvalidField(Field),
+    InvalidPriority,
+    InvalidTags,
+    InvalidLink,
+    InvalidName,
     MessageBesideText,
     FieldsOfForm,
     FieldsNeedFileName,
     NoRoomForFields,
     InvalidJson,
     NothingSelected,
+    NoText,
+    BodyWasIgnored,
+    BytesWereReplaced,
+    TitleWasCut,
+    TagsWereCut,
     TextWasCut,
+    ListWasCut,
     FilesWereDropped,
+    ActionsWereDropped,
     LinkAsChannel,
+    Announcement,
+    NotStored,
 }
 
 impl Warning {
@@ -52,7 +64,7 @@ impl fmt::Display for Warning {
                 "The body is not valid UTF-8, so it was published as binary data: send text as UTF-8, name its \
                  charset in Content-Type, or add ?filename= for a file."
             }
-            Self::Utf16WithoutMark => {
+            Self::Utf16NotConverted => {
                 "The body looks like UTF-16 and was not converted: send it as UTF-8, or with Content-Type: \
                  text/plain; charset=UTF-16."
             }
@@ -67,7 +79,7 @@ impl fmt::Display for Warning {
                 "The body is too large to be converted to UTF-8: send the text as UTF-8, or add ?filename= for a file."
             }
             Self::InvalidFileName => {
-                "Filename was ignored: use 1 to 255 characters in UTF-8, without a zero byte."
+                "Filename was ignored: use 1 to 255 characters, without a zero byte."
             }
             Self::NoRoomForFileName => "Filename was ignored: it would make the message too large.",
             Self::Multipart => {
@@ -81,9 +93,14 @@ impl fmt::Display for Warning {
             Self::Unsupported(option) => {
                 return write!(f, "{option} was ignored: this server does not support it.");
             }
-            Self::InvalidField(field) => {
-                return write!(f, "{} was ignored: {}.", field.name(), field.advice());
+            Self::InvalidPriority => "Priority was ignored: use min, low, default, high or urgent.",
+            Self::InvalidTags => {
+                "Tags was ignored: write tags in UTF-8, with commas between them, and without control characters."
             }
+            Self::InvalidLink => {
+                "Click was ignored: use an http:// or https:// address of at most 2,000 bytes, without spaces."
+            }
+            Self::InvalidName => "?name= was ignored: use 1 to 64 characters in UTF-8, without a colon or a line end.",
             Self::MessageBesideText => "Message was ignored: it is the caption of a file, and the body is a text.",
             Self::FieldsOfForm => "Title, Message, Priority, Tags and Click were ignored, because the body is a form.",
             Self::FieldsNeedFileName => {
@@ -96,7 +113,22 @@ impl fmt::Display for Warning {
             Self::NothingSelected => {
                 "The pointers in ?title= and ?message= have selected nothing, so the body was published as a text."
             }
+            Self::BodyWasIgnored => "Message has replaced the body, which is neither valid JSON nor a form.",
+            Self::NoText => "Only the title was published: select the text with ?message=/FIELD.",
+            Self::BytesWereReplaced => {
+                "Bytes that are not valid UTF-8 were replaced: send the body as UTF-8, or name its charset in \
+                 Content-Type."
+            }
+            Self::TitleWasCut => "The title was cut to 200 characters.",
+            Self::TagsWereCut => "The tags were cut to 10 tags of 32 characters.",
+            Self::ListWasCut => "A list was cut to 20 values.",
+            Self::Announcement => {
+                "The text equals the sender's join announcement, so readers do not get it as a message: change the \
+                 text, for example by adding a space."
+            }
+            Self::NotStored => "The message was delivered, but the server has not stored it.",
             Self::TextWasCut => "The text was cut to 4,096 bytes.",
+            Self::ActionsWereDropped => "Actions were left out: an alert has one HTTP link, and no buttons.",
             Self::FilesWereDropped => "Only the first file of the form was published.",
             Self::LinkAsChannel => {
                 "The name of the channel looks like a link: publish to /mles/CHANNEL, and send the key as ?key=."
@@ -105,7 +137,7 @@ impl fmt::Display for Warning {
     }
 }
 
-/// Each is recognized as a header, as a header with the prefix `X-`, and as a query parameter in lower case.
+/// Each is recognized in all forms of an [`option`].
 const UNSUPPORTED_OPTIONS: [&str; 8] = [
     "Attach", "Actions", "Icon", "Markdown", "Template", "Delay", "Email", "Call",
 ];

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::web::message::{Body, Response};
 
 #[derive(Debug)]
-pub(super) enum Error {
+pub(in crate::web::channels) enum Error {
     /// A code of ntfy, whose first three digits are the status, and a sentence.
     Own(u32, Cow<'static, str>),
     /// The text response of code that the routes below `/mles/` use too.
@@ -21,6 +21,10 @@ pub(super) const NO_KEY: Error =
 pub(super) const INVALID_TOPIC: Error = fixed(
     40009,
     "A topic has 1 to 64 letters, digits, hyphens and underscores.",
+);
+pub(super) const INVALID_PRIORITY: Error = fixed(
+    40007,
+    "Priority is invalid: use min, low, default, high or urgent.",
 );
 
 pub(super) const fn fixed(code: u32, sentence: &'static str) -> Error {

@@ -86,7 +86,9 @@ impl Events {
             equal: equal
                 .filter_map(|names| Some((names[0], text(names)?)))
                 .collect(),
-            priorities: priorities.collect::<Option<_>>().ok_or(INVALID_PRIORITY)?,
+            priorities: priorities
+                .collect::<Option<_>>()
+                .ok_or(error::INVALID_PRIORITY)?,
             tags: list(&["tags", "tag", "ta"]),
         };
         let default = if is_poll { "all" } else { "none" };
@@ -193,10 +195,6 @@ pub(in crate::web::channels) fn fuzz_subscribe(head: &Head<'_>, frame: &Frame) -
 const NO_UPGRADE: Error = error::fixed(
     40016,
     "This address is for a WebSocket: use /json for plain HTTP.",
-);
-const INVALID_PRIORITY: Error = error::fixed(
-    40007,
-    "Priority is invalid: use min, low, default, high or urgent.",
 );
 const INVALID_SINCE: Error = error::fixed(
     40008,

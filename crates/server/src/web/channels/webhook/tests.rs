@@ -1,12 +1,15 @@
 //! Webhooks (spec: Q3.12).
 
 use mles_connection::http::parse_head;
+use mles_sansio::Frame;
 use mles_sansio::alert::{Alert, Priority, Reaction};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 use serde_json::json;
 
 use super::*;
+use crate::web::channels::content::Content;
+use crate::web::channels::raw_json::JSON_MAX;
 
 const JSON: &str = "application/json";
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -17,7 +20,9 @@ fn webhook(query: &str, media_type: &str, body: &[u8]) -> Result<Content, u16> {
         "POST /mles/c/webhook?{query} HTTP/1.1\r\nHost: h\r\nContent-Type: {media_type}\r\n\r\n"
     );
     let (head, _) = parse_head(head.as_bytes()).unwrap().unwrap();
-    convert(&head, None, body).map_err(|it| it.status)
+    Webhook
+        .compose(&head, Draft::new(body.to_vec(), None, usize::MAX))
+        .map_err(|it| it.status)
 }
 
 fn text_of(content: &Content) -> &str {
@@ -78,7 +83,7 @@ fn what_cannot_be_converted_is_published_with_a_warning() {
     for (query, body, expected, warning) in [
         ("", "{broken", "{broken", Warning::InvalidJson),
         ("message=/none", "{}", "{}", Warning::NothingSelected),
-        ("", &long, &"ä".repeat(TEXT_MAX / 2), Warning::TextWasCut),
+        ("", &long, &("ä".repeat(2046) + "…"), Warning::TextWasCut),
     ] {
         let content = webhook(query, JSON, body.as_bytes()).unwrap();
         assert_eq!(
@@ -88,6 +93,73 @@ fn what_cannot_be_converted_is_published_with_a_warning() {
     }
     let too_large = format!("{{{}}}", " ".repeat(JSON_MAX));
     assert_eq!(webhook("", JSON, too_large.as_bytes()).err(), Some(413));
+}
+
+#[test]
+fn the_text_of_a_body_is_never_dropped_silently() {
+    use Warning::*;
+    #[rustfmt::skip]
+    let cases = [
+        ("title=Backup", "no space", "**Backup**\nno space", None),
+        ("title=Backup", r#"{"a":"b"}"#, "**Backup**\n{\"a\":\"b\"}", None),
+        ("title=Backup", "{broken", "**Backup**\n{broken", Some(InvalidJson)),
+        ("", r#"{"title":"T","body":"b"}"#, "**T**\nb", None),
+        ("", r#"{"text":"Slack"}"#, "Slack", None),
+        ("", r#"{"content":"Discord"}"#, "Discord", None),
+        ("", r#"{"message":"cut \ud83d"}"#, "cut \u{fffd}", None),
+        ("", r#"{"title":"T","other":"b"}"#, "**T**", Some(NoText)),
+        ("message=Ring", "x", "Ring", Some(BodyWasIgnored)),
+    ];
+    for (query, body, expected, warning) in cases {
+        let content = webhook(query, JSON, body.as_bytes()).unwrap();
+        assert_eq!(text_of(&content), expected);
+        assert_eq!(content.warnings, Vec::from_iter(warning), "{body}");
+    }
+}
+
+#[test]
+fn a_list_pairs_its_values_and_shows_a_cut() {
+    let hosts = Vec::from_iter((1..=25).map(|n| json!({"host": n, "up": n == 2})));
+    let content = webhook(
+        "message=/*/host+/*/up",
+        JSON,
+        json!(hosts).to_string().as_bytes(),
+    )
+    .unwrap();
+    let text = text_of(&content);
+    assert!(
+        text.starts_with("1 false\n2 true\n") && text.ends_with("\n20 false\n… (+5)"),
+        "{text}"
+    );
+    assert_eq!(content.warnings, [Warning::ListWasCut]);
+}
+
+#[test]
+fn the_work_for_pointers_is_limited() {
+    let nested = "[".repeat(4000) + &"]".repeat(4000);
+    let content = webhook(
+        &format!("message={}", "/*".repeat(3000)),
+        JSON,
+        nested.as_bytes(),
+    )
+    .unwrap();
+    assert!(content.warnings.contains(&Warning::NothingSelected));
+    let large = format!("{{{}}}", " ".repeat(JSON_MAX - 2));
+    let query = format!("message={}", "/a+".repeat(129));
+    assert_eq!(webhook(&query, JSON, large.as_bytes()).err(), Some(413));
+}
+
+#[test]
+fn an_encoded_file_name_is_decoded() {
+    for name in [
+        r#"filename="=?utf-8?B?w7wudHh0?=""#,
+        "filename*=utf-8''%C3%BC.txt",
+    ] {
+        let body =
+            format!("--b\r\nContent-Disposition: form-data; name=f; {name}\r\n\r\nx\r\n--b--");
+        let content = webhook("", MULTIPART, body.as_bytes()).unwrap();
+        assert_eq!(content.frame, Frame::binary("x\0ü.txt\0\0file"), "{name}");
+    }
 }
 
 #[test]

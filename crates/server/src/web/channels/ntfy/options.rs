@@ -1,0 +1,219 @@
+//! The options of a request that publishes: its headers, its parameters, and the fields of its JSON.
+
+use std::collections::BTreeMap;
+
+use mles_connection::http::Head;
+
+use super::error::{self, Error};
+use crate::web::channels::content::Warning;
+use crate::web::channels::fields::{self, decode_text};
+use crate::web::channels::raw_json::Json;
+
+const JSON_FIELDS: [&str; 17] = [
+    "topic",
+    "title",
+    "message",
+    "priority",
+    "tags",
+    "click",
+    "attach",
+    "filename",
+    "actions",
+    "icon",
+    "markdown",
+    "email",
+    "call",
+    "delay",
+    "template",
+    "unifiedpush",
+    "cache",
+];
+
+/// An option that this server cannot carry out.
+struct Unsupported {
+    names: &'static [&'static str],
+    /// Whether a value asks for the feature.
+    is_used: fn(&[u8]) -> bool,
+    /// Without a refusal, the message is published with a warning.
+    refusal: Option<Error>,
+}
+
+#[rustfmt::skip]
+const UNSUPPORTED: [Unsupported; 8] = [
+    refused(&["Email", "e-mail", "mail", "e"], is_on, 40001, "This server sends no email: remove Email."),
+    refused(&["Call"], is_on, 40032, "This server makes no phone calls: remove Call."),
+    refused(&["Delay", "at", "in"], is_on, 40000, "This server does not delay messages: remove Delay."),
+    refused(&["Template", "tpl"], is_on, 40000,
+        "This server has no templates: use the JSON pointers of /mles/CHANNEL/webhook."),
+    refused(&["UnifiedPush", "up"], is_on, 40000, NO_UNIFIED_PUSH),
+    refused(&["Cache"], |value| !is_on(value), 40000, "This server keeps every message in its history: remove Cache."),
+    Unsupported { names: &["Icon"], is_used: is_on, refusal: None },
+    Unsupported { names: &["Markdown", "md"], is_used: is_on, refusal: None },
+];
+
+const NO_UNIFIED_PUSH: &str = "This server does not support UnifiedPush.";
+
+const fn refused(
+    names: &'static [&'static str],
+    is_used: fn(&[u8]) -> bool,
+    code: u32,
+    sentence: &'static str,
+) -> Unsupported {
+    Unsupported {
+        names,
+        is_used,
+        refusal: Some(error::fixed(code, sentence)),
+    }
+}
+
+fn is_on(value: &[u8]) -> bool {
+    !matches!(&*value.to_ascii_lowercase(), b"0" | b"no" | b"false")
+}
+
+/// The fields of the JSON override the headers.
+pub(super) struct Options<'a> {
+    head: &'a Head<'a>,
+    json: BTreeMap<&'static str, JsonField<'a>>,
+}
+
+struct JsonField<'a> {
+    value: Json<'a>,
+    is_lower_case: bool,
+}
+
+impl<'a> Options<'a> {
+    /// As in ntfy, the names of fields can have any case. A name in lower case takes precedence.
+    pub(super) fn new(head: &'a Head<'a>, object: Option<Json<'a>>) -> Self {
+        let mut json = BTreeMap::new();
+        if let Some(object) = object {
+            object.for_each_child(|given, value| {
+                let name = JSON_FIELDS
+                    .into_iter()
+                    .find(|name| name.eq_ignore_ascii_case(given));
+                if let Some(name) = name.filter(|name| *name == given || !json.contains_key(name)) {
+                    let is_lower_case = name == given;
+                    json.insert(
+                        name,
+                        JsonField {
+                            value,
+                            is_lower_case,
+                        },
+                    );
+                }
+            });
+        }
+        Self { head, json }
+    }
+
+    /// The first name is also that of the field in JSON.
+    pub(super) fn get(&self, names: &[&str]) -> Option<Vec<u8>> {
+        self.in_json(names[0])
+            .or_else(|| fields::option(self.head, names))
+    }
+
+    pub(super) fn topic(&self) -> Option<String> {
+        self.json.get("topic")?.value.string()
+    }
+
+    /// The elements of an array are separated by commas.
+    pub(super) fn in_json(&self, name: &str) -> Option<Vec<u8>> {
+        let value = self.json.get(&*name.to_ascii_lowercase())?.value;
+        let mut text = String::new();
+        if value.is_array() && name != "actions" {
+            value.for_each_child(|_, element| text.extend([&element.to_text(), ","]));
+            text.pop();
+        } else if value.source() != "0" || name == "message" {
+            // ntfy's own clients send 0 for a missing priority.
+            text = value.to_text();
+        }
+        (!text.is_empty()).then(|| text.into_bytes())
+    }
+
+    /// Refuses the options that the server cannot carry out, or returns a warning for each.
+    pub(super) fn check(&self) -> Result<Vec<Warning>, Error> {
+        if self.head.lists("content-encoding", "aes128gcm") {
+            return Err(error::fixed(40000, NO_UNIFIED_PUSH));
+        }
+        let mut warnings = Vec::new();
+        for Unsupported {
+            names,
+            is_used,
+            refusal,
+        } in UNSUPPORTED
+        {
+            if !self.get(names).is_some_and(|value| is_used(&value)) {
+                continue;
+            }
+            match refusal.filter(|_| self.is_exact(names)) {
+                Some(refusal) => return Err(refusal),
+                None => warnings.push(Warning::Unsupported(names[0])),
+            }
+        }
+        Ok(warnings)
+    }
+
+    /// Whether an option has its usual spelling. Other spellings cause no refusal, because version 0.2.0 accepts such
+    /// requests.
+    pub(super) fn is_exact(&self, names: &[&str]) -> bool {
+        let field = self.json.get(&*names[0].to_ascii_lowercase());
+        field.is_some_and(|field| field.is_lower_case)
+            || fields::exact_option(self.head, names).is_some()
+    }
+
+    /// The buttons of the notification, as JSON or in the form `view, Open, https://example.org; …`.
+    pub(super) fn actions(&self) -> Actions {
+        let text = decode_text(self.get(&["actions", "action"]).unwrap_or_default());
+        let mut actions = Actions::default();
+        let mut add = |link: Option<String>| {
+            actions.count += 1;
+            actions.link = actions.link.take().or(link);
+        };
+        match Json::parse(&text) {
+            Some(list) => list.for_each_child(|_, action| add(link_in_object(action))),
+            None => split_unquoted(&text, ';').map(link_in_list).for_each(add),
+        }
+        actions
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Actions {
+    pub(super) count: usize,
+    /// The address of the first action `view`.
+    pub(super) link: Option<String>,
+}
+
+fn link_in_object(action: Json<'_>) -> Option<String> {
+    let (mut is_view, mut link) = (false, None);
+    action.for_each_child(|name, value| match &*name.to_ascii_lowercase() {
+        "action" => is_view = value.to_text().eq_ignore_ascii_case("view"),
+        "url" => link = value.string(),
+        _ => {}
+    });
+    link.filter(|_| is_view)
+}
+
+fn link_in_list(action: &str) -> Option<String> {
+    let value = |name: &str, position| {
+        let named = split_unquoted(action, ',').find_map(|part| part.strip_prefix(name));
+        let value = named.or_else(|| split_unquoted(action, ',').nth(position))?;
+        Some(value.trim_matches(['"', '\'', ' ']))
+    };
+    let is_view = value("action=", 0)?.eq_ignore_ascii_case("view");
+    value("url=", 2).filter(|_| is_view).map(str::to_owned)
+}
+
+/// Splits at separators outside quotation marks. An apostrophe inside a word starts no quotation.
+fn split_unquoted(text: &str, separator: char) -> impl Iterator<Item = &str> {
+    let (mut quote, mut previous) = (None, ' ');
+    let parts = text.split(move |c: char| {
+        if quote == Some(c) {
+            quote = None;
+        } else if quote.is_none() && matches!(c, '"' | '\'') && !previous.is_alphanumeric() {
+            quote = Some(c);
+        }
+        previous = c;
+        c == separator && quote.is_none()
+    });
+    parts.map(str::trim).filter(|part| !part.is_empty())
+}

@@ -1,0 +1,111 @@
+//! Recognizes the body of a webhook as JSON, a form, a text or a file.
+
+use std::collections::BTreeMap;
+
+use mles_common::client::chat;
+use mles_common::io::text::BYTE_ORDER_MARK;
+use mles_connection::http::Head;
+
+use super::multipart::{self, Part};
+use crate::alert_text::TEXT_MAX;
+use crate::web::channels::content::{Category, ContentType, Draft, Warning, form};
+use crate::web::channels::fields::{decode_form_value, decode_text};
+use crate::web::channels::raw_json::{JSON_MAX, Json};
+
+const UNNAMED: &str = "attachment";
+
+/// What a body contains beside a file.
+pub(super) enum Document {
+    /// What pointers select from, unless it is invalid. The fields of a form are an object of strings.
+    Json(String),
+    /// The start of any other text.
+    Text(String),
+}
+
+impl Document {
+    /// Reads the body of the draft. If the body contains a file, that file becomes the draft's body.
+    /// Returns `None` if the body is too large to be parsed.
+    pub(super) fn take(head: &Head<'_>, draft: &mut Draft<'_>) -> Option<Self> {
+        let mut declared = ContentType::of(head);
+        let category = declared.category;
+        if category == Category::Multipart
+            && let Some(parts) = multipart::parse(head, &draft.body)
+        {
+            return Self::take_parts(parts, draft);
+        }
+        let is_readable = chat::readable_text(&draft.body).is_some();
+        if is_readable {
+            declared = declared.or_unspecific();
+        }
+        let converted = draft.convert_charset(&declared);
+        let is_utf8 = str::from_utf8(&draft.body).is_ok();
+        let text = draft.body.strip_prefix(BYTE_ORDER_MARK);
+        let text = text.unwrap_or(&draft.body).trim_ascii();
+        let whole = || (text.len() <= JSON_MAX).then(|| String::from_utf8_lossy(text));
+        let document =
+            if text.starts_with(b"{") || text.starts_with(b"[") && category == Category::Text {
+                Self::Json(whole()?.into_owned())
+            } else if category == Category::UrlEncoded && is_form(text) {
+                let decode = |part| decode_text(decode_form_value(part));
+                let text = whole()?;
+                let pairs = text.split('&').filter_map(|pair| pair.split_once('='));
+                Self::of_form(
+                    pairs
+                        .map(|(name, value)| (decode(name), decode(value)))
+                        .collect(),
+                )
+            } else if is_utf8 || is_readable {
+                let start = &text[..text.len().min(2 * TEXT_MAX)];
+                Self::Text(String::from_utf8_lossy(start).into_owned())
+            } else {
+                draft.warnings.extend(converted.err());
+                draft.file_name = Some(UNNAMED.to_owned());
+                return Some(Self::Text(String::new()));
+            };
+        draft.warnings.extend(match is_utf8 {
+            true => converted.err(),
+            false => Some(Warning::BytesWereReplaced),
+        });
+        Some(document)
+    }
+
+    fn take_parts(parts: Vec<Part>, draft: &mut Draft<'_>) -> Option<Self> {
+        let (files, texts): (Vec<_>, Vec<_>) =
+            parts.into_iter().partition(|part| part.file_name.is_some());
+        if texts.iter().map(|part| part.content.len()).sum::<usize>() > JSON_MAX {
+            return None;
+        }
+        let field = |part: Part| (part.name, decode_text(draft.body[part.content].to_vec()));
+        let document = Self::of_form(texts.into_iter().map(field).collect());
+        // A browser sends a part without a name and content for a file that the user has not chosen.
+        let mut files = files.into_iter().filter(|part| !part.content.is_empty());
+        if let Some(file) = files.next() {
+            draft.body.truncate(file.content.end);
+            draft.body.drain(..file.content.start);
+            draft.file_name = Some(UNNAMED.to_owned());
+            match file.file_name.filter(|name| !name.is_empty()) {
+                Some(name) => draft.set_file_name(name),
+                None => draft.file_name = Some(String::new()),
+            }
+        }
+        draft
+            .warnings
+            .extend(files.next().map(|_| Warning::FilesWereDropped));
+        Some(document)
+    }
+
+    /// GitHub, Plex and senders for Slack put their JSON into the field `payload` of a form.
+    fn of_form(form: BTreeMap<String, String>) -> Self {
+        let payload = form.get("payload").and_then(|text| Json::parse(text));
+        Self::Json(match payload.filter(|json| json.is_object()) {
+            Some(payload) => payload.to_text(),
+            None => serde_json::to_string(&form).expect("strings are valid in JSON"),
+        })
+    }
+}
+
+/// `curl -d` declares every body as a form, and leaves the spaces of `message=two words` as they are.
+fn is_form(body: &[u8]) -> bool {
+    let names: [&[u8]; 3] = [b"title=", b"message=", b"payload="];
+    form::is_form(body) || names.iter().any(|name| body.starts_with(name))
+}

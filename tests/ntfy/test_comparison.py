@@ -63,7 +63,7 @@ HISTORY = [
 
 SILENT = "the server refuses what it would otherwise fail to do silently"
 FORM = "the limits of an alert in spec/chat.md"
-TYPE = "the server names a media type only for images"
+TYPE = "the server names no charset, and no type for unknown data"
 
 REQUESTS = [
     # Texts and fields
@@ -110,6 +110,7 @@ REQUESTS = [
     # Files
     post({"Filename": "a.png", "Title": "T", "Message": "caption"}, PNG),
     post(body=PNG),
+    post({"Filename": "a.pdf"}, b"%PDF-1.4\n\xff"),
     post({"Filename": "a.txt"}).differs("attachment", TYPE),
     post(body=b"\xff\x00\x01").differs("attachment", TYPE),
     post({"Attach": LINK}).differs("attachment click", "Attach replaces a missing Click"),

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use mles_common::websocket::encode_header;
 use mles_sansio::feed::Item;
-use mles_sansio::{Frame, Kind};
+use mles_sansio::{Closing, Frame, Kind, Violation};
 
 use super::{BINARY, Format, PING, Reader, Stage, TEXT};
 
@@ -12,6 +12,9 @@ use super::{BINARY, Format, PING, Reader, Stage, TEXT};
 /// no memory for the rest.
 const START: usize = 80 << 10;
 const END: usize = 16 << 10;
+
+/// The first byte of a close frame.
+const CLOSE: u8 = 0x88;
 
 /// Decides what the client of a feed receives.
 pub trait Translator: Debug + Send + Sync {
@@ -76,6 +79,7 @@ impl Reader {
         let kind = match first {
             TEXT => Kind::Text,
             BINARY => Kind::Binary,
+            CLOSE if asks_to_reconnect(&payload) => return,
             // A control frame has at most 125 bytes.
             _ if translation.is_websocket => {
                 return out.extend([first, payload.len() as u8].into_iter().chain(payload));
@@ -102,4 +106,16 @@ impl Reader {
             None => {}
         }
     }
+}
+
+/// ntfy's Android app ignores close frames for minutes, but reconnects at once if the connection just ends.
+fn asks_to_reconnect(close: &[u8]) -> bool {
+    let codes = [
+        Closing::Restarting.code(),
+        Violation::Lagging.code(),
+        Violation::NoAnswer.code(),
+    ];
+    codes
+        .iter()
+        .any(|code| close.starts_with(&code.to_be_bytes()))
 }

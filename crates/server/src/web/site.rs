@@ -43,7 +43,7 @@ mod packer;
 mod root;
 pub(super) mod send;
 mod target;
-mod types;
+pub(super) mod types;
 mod version;
 
 /// The sites. All connections share them.

@@ -1,6 +1,8 @@
 //! Alerts from `curl`, `mles pub`, webhooks and the clients of ntfy.
 
-use black_box::{Binary, Message, Server, TempDir, Tool, suite};
+use std::io::Read;
+
+use black_box::{Binary, Message, Server, Signal, TempDir, Tool, suite};
 use serde_json::{Value, json};
 
 use super::{Lines, ask, messages, payloads};
@@ -11,6 +13,9 @@ suite! {
     a_subscriber_of_ntfy_reads_several_topics,
     an_attachment_of_ntfy_comes_back_unchanged,
     ntfy_refuses_what_it_would_drop,
+    an_attachment_has_its_type_and_its_public_address,
+    a_shared_key_is_not_anonymous,
+    a_stop_ends_a_websocket_of_ntfy_without_a_close_frame,
 }
 
 const ALERT: &str = "**Smoke**\nCellar (link https://h/cam) (tags fire) (priority urgent)";
@@ -116,4 +121,52 @@ fn ntfy_refuses_what_it_would_drop(binary: &Binary) {
     assert_eq!(payloads(&server, "/mles/c/messages?key=k"), [""; 0]);
     let without = Server::start(binary, "");
     assert!(ask(&mut without.tls(), "POST /c", "", b"x").status >= 400);
+}
+
+fn an_attachment_has_its_type_and_its_public_address(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let proxy = "X-Forwarded-Host: example.org:8443\r\nX-Forwarded-Prefix: /chat/\r\n";
+    let inert = "application/octet-stream";
+    for (name, expected) in [
+        ("scan.PDF", "application/pdf"),
+        ("clip.mp4", "video/mp4"),
+        ("page.html", inert),
+        ("image.svg", inert),
+        ("worker.js", inert),
+    ] {
+        let (_, event) = ntfy(&server, &format!("PUT /c?filename={name}"), proxy, b"x");
+        let url = event["attachment"]["url"].as_str().unwrap();
+        let download = server.get(url.strip_prefix("https://example.org:8443/chat").unwrap());
+        assert_eq!(download.field("Content-Type"), Some(expected), "{name}");
+        assert!(
+            download
+                .field("Content-Disposition")
+                .unwrap()
+                .starts_with("attachment;")
+        );
+    }
+}
+
+fn a_shared_key_is_not_anonymous(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy MLES_KEY=k");
+    for (lines, is_anonymous) in [("Authorization: Bearer k\r\n", false), ("", true)] {
+        let (status, account) = ntfy(&server, "GET /v1/account", lines, b"");
+        assert_eq!((status, account["username"] == "*"), (200, is_anonymous));
+    }
+}
+
+fn a_stop_ends_a_websocket_of_ntfy_without_a_close_frame(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
+        Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
+    let (mut socket, mut frames) = (server.tls(), vec![0]);
+    assert_eq!(ask(&mut socket, "GET /c/ws", upgrade, b"").status, 101);
+    socket.read_exact(&mut frames).unwrap();
+    server.signal(Signal::TERM);
+    socket.read_to_end(&mut frames).unwrap();
+    // Only the text frame with the event `open` has arrived.
+    assert_eq!(
+        (frames[0], usize::from(frames[1])),
+        (0x81, frames.len() - 2)
+    );
 }

@@ -106,6 +106,7 @@ impl Download {
             .with("Content-Type", self.media_type)
             .with("Content-Disposition", self.disposition)
             .with("X-Content-Type-Options", "nosniff")
+            .with("Content-Security-Policy", "default-src 'none'")
             .with("Accept-Ranges", "bytes")
             .body(self.body);
         match validators

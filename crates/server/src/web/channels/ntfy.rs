@@ -151,10 +151,13 @@ impl Channels {
             }
             Route::Health => json_response(&json!({ "healthy": true })),
             Route::Account => {
-                let label = self.label(request, &caller(request, "".into())?)?;
+                let caller = caller(request, "".into())?;
+                let label = self.label(request, &caller)?;
+                // For ntfy's clients, `*` is the anonymous user, who needs no key.
+                let unlabelled = if caller.key.is_some() { "mles" } else { "*" };
                 let stats = Value::from_iter(COUNTERS.map(|name| (name, 0)));
                 json_response(
-                    &json!({ "username": label.as_deref().unwrap_or("*"), "stats": stats }),
+                    &json!({ "username": label.as_deref().unwrap_or(unlabelled), "stats": stats }),
                 )
             }
             Route::Token => {

@@ -50,6 +50,23 @@ const HASHED: [&str; 5] = [
     "font/woff",
 ];
 
+/// The media type for a user's file, unless it is unknown, or a browser could run such a file or load it into a page.
+pub(in crate::web) fn of_attachment(file_name: &str) -> Option<&'static str> {
+    let name = of(Path::new(file_name)).name;
+    let is_excluded = |end: &&str| name.ends_with(end);
+    let excluded = [
+        "html",
+        "xml",
+        "xsl",
+        "script",
+        "css",
+        "wasm",
+        "manifest+json",
+        "octet-stream",
+    ];
+    (!excluded.iter().any(is_excluded)).then_some(name)
+}
+
 /// The type of the file with this name.
 pub(super) fn of(path: &Path) -> Type {
     let extension = path.extension().or(path.file_name()).unwrap_or_default();

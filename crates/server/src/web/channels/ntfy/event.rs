@@ -8,6 +8,7 @@ use mles_sansio::{EntryId, Kind};
 use serde_json::{Value, json};
 
 use crate::web::message::Request;
+use crate::web::site::types;
 
 /// A longer text becomes an attachment, and the event contains only its start. In bytes.
 const TEXT_MAX: usize = 64 << 10;
@@ -28,7 +29,7 @@ pub(super) struct Message<'a> {
 /// The file in a binary message.
 pub(super) struct Attachment<'a> {
     pub(super) name: String,
-    /// Only for an image, which is safe to show.
+    /// Never a type that a browser runs.
     pub(super) media_type: Option<&'static str>,
     pub(super) caption: &'a str,
     /// The number of bytes at the end of the payload that are not part of the file.
@@ -39,15 +40,16 @@ impl<'a> Attachment<'a> {
     /// `payload` may lack its middle.
     pub(super) fn of(payload: &'a [u8]) -> Self {
         let (file, image) = (chat::file(payload), chat::image(payload));
-        let media_type = image.map(|it| it.media_type);
-        let extension = media_type.and_then(|it| it.strip_prefix("image/"));
+        let pdf = payload.starts_with(b"%PDF-").then_some("application/pdf");
+        let media_type = image.map(|it| it.media_type).or(pdf);
+        let extension = media_type.and_then(|name| name.split('/').nth(1));
         let name = file
             .filter(|it| !it.file_name.is_empty())
             .map(|it| it.safe_name());
         let content = file.map(|it| it.content).or(image.map(|it| it.file));
         Self {
+            media_type: media_type.or_else(|| types::of_attachment(name.as_ref()?)),
             name: name.unwrap_or_else(|| format!("attachment.{}", extension.unwrap_or("bin"))),
-            media_type,
             caption: file.and_then(|it| it.caption).unwrap_or_default(),
             trailer: content.map_or(0, |it| payload.len() - it.len()),
         }
@@ -134,9 +136,24 @@ pub(super) fn to_line(event: &Value) -> String {
     line
 }
 
-/// The address under which the client has reached this server.
+/// The address under which the client has reached this server. Only that client gets the result, so the headers of a
+/// proxy need no trust.
 pub(super) fn origin(request: &Request<'_, '_>) -> String {
-    let scheme = if request.encrypted { "https" } else { "http" };
-    let host = request.head.values("host").next().unwrap_or_default();
-    format!("{scheme}://{}", String::from_utf8_lossy(host))
+    let header = |name| str::from_utf8(request.head.elements(name).next()?).ok();
+    // A port without TLS exists for a proxy, whose clients use TLS unless it says otherwise.
+    let is_direct = header("x-forwarded-for").is_none();
+    let is_plain = header("x-forwarded-proto").map_or(is_direct, |scheme| scheme == "http");
+    let scheme = if is_plain && !request.encrypted {
+        "http"
+    } else {
+        "https"
+    };
+    let host = header("x-forwarded-host")
+        .or(header("host"))
+        .unwrap_or_default();
+    let path = header("x-forwarded-prefix").filter(|path| path.starts_with('/'));
+    format!(
+        "{scheme}://{host}{}",
+        path.unwrap_or_default().trim_end_matches('/')
+    )
 }

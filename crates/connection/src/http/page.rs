@@ -52,7 +52,7 @@ fn media_type(name: &str) -> &'static str {
         Some("json") => "application/manifest+json",
         Some("png") => "image/png",
         Some("svg") => "image/svg+xml; charset=utf-8",
-        _ => "text/javascript", // Modules and workers are always UTF-8.
+        _ => "text/javascript; charset=utf-8",
     }
 }
 

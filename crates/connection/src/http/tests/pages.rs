@@ -78,7 +78,7 @@ fn serves_the_files_of_the_page() {
         let media_type = match name.split_once('.') {
             Some(("package", _)) => None,
             Some((stem, _)) if stem.ends_with("testing") || stem.contains("testing/") => None,
-            Some((_, "js")) => Some("text/javascript"),
+            Some((_, "js")) => Some("text/javascript; charset=utf-8"),
             Some((_, "css")) => Some("text/css; charset=utf-8"),
             Some((_, "svg")) => Some("image/svg+xml; charset=utf-8"),
             Some((_, "png")) => Some("image/png"),

@@ -99,7 +99,7 @@ fn table(channels: &[ChannelSummary]) -> String {
         let name = spell(&channel.name);
         let (messages, bytes) = (channel.messages, channel.bytes);
         let latest = time(channel.latest);
-        text += &format!("{messages:>9} {bytes:>12}  {latest:19.19}  {name}\n");
+        text += &format!("{messages:>9} {bytes:>12}  {latest:19.19}Z  {name}\n");
     }
     text
 }

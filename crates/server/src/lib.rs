@@ -51,6 +51,7 @@ mod silence;
 #[cfg(test)]
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;
+mod time;
 pub mod tls;
 pub mod web;
 

@@ -19,7 +19,7 @@ type Rule = (Channels, Option<Duration>);
 const DAY: u64 = 24 * 60 * 60;
 
 /// In seconds, largest first.
-const UNITS: [(char, u64); 5] = [('w', 7 * DAY), ('d', DAY), ('h', 3600), ('m', 60), ('s', 1)];
+const UNITS: [(char, u64); 4] = [('d', DAY), ('h', 3600), ('m', 60), ('s', 1)];
 
 impl Check {
     pub(crate) fn expectations(&mut self) -> Option<Expectations> {
@@ -66,13 +66,13 @@ fn parse_time(text: &str) -> Result<Option<Duration>, &'static str> {
     if text == "off" {
         return Ok(None);
     }
-    let seconds = UNITS.into_iter().find_map(|(letter, unit)| {
-        let count: u64 = text.strip_suffix(letter)?.trim_end().parse().ok()?;
-        count.checked_mul(unit)
-    });
-    let seconds = seconds.filter(|it| (1..=90 * DAY).contains(it));
+    let is_valid =
+        |time: &Duration| (1..=90 * DAY).contains(&time.as_secs()) && time.subsec_nanos() == 0;
     let why = "give a time from 1s to 90d, such as 30s, 10m, 25h or 7d, or off";
-    Ok(Some(Duration::from_secs(seconds.ok_or(why)?)))
+    crate::time::duration(text)
+        .filter(is_valid)
+        .map(Some)
+        .ok_or(why)
 }
 
 fn parse_channel(text: &str) -> Result<Name, String> {
@@ -85,9 +85,7 @@ fn parse_channel(text: &str) -> Result<Name, String> {
 
 fn write_time(time: Duration) -> String {
     let seconds = time.as_secs();
-    let unit = UNITS[1..]
-        .iter()
-        .find(|(_, it)| seconds.is_multiple_of(*it));
+    let unit = UNITS.iter().find(|(_, it)| seconds.is_multiple_of(*it));
     let (letter, unit) = unit.copied().unwrap_or(('s', 1));
     format!("{}{letter}", seconds / unit)
 }

@@ -80,7 +80,7 @@ pub(super) fn messages(rows: &[MessageRow], is_json: bool) -> Result<ExitCode, S
         let omitted = || format!("({}, {})", it.kind, size(it.size));
         [
             cell(&it.id, NAME_WIDTH),
-            cell(&format!("{:.19}", it.time.replace('T', " ")), NAME_WIDTH),
+            cell(&format!("{:.19}Z", it.time), NAME_WIDTH),
             who(it.who.as_deref()),
             cell(&it.uid, NAME_WIDTH),
             cell(&it.payload.clone().unwrap_or_else(omitted), TEXT_WIDTH),

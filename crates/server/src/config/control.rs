@@ -172,7 +172,9 @@ impl Kick {
         if filter == ClientFilter::default() {
             return Err("select the clients: give WHO, --name, --address or --channel".to_owned());
         }
-        let duration = units::milliseconds(text).map(Duration::from_millis);
+        // As in other timeouts, a number without a unit means seconds.
+        let seconds = || units::milliseconds(text).map(Duration::from_millis);
+        let duration = crate::time::duration(text).or_else(seconds);
         let duration = duration.filter(|it| *it <= BLOCK_MAX).ok_or_else(|| {
             format!(
                 "--for: '{text}' is not a valid time: give one such as 30s, 2h or 7d, and at most 366d"

@@ -4,15 +4,14 @@ use std::ffi::OsString;
 
 use clap::Parser;
 use jiff::Timestamp;
-use jiff::civil::Date;
-use jiff::tz::TimeZone;
 use mles_sansio::EntryId;
 
 use super::exit::Exit;
 use super::filter_names::name;
 use super::server_location::ServerLocation;
-use super::{arguments, hyphens, units};
+use super::{arguments, hyphens};
 use crate::control::{Location, MessageFilter};
+use crate::time;
 
 /// What `mles erase` does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,10 +128,8 @@ impl Erase {
             }
         }
         let since = self.since.as_deref().map(|text| {
-            parse_since(text, now).ok_or_else(|| format!(
-                "--since: '{text}' is not a time: give an age such as 30m, 1h or 7d, a date such as 2027-01-31, \
-                 or a time such as 2027-01-31T14:00:00Z"
-            ))
+            let since = time::Parser::for_command(now).parse(text);
+            since.ok_or_else(|| format!("--since: '{text}' is not a time: give {}", time::FORMS))
         });
         let filter = MessageFilter {
             who: name("WHO", self.who.as_deref())?,
@@ -148,23 +145,6 @@ impl Erase {
         }
         Ok(filter)
     }
-}
-
-/// An age, a date or a time, in microseconds since 1970.
-fn parse_since(text: &str, now: Timestamp) -> Option<u64> {
-    let microseconds = |time: Timestamp| u64::try_from(time.as_microsecond()).unwrap_or(0);
-    // Without a unit, a year would count as seconds.
-    if text.ends_with(|c: char| c.is_ascii_alphabetic())
-        && let Some(age) = units::milliseconds(text)
-    {
-        return Some(microseconds(now).saturating_sub(age.saturating_mul(1000)));
-    }
-    // `Date` also parses a time without an offset, and would drop the time of day.
-    if text.len() == "2027-01-31".len() {
-        let date: Date = text.parse().ok()?;
-        return Some(microseconds(date.to_zoned(TimeZone::UTC).ok()?.timestamp()));
-    }
-    text.parse().ok().map(microseconds)
 }
 
 #[cfg(test)]
@@ -254,13 +234,16 @@ mod tests {
             ("1970-01-02", Some(86_400)),
             ("1970-01-01T00:01:00Z", Some(60)),
             ("1970-01-01T02:00:00+01:00", Some(3600)),
-            ("1970-01-02T14:00", None),
             ("2026", None),
             ("1M", None),
             ("", None),
         ] {
             let expected = seconds.map(|seconds: u64| seconds * 1_000_000);
-            assert_eq!(parse_since(text, now), expected, "{text}");
+            assert_eq!(
+                time::Parser::for_command(now).parse(text),
+                expected,
+                "{text}"
+            );
         }
     }
 

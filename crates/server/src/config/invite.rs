@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 use std::time::SystemTime;
 
+use jiff::Timestamp;
 use jiff::tz::Offset;
-use jiff::{Span, Timestamp};
 use mles_common::client::chat;
 use mles_common::client::link::{Link, visible};
 use mles_common::client::secret::could_be_private;
@@ -20,6 +20,7 @@ use super::server::Config;
 use super::{arguments, hyphens, key_file_location};
 use crate::keys::{self, Line};
 use crate::program::banner;
+use crate::time;
 use crate::tls::reload::Certificates;
 
 pub(super) mod options;
@@ -117,7 +118,7 @@ impl InviteCommand {
             key_file_location::load(given.config.clone(), given.keys.clone(), env)?;
         // Without either, the server probably has options that this command can't see.
         let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
-        let reach = reach::describe(&rule, is_known.then_some(&settings), micros(now));
+        let reach = reach::describe(&rule, is_known.then_some(&settings), time::micros(now));
         let config = settings.config;
         let is_default_address = given.url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
@@ -205,48 +206,32 @@ impl Invite {
 }
 
 /// The time that `--from` names, in microseconds since 1970.
-fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
-    if text.eq_ignore_ascii_case("now") {
-        return Ok(micros(now));
-    }
-    keys::parse_from(text).map_err(|_| {
-        "--from: give now, a date such as 2026-12-26, or a time with its offset such as 2026-12-26T18:00:00Z, from 1970 on"
-    })
-}
-
-fn micros(time: Timestamp) -> u64 {
-    u64::try_from(time.as_microsecond()).unwrap_or(0)
+fn from(text: &str, now: Timestamp) -> Result<u64, String> {
+    // A mistyped time must not reveal the whole history.
+    let from = time::Parser::for_command(now).parse(text);
+    let from = from
+        .filter(|from| *from > 0)
+        .or(keys::parse_from(text).ok());
+    from.ok_or_else(|| format!("--from: give now, {}, from 1970 on", time::FORMS))
 }
 
 /// The end of the day that `--until` names.
 fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
-    let end = match text.starts_with(|c: char| c.is_ascii_digit()) && text.contains('-') {
-        true => keys::parse_last_day(text)?,
-        false => {
-            let later = Offset::UTC.to_datetime(now).checked_add(span(text)?);
-            keys::end_of(later.map_err(|_| TOO_FAR)?.date())
-        }
-    };
-    (end > now.as_microsecond().cast_unsigned())
-        .then_some(end)
-        .ok_or("that day is over: give today or a later one")
-}
-
-/// A number with a unit. `m` is not a unit here, because it could mean minutes or months.
-fn span(text: &str) -> Result<Span, &'static str> {
     const FORMS: &str =
         "give a date such as 2027-01-31, or a time from now such as 24h, 7d, 2w, 6months or 1y";
-    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '+');
-    let count: i64 = text[..text.len() - unit.len()].parse().map_err(|_| FORMS)?;
-    let span = match &*unit.trim_start().to_ascii_lowercase() {
-        "h" | "hr" | "hrs" | "hour" | "hours" => Span::new().try_hours(count),
-        "d" | "day" | "days" => Span::new().try_days(count),
-        "w" | "week" | "weeks" => Span::new().try_weeks(count),
-        "mo" | "month" | "months" => Span::new().try_months(count),
-        "y" | "year" | "years" => Span::new().try_years(count),
-        _ => return Err(FORMS),
+    let end = if let Some(span) = time::span(text).filter(|_| !time::is_ambiguous(text)) {
+        let later = Offset::UTC.to_datetime(now).checked_add(span);
+        keys::end_of(later.map_err(|_| TOO_FAR)?.date())
+    } else if text.starts_with(|c: char| c.is_ascii_digit()) && text.contains('-') {
+        keys::parse_last_day(text)?
+    } else {
+        let is_too_long =
+            time::duration(text).is_some_and(|length| now.checked_add(length).is_err());
+        return Err(if is_too_long { TOO_FAR } else { FORMS });
     };
-    span.map_err(|_| TOO_FAR)
+    (end > time::micros(now))
+        .then_some(end)
+        .ok_or("that day is over: give today or a later one")
 }
 
 const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
@@ -364,6 +349,7 @@ mod tests {
         };
         assert_eq!(rule("--read"), Ok((false, None)));
         assert_eq!(rule("--moderate --read"), Ok((true, None)));
+        assert_eq!(rule("--from 1s"), Ok((false, Some(february - 500_000))));
         assert_eq!(rule("--from now"), Ok((false, Some(february + 500_000))));
         assert_eq!(
             rule("--from 2027-02-01 --until 2027-02-01"),
@@ -372,7 +358,7 @@ mod tests {
         for (options, expected) in [
             ("--moderate --write", "--moderate needs a key that may read"),
             ("--from now --write", "--from needs a key that may read"),
-            ("--from 7d", "--from: give now"),
+            ("--from 1926-12-26", "--from: give now"),
             ("--from 2027-02-02 --until 2027-02-01", "--from is after"),
         ] {
             assert!(

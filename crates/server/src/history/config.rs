@@ -16,6 +16,7 @@ use crate::config::layer::Env;
 use crate::config::units::{GIB, show_size};
 use crate::keys::config::KeySource;
 use crate::keys::patterns;
+use crate::time;
 use crate::tls::self_signed::data_directory;
 
 /// Which messages the archive keeps.
@@ -212,14 +213,18 @@ fn parse_rule(text: &str) -> Result<Rule, String> {
 
 fn parse_retention(text: &str) -> Result<Retention, String> {
     let lowercase = text.to_ascii_lowercase();
-    let count = lowercase.strip_suffix('m');
-    let is_ambiguous = count.is_some_and(|count| count.parse::<u32>().is_ok());
-    Retention::parse(&lowercase).ok_or_else(|| match is_ambiguous {
-        true => format!("'{text}' could mean minutes or months: use h, d, w or y, such as 1h or 30d"),
-        false => format!(
+    match time::duration(&lowercase).filter(|age| !age.is_zero()) {
+        Some(_) if time::is_ambiguous(text) => {
+            Err(format!("'{text}' could mean minutes or months: use h, d, w or y, such as 1h or 30d"))
+        }
+        // The history file and clients get the retention as a text, which has no smaller unit.
+        Some(age) => Retention::parse(&Retention::For(age).to_string())
+            .filter(|written| *written == Retention::For(age))
+            .ok_or_else(|| format!("'{text}' is not a whole number of hours: round it, as in 1h or 36h")),
+        None => Retention::parse(&lowercase).ok_or_else(|| format!(
             "'{text}' is not a retention: give a duration such as 36h, 7d, 2w or 1y, or forever, latest or off"
-        ),
-    })
+        )),
+    }
 }
 
 /// The form that [`parse_rule`] accepts.

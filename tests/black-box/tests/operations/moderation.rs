@@ -18,7 +18,10 @@ black_box::suite!(
     bad_requests_do_not_affect_the_server,
 );
 
-black_box::once!(revoke_says_what_it_has_not_done);
+black_box::once!(
+    revoke_says_what_it_has_not_done,
+    every_reader_accepts_the_same_times,
+);
 
 fn a_flood_is_found_stopped_and_deleted(binary: &Binary) {
     let it = Operated::start(binary, "", "# a visitor");
@@ -203,4 +206,39 @@ fn revoke_says_what_it_has_not_done(binary: &Binary) {
     it.server.wait();
     it.run("revoke guest").assert_code(3);
     assert!(fs::read_to_string(&path).unwrap().contains("1969-12-31"));
+}
+
+fn every_reader_accepts_the_same_times(binary: &Binary) {
+    let it = Operated::start(
+        binary,
+        "ntfy = true\nkeep = '2 weeks'\nexpect = 'club=1h30m'\nalarm-channel = 'a'",
+        "",
+    );
+    assert_eq!(it.post(ANNA, "club", "hello").status, 200);
+    let table = it.output("messages --channel club");
+    let printed = table[1].split_whitespace().nth(1).unwrap();
+    for time in [
+        "30m",
+        "30min",
+        "1h30m",
+        "2days",
+        "2w",
+        "1y",
+        "2020-01-31",
+        printed,
+    ] {
+        for path in ["/mles/club/messages?", "/club/json?poll=1&"] {
+            let response = it.server.get(&format!("{path}key={ANNA}&since={time}"));
+            assert!(response.text().contains("hello"), "{path}{time}");
+        }
+        let subscriber = it
+            .client(ANNA, &format!("sub --history --since {time}"))
+            .wait();
+        assert_eq!(subscriber.stdout, ["hello"], "{time}");
+        let unconfirmed = it.run(&format!("erase --since {time}"));
+        assert!(
+            unconfirmed.stdout[0].starts_with("Found 1 message"),
+            "{time}"
+        );
+    }
 }

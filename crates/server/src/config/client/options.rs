@@ -185,7 +185,7 @@ pub(super) struct Sub {
     #[arg(long, value_name = "N", conflicts_with = "live", value_parser = last)]
     pub(super) last: Option<u64>,
 
-    /// Start with the messages since this time. Give an age with h, d, w or y (7d), a date
+    /// Start with the messages since this time. Give an age (30m, 1h30m, 7d, 2w), a date
     /// (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or
     /// an offset.
     #[arg(long, value_name = "TIME", conflicts_with = "live", value_parser = since::parse, verbatim_doc_comment)]

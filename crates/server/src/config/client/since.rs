@@ -1,35 +1,32 @@
 //! The value of `mles sub --since`.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, civil};
-use mles_sansio::history::Retention;
+
+use crate::time::{self, FORMS, Parser};
 
 /// Parses an age, a date or a time by this machine's clock and time zone.
-pub(super) fn parse(text: &str) -> Result<SystemTime, &'static str> {
-    parse_at(text, SystemTime::now(), TimeZone::system())
+pub(super) fn parse(text: &str) -> Result<SystemTime, String> {
+    parse_at(text, Timestamp::now(), TimeZone::system())
 }
 
-fn parse_at(text: &str, now: SystemTime, zone: TimeZone) -> Result<SystemTime, &'static str> {
-    if let Some(Retention::For(age)) = Retention::parse(text) {
-        return Ok(now.checked_sub(age).unwrap_or(UNIX_EPOCH));
+fn parse_at(text: &str, now: Timestamp, zone: TimeZone) -> Result<SystemTime, String> {
+    let parser = Parser {
+        now,
+        date_zone: zone.clone(),
+        time_zone: Some(zone),
+    };
+    match parser.parse(text) {
+        Some(since) if since <= time::micros(now) => Ok(UNIX_EPOCH + Duration::from_micros(since)),
+        Some(_) => Err("this time is in the future".to_owned()),
+        None => Err(format!("give {FORMS}")),
     }
-    let local = |_| Ok(text.parse::<civil::DateTime>()?.to_zoned(zone)?.timestamp());
-    let time = text.parse::<Timestamp>().or_else(local);
-    let time = SystemTime::from(time.map_err(|_: jiff::Error| FORMS)?);
-    (time <= now)
-        .then_some(time)
-        .ok_or("this time is in the future")
 }
-
-const FORMS: &str =
-    "give an age with h, d, w or y (7d), a date (2026-12-24), or a time (2026-12-24T18:00)";
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]
@@ -44,12 +41,20 @@ mod tests {
             ("1970-01-03T18:00:00Z", Ok(hours(66))),
             ("1970-01-03T18:00:00-01:00", Ok(hours(67))),
             ("1970-01-12", Err("this time is in the future")),
-            ("3m", Err(FORMS)),
+            ("120m", Ok(hours(238))),
             ("7", Err(FORMS)),
             ("forever", Err(FORMS)),
             ("1970-02-30", Err(FORMS)),
         ] {
-            assert_eq!(parse_at(text, hours(240), zone.clone()), expected, "{text}");
+            let parsed = parse_at(text, hours(240).try_into().unwrap(), zone.clone());
+            assert_eq!(
+                parsed
+                    .as_ref()
+                    .copied()
+                    .map_err(|why| why.trim_start_matches("give ")),
+                expected,
+                "{text}"
+            );
         }
     }
 }

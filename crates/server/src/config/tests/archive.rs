@@ -91,6 +91,8 @@ fn errors_name_the_remedy() {
     for (text, expected) in [
         ("keep = '1m'", "keep: '1m' could mean minutes or months"),
         ("keep = 'cam.*=6M'", "'6M' could mean minutes or months"),
+        ("keep = '1y6m'", "could mean minutes or months"),
+        ("keep = '90min'", "not a whole number of hours"),
         ("keep = 30", "'30' is not a retention"),
         ("keep = '0d'", "'0d' is not a retention"),
         ("keep = 'a,b=7d'", "'a' is not a retention"),

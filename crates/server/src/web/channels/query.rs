@@ -1,17 +1,14 @@
 //! The parameters that select older messages (spec: V6.1 to V6.3).
 
 use jiff::Timestamp;
-use jiff::civil::Date;
-use jiff::tz::TimeZone;
-use mles_common::io::clock::Clock;
 use mles_connection::http::Head;
 use mles_sansio::EntryId;
-use mles_sansio::history::Retention;
 use percent_encoding::percent_decode_str;
 
 use super::search::Search;
 use super::target::parameter;
 use crate::history::shared::Position;
+use crate::time;
 use crate::web::message::Response;
 
 /// The number of messages in a page.
@@ -95,21 +92,14 @@ pub(super) fn stubs(head: &Head<'_>) -> Result<Option<u64>, Response> {
     Ok(bytes.map(u64::from))
 }
 
-/// An RFC 3339 time, the start of a date in UTC, or an age such as `7d`, in microseconds since 1970.
+/// An age, a date or a time, in microseconds since 1970.
 pub(super) fn time(text: &str) -> Option<u64> {
-    if let Some(age @ Retention::For(_)) = Retention::parse(text) {
-        return Some(age.expired_before(Clock::new().now().unix));
-    }
-    // A time without an offset would pass for its date.
-    let date = || {
-        let date: Date = text
-            .parse()
-            .ok()
-            .filter(|_| text.len() == "2026-12-24".len())?;
-        Some(date.to_zoned(TimeZone::UTC).ok()?.timestamp())
-    };
-    let time: Timestamp = text.parse().ok().or_else(date)?;
-    Some(time.as_microsecond().clamp(0, (1 << 53) - 1) as u64)
+    let parser = time::Parser::for_request(Timestamp::now());
+    // A plus sign starts an offset, or stands for a space.
+    let time = parser
+        .parse(text)
+        .or_else(|| parser.parse(&text.replace('+', " ")))?;
+    Some(time.min((1 << 53) - 1))
 }
 
 const MIXED: &str = "Use ?before= and ?search= to read backwards, or ?since= and ?follow to read forwards, but not both.";
@@ -136,7 +126,8 @@ mod tests {
             ("1960-01-01", at(0)),
             ("1970-01-02T10:00", None),
             ("99999999999999999999-4f1c09ab77e2.813", None),
-            ("7m", None),
+            ("1970-01-01+00:01+UTC", at(60_000_000)),
+            ("7M", None),
             ("", None),
         ] {
             assert_eq!(Before::parse(text), expected, "{text}");

@@ -1,6 +1,6 @@
 //! `GET /TOPICS/json` and `GET /TOPICS/ws`.
 
-use jiff::{Span, SpanRelativeTo};
+use jiff::Timestamp;
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{self, Head};
@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::caller;
 use super::error::{self, Error};
 use super::event::{self, Message};
+use crate::time;
 use crate::web::channels::fields::option;
 use crate::web::channels::{
     Channels, for_any_origin, lines_response, refused, start_session, stream_head,
@@ -164,11 +165,10 @@ fn parse_since(text: &str, now: u64) -> Option<Start> {
             Cursor::parse(text).filter(|it| it.ts() <= now + AHEAD_MAX),
         )),
         _ => {
-            let age = text
-                .parse::<Span>()
-                .ok()?
-                .to_duration(SpanRelativeTo::days_are_24_hours());
-            from(now.saturating_sub(u64::try_from(age.ok()?.as_micros()).ok()?))
+            let now = Timestamp::from_microsecond(now.try_into().ok()?).ok()?;
+            // Only this API has ages such as 01:30:00.
+            let age = || Some(time::before(now, time::length(text.parse().ok()?)?));
+            from(time::Parser::for_request(now).parse(text).or_else(age)?)
         }
     }
 }
@@ -214,6 +214,8 @@ mod tests {
             ("latest", Some((Some(1), None))),
             ("999", at(999)),
             ("1h30m", at(1_000_000 - 5400)),
+            ("01:30:00", at(1_000_000 - 5400)),
+            ("1970-01-01T00:01:00Z", at(60)),
             ("2d", at(1_000_000 - 172_800)),
             ("99999d", at(0)),
             (&own.to_string(), Some((None, Some(own)))),

@@ -113,7 +113,7 @@ fn selections() {
         ),
         ("last=-1", None),
         ("last", None),
-        ("since=10m", None),
+        ("since=10", None),
     ] {
         let selection = with_head(query, b"", |head| Selection::parse(head).ok()).unwrap();
         let expected = expected.map(|(last, since, follows)| Selection {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use mles_server::config::{ControlCommand, ControlTask};
 use mles_server::control::{Client, ClientFilter, Location, Restarted};
+use mles_server::internal::has_label;
 use serde_json::json;
 
 use crate::say;
@@ -22,7 +23,11 @@ pub(crate) fn run(command: &ControlCommand) -> Result<ExitCode, String> {
     let server = || Client::find(location);
     match &command.task {
         ControlTask::Status => status::run(location, is_json),
-        ControlTask::Who(filter) => lists::clients(server()?.clients(filter)?, is_json),
+        ControlTask::Who(filter) => {
+            let server = server()?;
+            warn_of_unknown_label(&server, filter);
+            lists::clients(server.clients(filter)?, is_json)
+        }
         ControlTask::Channels => lists::channels(server()?.channels()?, is_json),
         ControlTask::Messages(filter, last) => {
             lists::messages(&server()?.messages(filter, *last)?, is_json)
@@ -44,19 +49,34 @@ fn kick(
 ) -> Result<ExitCode, String> {
     let closed = server.kick(filter, time)?;
     let mut text = format!("Closed {}.", counted(closed, "session"));
-    if !time.is_zero() {
+    let is_unknown = closed == 0 && warn_of_unknown_label(server, filter);
+    if !time.is_zero() && !is_unknown {
         text += &format!(
             " Blocked {} for {}.",
             describe(filter),
             duration(time.as_secs())
         );
     }
-    if closed == 0 && server.clients(filter).is_ok_and(|it| it.is_empty()) {
+    if closed == 0 && !is_unknown && server.clients(filter).is_ok_and(|it| it.is_empty()) {
         say("warning: no matching client is connected; mles who lists those that are");
     }
     let object = json!({"closed": closed, "blocked_seconds": time.as_secs()});
     report(is_json, &object, &text);
     Ok(ExitCode::SUCCESS)
+}
+
+/// Returns whether the filter names a label that no key has.
+fn warn_of_unknown_label(server: &Client, filter: &ClientFilter) -> bool {
+    let is_unknown = filter
+        .who
+        .as_ref()
+        .is_some_and(|who| !has_label(server, who));
+    if is_unknown {
+        say(
+            "warning: no key has this label, so it selects nobody; to select a user by name, use --name",
+        );
+    }
+    is_unknown
 }
 
 fn lift(server: &Client, filter: &ClientFilter, is_json: bool) -> Result<ExitCode, String> {

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use mles_server::config::EraseCommand;
 use mles_server::control::{Client, EraseOutcome, Matches};
+use mles_server::internal::{Preview, preview};
 
 use crate::say;
 use crate::show::one_line;
@@ -12,13 +13,18 @@ use crate::show::one_line;
 /// An error can contain text from the server, which the caller escapes.
 pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
     let server = Client::find(&command.server)?;
-    let counted = server.count(&command.filter, || {
+    let Preview {
+        matches: counted,
+        notes,
+        ..
+    } = preview(&server, &command.filter, || {
         say("Waiting for the server to count the messages.");
     })?;
     let socket = server.socket().display();
     if !command.is_json {
         print(&format!("Found {counted} (server: {socket})."));
     }
+    notes.iter().for_each(|note| say(note));
     if !command.is_confirmed {
         confirm(counted)?;
     }

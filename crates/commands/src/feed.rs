@@ -14,11 +14,12 @@ use mles_common::io::thread::{SERVICE, spawn};
 use mles_common::tls::client_trust::TrustHints;
 use mles_connection::json;
 use mles_server::config::{CommandConfig, Format, Subscription};
+use mles_server::internal::{text_of, wildcard_warning};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
 use crate::subscribe::{reader_gone, timed_out};
-use crate::{ConnectionStatus, Step, after_write, show};
+use crate::{ConnectionStatus, Step, after_write, say, show};
 
 /// An update of the feed, or `None` if the user ends the command.
 type Input = Option<Result<Update, Error>>;
@@ -28,6 +29,10 @@ pub(crate) fn run(
     options: Options,
     wanted: Subscription,
 ) -> Result<ExitCode, String> {
+    let patterns = config.feed.iter().flat_map(|list| list.patterns());
+    if let Some(warning) = wildcard_warning(patterns.map(text_of)) {
+        say(&format!("warning: --feed: {warning}"));
+    }
     let mut options = mles_client::Options::from(options).hints(TrustHints::COMMAND_LINE);
     if let Some(last) = config.last.or(wanted.live.then_some(0)) {
         options = options.last(last);

@@ -23,6 +23,7 @@
 //! | `node.rs` | asks the node's thread |
 //! | `http_senders.rs` | remembers who has published over HTTP |
 //! | `client.rs` | finds a server, and sends requests |
+//! | `preview.rs` | explains a filter to the operator |
 //!
 //! A new request needs a variant of `Request`, an arm in `Operator::operate`, and a method of [`Client`].
 
@@ -32,6 +33,7 @@ mod http_senders;
 mod lists;
 mod node;
 mod operator;
+pub(crate) mod preview;
 mod protocol;
 mod requests;
 mod rows;

@@ -40,6 +40,8 @@ mod driver;
 pub mod echo;
 pub mod history;
 mod inbox;
+#[doc(hidden)]
+pub mod internal;
 pub mod keys;
 pub mod observe;
 pub mod peers;

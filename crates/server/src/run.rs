@@ -83,7 +83,7 @@ impl Server {
         let settings: Settings = settings.into();
         settings.archive.create_directory()?;
         let (ready, keys) = Startup::prepare(settings.config.clone())?;
-        for warning in crate::silence::warnings(&settings) {
+        for warning in settings.rule_warnings() {
             tracing::warn!("{warning}");
         }
         let Hosting { tls, web, reload } = Hosting::start_with(&ready, settings.ntfy)?;

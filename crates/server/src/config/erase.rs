@@ -29,10 +29,11 @@ pub struct EraseCommand {
 
 /// Delete messages on a running server.
 ///
-/// The command selects the messages that match all given conditions. It shows their number, and
-/// asks before it deletes them. Then the server rewrites its history file, so that the deleted text
-/// does not remain in it. The server rewrites the file even if no message matches. Peers delete the
-/// messages too, but run the command on each of them to rewrite their files.
+/// The command selects the messages that match all given conditions. It shows their number,
+/// their channels and the resolved time, and asks before it deletes them. Then the server rewrites
+/// its history file, so that the deleted text does not remain in it. The server rewrites the file
+/// even if no message matches. Peers delete the messages too, but run the command on each of them
+/// to rewrite their files.
 ///
 /// Names accept the codes that mles history shows, such as \u{200b}.
 ///
@@ -54,7 +55,7 @@ struct Erase {
     #[arg(short, long, value_name = "CHANNEL")]
     channel: Option<String>,
 
-    /// Select the message with this ID. This option requires --channel.
+    /// Select the message with this ID, and its edits. This option requires --channel.
     #[arg(long, value_name = "ID")]
     id: Option<String>,
 

@@ -46,7 +46,7 @@ pub(super) fn check(
     // With a mistake in the settings these would be about a default in place of what was meant.
     if check.mistakes.is_empty() {
         check.warnings.extend(config.warnings());
-        check.warnings.extend(crate::silence::warnings(settings));
+        check.warnings.extend(settings.rule_warnings());
         for obstacle in look(config) {
             let line = format!("{}: {}", check.name(obstacle.key), obstacle.what);
             match obstacle.expected {

@@ -3,7 +3,28 @@
 use std::net::SocketAddr;
 
 use super::check::joined;
-use super::server::Config;
+use super::server::{Config, Settings};
+use crate::keys::patterns::{text_of, wildcard_warning};
+
+impl Settings {
+    /// Rules of `--keep` and `--expect` that may not have the intended effect.
+    pub(crate) fn rule_warnings(&self) -> Vec<String> {
+        let kept = self
+            .archive
+            .retentions
+            .iter()
+            .map(|(pattern, _)| text_of(pattern));
+        let rules = self
+            .expectations
+            .iter()
+            .flat_map(|expectations| &expectations.rules);
+        let watched = rules.map(|(pattern, _)| text_of(pattern));
+        let mut warnings = crate::silence::warnings(self);
+        warnings.extend(wildcard_warning(kept).map(|warning| format!("--keep: {warning}")));
+        warnings.extend(wildcard_warning(watched).map(|warning| format!("--expect: {warning}")));
+        warnings
+    }
+}
 
 impl Config {
     /// Settings that put the server or its users at risk, or that have no effect.

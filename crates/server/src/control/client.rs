@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::protocol::{
-    ClientFilter, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX, Reply, Request,
+    ClientFilter, Counted, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX, Reply, Request,
     Restarted, UNSUPPORTED, read_line, write_line,
 };
 use super::rows::{ChannelRow, ClientRow, MessageRow};
@@ -66,6 +66,14 @@ impl Client {
     /// # Errors
     /// The server is unreachable, or reports an error.
     pub fn count(&self, filter: &MessageFilter, on_wait: impl FnMut()) -> Result<Matches, String> {
+        Ok(self.count_with_names(filter, on_wait)?.matches)
+    }
+
+    pub(super) fn count_with_names(
+        &self,
+        filter: &MessageFilter,
+        on_wait: impl FnMut(),
+    ) -> Result<Counted, String> {
         let filter = filter.clone();
         self.ask(&Request::Count { filter }, "nothing was deleted", on_wait)
     }
@@ -157,7 +165,7 @@ impl Client {
         Ok(reply)
     }
 
-    fn ask_briefly<T: DeserializeOwned>(
+    pub(super) fn ask_briefly<T: DeserializeOwned>(
         &self,
         request: &Request,
         if_no_reply: &str,
@@ -311,7 +319,7 @@ const NOTICE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Limits on the wait for a line. A list of messages may have to search the archive.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-const TIMEOUT: Duration = Duration::from_secs(40);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(40);
 const LIST_TIMEOUT: Duration = Duration::from_secs(300);
 
-const REPEAT: &str = "run mles status, and then this command again";
+pub(super) const REPEAT: &str = "run mles status, and then this command again";

@@ -69,6 +69,10 @@ impl Backend for Arc<Operator> {
             }
             Request::Kick { filter, millis } => self.kick(&filter, Duration::from_millis(millis)),
             Request::Lift { filter } => self.lift(&filter),
+            Request::HasLabel { who } => {
+                let rules = self.meter.key_usage().unwrap_or_default().applied;
+                Ok(rules.iter().any(|rule| *rule.who == who).into())
+            }
             Request::ReloadKeys { digest } => self.reload_keys(&digest).map(|()| Value::Null),
             Request::Restart { check } => {
                 let embedded = "this server is a part of another program: restart that program";

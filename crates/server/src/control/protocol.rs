@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "request", rename_all = "snake_case")]
 pub(crate) enum Request {
-    /// The reply is [`Matches`].
+    /// The reply is [`Counted`].
     Count { filter: MessageFilter },
     /// The reply is [`EraseOutcome`]. Messages that are newer than `until` stay.
     Erase { filter: MessageFilter, until: u64 },
@@ -28,6 +28,8 @@ pub(crate) enum Request {
     Kick { filter: ClientFilter, millis: u64 },
     /// The reply is the number of ended blocks.
     Lift { filter: ClientFilter },
+    /// The reply says whether a line of the key file has this label.
+    HasLabel { who: String },
     /// The reply comes when the node uses the key file whose text has this digest.
     ReloadKeys { digest: String },
     /// The reply is [`Restarted`]. After a restart, it comes from the new program.
@@ -110,6 +112,16 @@ pub struct Matches {
     pub channels: u64,
     /// The time of the newest one, in microseconds since 1970.
     pub(super) newest: u64,
+}
+
+/// The result of a count.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Counted {
+    #[serde(flatten)]
+    pub(super) matches: Matches,
+    /// The first channels. A server of version 0.2.0 names none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) names: Vec<String>,
 }
 
 /// Such as `3 messages on 1 channel`.

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use mles_sansio::EntryId;
 use serde_json::{Value, json};
 
-use super::protocol::{EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED};
+use super::protocol::{Counted, EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED};
 use crate::history::erase::{Count, Erased, Filter};
 
 /// The parts of the server that do the work. Each connection has a clone, and the methods may block.
@@ -38,8 +38,12 @@ pub(super) fn unsupported() -> String {
     )
 }
 
-fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Matches, String> {
-    backend.count(&checked(filter, None)?).map(matches)
+fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Counted, String> {
+    let count = backend.count(&checked(filter, None)?)?;
+    Ok(Counted {
+        matches: matches(&count),
+        names: count.names,
+    })
 }
 
 fn erase(
@@ -49,7 +53,7 @@ fn erase(
 ) -> Result<EraseOutcome, String> {
     let filter = checked(filter, Some(until))?;
     let result = backend.erase(&filter).map(|erased| EraseOutcome {
-        deleted: matches(erased.count),
+        deleted: matches(&erased.count),
         not_stored: erased.stored.err(),
         not_rewritten: erased.overwritten.err(),
     });
@@ -79,7 +83,7 @@ pub(super) fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filte
     })
 }
 
-fn matches(count: Count) -> Matches {
+fn matches(count: &Count) -> Matches {
     Matches {
         messages: count.messages,
         channels: count.channels,

@@ -27,13 +27,13 @@ struct Fake {
 
 impl Backend for Fake {
     fn count(&self, _: &Filter) -> Result<Count, String> {
-        Ok(self.count)
+        Ok(self.count.clone())
     }
 
     fn erase(&self, filter: &Filter) -> Result<Erased, String> {
         self.erased.lock().unwrap().push(filter.clone());
         Ok(Erased {
-            count: self.count,
+            count: self.count.clone(),
             stored: Ok(()),
             overwritten: self.disk_error.map_or(Ok(()), |why| Err(why.to_owned())),
         })
@@ -144,6 +144,7 @@ fn an_erase_is_limited_to_what_was_counted() {
             count: Count {
                 messages,
                 channels: 1,
+                names: Vec::new(),
                 newest: 99,
             },
             disk_error: Some("the disk is full"),

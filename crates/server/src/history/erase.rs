@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mles_sansio::history::{Deletion, IdRange};
-use mles_sansio::{EntryId, Name, Record, Sent, header};
+use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
 
 use crate::Node;
 use crate::history::shared::{History, Question};
 
 /// Deletions that the node applies at once.
 const PART: usize = 500;
+
+/// Limit on the channels that a [`Count`] names.
+const NAMES_MAX: usize = 20;
 
 /// How long the history file may take for one commit.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,6 +29,7 @@ pub(crate) struct Filter {
     /// The sender's name.
     pub(crate) name: Option<String>,
     pub(crate) channel: Option<String>,
+    /// Also selects the edits of this message, which contain its text.
     pub(crate) id: Option<EntryId>,
     /// The earliest and the latest time, in microseconds since 1970.
     pub(crate) since: Option<u64>,
@@ -33,10 +37,12 @@ pub(crate) struct Filter {
 }
 
 /// The messages that a filter selects.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Count {
     pub(crate) messages: u64,
     pub(crate) channels: u64,
+    /// The first channels in alphabetical order.
+    pub(crate) names: Vec<String>,
     /// The time of the newest one. As [`Filter::until`], it keeps later messages out of a confirmed deletion.
     pub(crate) newest: u64,
 }
@@ -128,6 +134,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) uid: &'a str,
     pub(crate) who: Option<&'a str>,
     pub(crate) sent: Option<Sent>,
+    /// The end of its text. A filter without an id does not look at it.
+    pub(crate) text_end: &'a [u8],
 }
 
 impl<'a> Candidate<'a> {
@@ -139,7 +147,19 @@ impl<'a> Candidate<'a> {
             uid: &record.uid,
             who,
             sent: record.sent,
+            text_end: match record.frame.kind {
+                Kind::Text => &record.frame.payload,
+                Kind::Binary => &[],
+            },
         }
+    }
+
+    /// See `spec/chat.md`.
+    fn is_edit_of(&self, id: EntryId) -> bool {
+        self.text_end.ends_with(b")")
+            && self
+                .text_end
+                .ends_with(format!(" (corrects {id})").as_bytes())
     }
 }
 
@@ -157,7 +177,7 @@ impl Filter {
             .is_none_or(|channel| *channel == **it.channel)
             && self.who.as_deref().is_none_or(|who| Some(who) == it.who)
             && self.name.as_deref().is_none_or(|name| name == it.uid)
-            && self.id.is_none_or(|id| id == it.id)
+            && self.id.is_none_or(|id| id == it.id || it.is_edit_of(id))
             && (self.since.unwrap_or(0)..=self.until.unwrap_or(u64::MAX)).contains(&it.ts)
     }
 
@@ -210,6 +230,12 @@ impl Selection {
         Count {
             messages: runs().map(|run| run.range.high - run.range.low + 1).sum(),
             channels: self.0.len() as u64,
+            names: self
+                .0
+                .keys()
+                .take(NAMES_MAX)
+                .map(ToString::to_string)
+                .collect(),
             newest: runs().map(|run| run.newest).max().unwrap_or(0),
         }
     }

@@ -69,16 +69,10 @@ pub(super) fn of_key(key: &str) -> Option<&'static str> {
 
 /// A warning for one item of the channel column.
 pub(super) fn of_channel(item: &str) -> Option<&'static str> {
-    let is_wildcard = |level: &str| matches!(level, "#" | "%23" | "+");
-    let is_pattern = item.contains('/') && item.split('/').any(is_wildcard)
-        || item.ends_with(".#")
-        || item.ends_with(".>");
     let is_unpaired = |(open, close)| item.matches(open).count() != item.matches(close).count();
     let is_enclosed = |(open, close)| item.starts_with(open) && item.ends_with(close);
-    if is_pattern {
-        Some(
-            "a channel looks like a pattern, but only a final * is a wildcard: write house/* for all channels below house/",
-        )
+    if let Some(warning) = super::patterns::wildcard_warning([item]) {
+        Some(warning)
     } else if item.contains([';', '|', '，', '、']) {
         Some("a channel's name contains a separator such as ; or |: separate channels with commas")
     } else if BRACKETS

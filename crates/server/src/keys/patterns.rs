@@ -32,6 +32,26 @@ pub(crate) fn parse_in_rule(text: &str) -> Result<Channels, Mistake> {
     }
 }
 
+/// A warning if a name contains a wildcard of MQTT or NATS, which is an ordinary character here.
+pub fn wildcard_warning<'a>(names: impl IntoIterator<Item = &'a str>) -> Option<&'static str> {
+    let is_wildcard = |level: &str| matches!(level, "#" | "%23" | "+");
+    let is_pattern = |name: &str| {
+        name.contains('/') && name.split('/').any(is_wildcard)
+            || name.ends_with(".#")
+            || name.ends_with(".>")
+    };
+    names.into_iter().any(is_pattern).then_some(
+        "a channel looks like a pattern, but only a final * is a wildcard: write house/* for all channels below house/",
+    )
+}
+
+/// The name or the prefix in a pattern.
+#[must_use]
+pub fn text_of(pattern: &Channels) -> &str {
+    let (Channels::One(text) | Channels::Prefix(text)) = pattern;
+    text
+}
+
 /// The form that [`parse`] accepts.
 pub(crate) fn write(pattern: &Channels) -> String {
     match pattern {
@@ -56,9 +76,6 @@ pub(crate) fn is_all(pattern: &Channels) -> bool {
 
 /// Whether some channel matches both patterns.
 pub(crate) fn overlap(one: &Channels, other: &Channels) -> bool {
-    let includes = |outer: &Channels, inner: &Channels| {
-        let (Channels::One(text) | Channels::Prefix(text)) = inner;
-        matches!(outer, Channels::Prefix(prefix) if text.starts_with(&**prefix))
-    };
+    let includes = |outer: &Channels, inner: &Channels| matches!(outer, Channels::Prefix(prefix) if text_of(inner).starts_with(&**prefix));
     one == other || includes(one, other) || includes(other, one)
 }

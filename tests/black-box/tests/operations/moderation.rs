@@ -21,6 +21,8 @@ black_box::suite!(
 black_box::once!(
     revoke_says_what_it_has_not_done,
     every_reader_accepts_the_same_times,
+    commands_explain_what_they_select,
+    erasing_a_message_erases_its_edits,
 );
 
 fn a_flood_is_found_stopped_and_deleted(binary: &Binary) {
@@ -241,4 +243,58 @@ fn every_reader_accepts_the_same_times(binary: &Binary) {
             "{time}"
         );
     }
+}
+
+fn commands_explain_what_they_select(binary: &Binary) {
+    let it = Operated::start(
+        binary,
+        "keep = 'house/#=7d'\nexpect = 'a/+/b=1h'\nalarm-channel = 'a'",
+        "",
+    );
+    for option in ["--keep", "--expect"] {
+        it.server
+            .wait_for_warning(&[option, "looks like a pattern"]);
+    }
+    let feed = it.server.get(&format!("/mles/house%2F%23/feed?key={ANNA}"));
+    assert!(
+        feed.field("Mles-Warning")
+            .unwrap()
+            .contains("looks like a pattern")
+    );
+    for channel in ["club", "cam.door"] {
+        assert_eq!(it.post(ANNA, channel, "hello").status, 200);
+    }
+    for (command, note) in [
+        ("erase --since 2020-01-31", "Since: 2020-01-31T00:00:00Z"),
+        ("erase anna", r#"Channels: "cam.door", "club""#),
+        ("erase --channel cam.*", "no pattern or list"),
+        ("erase --channel club,lobby", "no pattern or list"),
+        ("erase Eve", "use --name"),
+        ("who Eve", "use --name"),
+        ("kick Eve", "use --name"),
+    ] {
+        let ended = it.run(command);
+        assert!(ended.stderr.concat().contains(note), "{ended:?}");
+    }
+    assert_eq!(it.output("kick Eve"), ["Closed 0 sessions."]);
+    assert!(it.output("kick guest --for 2w")[0].ends_with("Blocked guest for 14 days."));
+}
+
+/// The edits are in the archive's table, in a payload file, and in the window.
+fn erasing_a_message_erases_its_edits(binary: &Binary) {
+    let it = Operated::start(binary, "keep = '1y'\nlimit = 1", "");
+    let answer: Value = serde_json::from_str(it.post(ANNA, "club", "secret").text()).unwrap();
+    let id = answer["id"].as_str().unwrap();
+    let others = [
+        format!("a (replies to {id})"),
+        format!("b (corrects {id}0)"),
+        format!("c (corrects {id}) "),
+    ];
+    let edits = [1, 5000, 2].map(|count| format!("{} (corrects {id})", "secret".repeat(count)));
+    for text in others.iter().chain(&edits) {
+        assert_eq!(it.post(ANNA, "club", text).status, 200);
+    }
+    let output = it.output(&format!("erase --channel club --id {id} --yes"));
+    assert_eq!(output[1], "Deleted 4 messages on 1 channel.");
+    assert_eq!(it.column("messages --channel club", "payload"), others);
 }

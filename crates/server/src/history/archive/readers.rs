@@ -1,6 +1,8 @@
 //! The connections on which other threads read the history file, while the writer has it open.
 
 use std::collections::HashSet;
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Receiver;
@@ -217,7 +219,7 @@ impl FileReader for Readers {
         self.read(false, |connection| {
             select_from_window(connection, filter, visit)?;
             match super::exists(connection)? {
-                true => select_from_archive(connection, filter, visit),
+                true => select_from_archive(connection, &self.folder, filter, visit),
                 false => Ok(()),
             }
         })
@@ -250,6 +252,7 @@ fn select_from_window(
 
 fn select_from_archive(
     connection: &Connection,
+    folder: &Path,
     filter: &Filter,
     visit: &mut dyn FnMut(Candidate<'_>),
 ) -> Result<(), Trouble> {
@@ -257,15 +260,20 @@ fn select_from_archive(
         connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
     let (condition, values) = match filter.id {
-        Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
+        // Any text can be an edit of that message.
+        Some(id) => (
+            "(server = ? AND seq = ? OR typeof(payload) = 'text')",
+            [id.server, id.number],
+        ),
         None => (
             "ts BETWEEN ? AND ?",
             [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)],
         ),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
+    let content = filter.id.map_or("NULL, NULL", |_| "payload, has_file");
     let select = format!(
-        "SELECT server, seq, ts, uid, who, sent FROM archived WHERE channel = ? AND {condition}"
+        "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE channel = ? AND {condition}"
     );
     let mut select = connection.prepare(&select)?;
     for channel in channels {
@@ -274,18 +282,35 @@ fn select_from_archive(
         while let Some(row) = rows.next()? {
             let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
             let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
+            let id = EntryId {
+                server: number(0)?,
+                number: number(1)?,
+            };
+            let file = match row.get::<_, Option<bool>>(7)? {
+                Some(true) => Channel::open(connection, folder, &name)?.open_payload(id)?,
+                Some(false) | None => None,
+            };
+            let file_end = file.map(end_of).transpose()?;
             visit(Candidate {
                 channel: &name,
-                id: EntryId {
-                    server: number(0)?,
-                    number: number(1)?,
-                },
+                id,
                 ts: number(2)?,
                 uid: text(3)?.unwrap_or_default(),
                 who: text(4)?,
                 sent: text(5)?.and_then(Sent::parse),
+                text_end: file_end
+                    .as_deref()
+                    .unwrap_or(text(6)?.unwrap_or_default().as_bytes()),
             });
         }
     }
     Ok(())
+}
+
+/// Enough of a payload for the marker of an edit.
+fn end_of(mut file: File) -> io::Result<Vec<u8>> {
+    let mut end = Vec::new();
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(64)))?;
+    file.read_to_end(&mut end)?;
+    Ok(end)
 }

@@ -12,6 +12,7 @@ use super::target::{self, parameter};
 use super::{
     Call, Channels, for_any_origin, from_client, lines_response, start_session, stream_head,
 };
+use crate::keys::patterns::{text_of, wildcard_warning};
 use crate::web::message::{Request, Response, is_read};
 use crate::web::requests::Reply;
 
@@ -53,10 +54,14 @@ impl Channels {
         } else {
             Some(0)
         };
+        let mut response = for_any_origin(lines_response());
+        if let Some(warning) = wildcard_warning(list.patterns().iter().map(text_of)) {
+            response = response.with("Mles-Warning", warning);
+        }
         let caller = from_client(target::caller(head, "".into())?, request.client);
         let header = self.feed_header(request, caller, list, (last, cursor.transpose()?))?;
         start_session(accepted)?;
-        let response = stream_head(&for_any_origin(lines_response()), head);
+        let response = stream_head(&response, head);
         let (follows, is_chunked) = (
             has_body && target::follows(head),
             has_body && head.is_http11(),

@@ -1,0 +1,88 @@
+//! Shows the operator what a filter means, before a command acts on it.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use mles_common::client::secret::could_be_private;
+
+use super::client::{Client, REPEAT, TIMEOUT};
+use super::protocol::{Counted, Matches, MessageFilter, Request};
+use crate::keys::patterns::wildcard_warning;
+
+/// What `mles erase` would delete.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Preview {
+    /// For [`Client::erase`].
+    pub matches: Matches,
+    /// Lines for the operator. They can contain text from the server.
+    pub notes: Vec<String>,
+}
+
+/// Like [`Client::count`], with the resolved time, the channels, and the likely reasons for an empty result.
+///
+/// # Errors
+/// The server is unreachable, or reports an error.
+pub fn preview(
+    server: &Client,
+    filter: &MessageFilter,
+    on_wait: impl FnMut(),
+) -> Result<Preview, String> {
+    let Counted { matches, names } = server.count_with_names(filter, on_wait)?;
+    let mut notes = Vec::from_iter(filter.since.and_then(describe_time));
+    if !names.is_empty() {
+        let list = Vec::from_iter(names.iter().map(|name| format!("{name:?}"))).join(", ");
+        notes.push(match matches.channels.saturating_sub(names.len() as u64) {
+            0 => format!("Channels: {list}"),
+            more => format!("Channels: {list}, and {more} more"),
+        });
+    }
+    let channel = filter.channel.as_deref().unwrap_or_default();
+    let is_pattern = channel.contains(['*', ',']) || wildcard_warning([channel]).is_some();
+    let (has_id, is_empty) = (filter.id.is_some(), matches.messages == 0);
+    let is_unknown = |who: &String| !has_label(server, who);
+    let remarks = [
+        (
+            has_id && matches.messages > 1,
+            "The count includes the edits of the message.",
+        ),
+        (
+            has_id && could_be_private(channel),
+            "warning: on a private channel, the server cannot find the edits of a message; the chat page can",
+        ),
+        (
+            is_empty && is_pattern,
+            "warning: --channel takes one name, and no pattern or list; mles channels lists the names",
+        ),
+        (
+            is_empty && filter.who.as_ref().is_some_and(is_unknown),
+            "warning: no key has this label; to select a sender by name, use --name",
+        ),
+    ];
+    notes.extend(
+        remarks
+            .into_iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, remark)| remark.to_owned()),
+    );
+    Ok(Preview { matches, notes })
+}
+
+/// Whether a line of the key file has this label. If the server cannot tell, the answer is yes.
+#[must_use]
+pub fn has_label(server: &Client, who: &str) -> bool {
+    let request = Request::HasLabel {
+        who: who.to_owned(),
+    };
+    server
+        .ask_briefly(&request, REPEAT, TIMEOUT)
+        .unwrap_or(true)
+}
+
+fn describe_time(micros: u64) -> Option<String> {
+    let time = Timestamp::from_microsecond(micros.try_into().ok()?).ok()?;
+    let local = time.to_zoned(TimeZone::system());
+    Some(match local.offset().is_zero() {
+        true => format!("Since: {time:.0}"),
+        false => format!("Since: {time:.0} ({} local time)", local.strftime("%F %T")),
+    })
+}

@@ -7,11 +7,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, UNIX_EPOCH};
 
-use mles_common::client::secret::could_be_private;
 use mles_common::io::{random, text};
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 use mles_server::config::{Invitation, InviteCommand};
+use mles_server::internal::is_omitted_from_links;
 use mles_server::keys::{self, KeyList, KeysWatch};
 
 use crate::say;
@@ -94,7 +94,8 @@ fn show(invitation: &Invitation) -> Result<ExitCode, String> {
 
 /// Explains why a link lacks a channel, if it does.
 fn private_note(rule: &Rule) -> Option<String> {
-    let is_private = |it: &Channels| matches!(it, Channels::One(name) if could_be_private(name));
+    let is_private =
+        |it: &Channels| matches!(it, Channels::One(name) if is_omitted_from_links(name));
     rule.channels.iter().any(is_private).then(|| {
         "The link omits each channel whose name looks like that of a private channel, because it would open \
          that channel without encryption. Also send the link that contains the channel's secret. Only keys \

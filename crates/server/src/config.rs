@@ -24,7 +24,7 @@ mod exit;
 mod filter_names;
 mod history_file;
 mod hyphens;
-mod invite;
+pub(crate) mod invite;
 mod key_file_location;
 pub(crate) mod key_variables;
 pub(crate) mod kind;

@@ -64,9 +64,18 @@ impl Invitation {
     }
 }
 
+/// Whether a channel is probably private, so that a link without its secret would open it unencrypted. A name such as
+/// `home-server-monitoring` has the right form, but a derived name almost always has capital letters inside a word.
+#[must_use]
+pub fn is_omitted_from_links(channel: &str) -> bool {
+    let is_word = |word: &str| !word.bytes().skip(1).any(|byte| byte.is_ascii_uppercase());
+    let is_reserved = channel.starts_with(['_', '~']);
+    could_be_private(channel) && (is_reserved || !channel.split(['-', '_']).all(is_word))
+}
+
 fn link_for(address: String, rule: &Rule) -> Link {
     let mut names = rule.channels.iter().filter_map(|channels| match channels {
-        Channels::One(name) if !could_be_private(name) => Some(name.to_string()),
+        Channels::One(name) if !is_omitted_from_links(name) => Some(name.to_string()),
         Channels::One(_) | Channels::Prefix(_) => None,
     });
     let mut link = Link::default();
@@ -335,6 +344,18 @@ mod tests {
         assert_eq!(page_at("wss://h:1/chat/#x").unwrap(), "https://h:1/chat/");
         assert_eq!(page_at("https://h/mles").unwrap(), "https://h/mles/");
         assert_eq!(page_at("h/chat.html").unwrap(), "https://h/chat.html");
+    }
+
+    #[test]
+    fn a_link_omits_only_names_that_look_random() {
+        for (channel, is_omitted) in [
+            ("home-server-monitoring", false),
+            ("Home_Server_Monitoring", false),
+            ("eXpk4SRHMC3MpZezSP3R2A", true),
+            ("_0me-server-monitoring", true),
+        ] {
+            assert_eq!(is_omitted_from_links(channel), is_omitted, "{channel}");
+        }
     }
 
     #[test]

@@ -64,7 +64,10 @@ impl CommandConfig {
                 (given.config, given.name, task)
             }
             Some("pub") => {
-                let given: Pub = options::parse(args)?;
+                let mut given: Pub = options::parse(args)?;
+                if let Some(caption) = &mut given.caption {
+                    crate::alert_text::fit_text(caption);
+                }
                 let fields = given
                     .fields()
                     .map_err(|mistake| Exit::mistakes(&[mistake]))?;

@@ -201,7 +201,9 @@ impl Pub {
     /// The title and the markers for each message.
     pub(super) fn fields(&self) -> Result<Fields, String> {
         let mut fields = Fields::default();
-        fields.set_title(self.title.as_deref().unwrap_or_default());
+        let mut title = self.title.clone().unwrap_or_default();
+        crate::alert_text::fit_title(&mut title);
+        fields.set_title(&title);
         fields.set_priority(self.priority.unwrap_or_default());
         let tags = fields.set_tags(self.tags.as_deref().unwrap_or_default());
         tags.map_err(|why| format!("--tags: {why}"))?;

@@ -18,6 +18,7 @@ black_box::suite!(
     #[ignore = "takes minutes"]
     killed_a_hundred_times,
     opens_version_1,
+    a_file_that_does_not_fit_into_memory_causes_a_warning,
     no_file_stops_the_server,
     a_disk_that_comes_later,
     a_full_disk,
@@ -37,6 +38,24 @@ fn say(server: &Server, messages: &[Message]) {
     let mut alice = server.join("alice", "room");
     alice.send_all(messages.iter().cloned());
     alice.settle();
+}
+
+fn a_file_that_does_not_fit_into_memory_causes_a_warning(binary: &Binary) {
+    let home = TempDir::new();
+    let server = launch(binary, home.path()).start();
+    for channel in 0..8 {
+        server
+            .join("alice", &channel.to_string())
+            .send_and_settle("x".repeat(200_000));
+    }
+    server.stop().assert_code(0);
+    let small = launch(binary, home.path())
+        .line("--history-bytes 1MiB")
+        .start();
+    small.wait_for_warning(&["do not all fit", "raise --history-bytes"]);
+    small.stop().assert_code(0);
+    let server = launch(binary, home.path()).start();
+    assert!((0..8).all(|channel| server.history(&channel.to_string()).len() == 1));
 }
 
 fn stopped(binary: &Binary) {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::Node;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::with_suffix;
-use mles_sansio::{Input, Notice, Now, Output};
+use mles_sansio::{Input, Notice, Now, Output, history};
 
 use crate::history::database::{Database, Trouble, set_aside};
 use crate::history::read::read_only;
@@ -67,6 +67,7 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
     let mono = mles_sansio::Instant::default();
     let unix = Clock::new().now().unix;
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
+    let mut has_evicted = false;
     let mut restore = |input: Input| {
         start.get_or_insert_with(Instant::now);
         if let Input::Restore { record, .. } = &input {
@@ -76,6 +77,7 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
         for output in node.step(Now { mono, unix }, input) {
             let is_skipped = matches!(output, Output::Notice(Notice::NotRestored { .. }));
             skipped += u64::from(is_skipped);
+            has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     };
     let opened = open(path, HANDOVER_TIMEOUT, &mut restore);
@@ -92,6 +94,12 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
     if skipped > 0 {
         tracing::warn!(
             "history: skipped {skipped} of them, which have an empty name or an invalid number"
+        );
+    }
+    if has_evicted {
+        tracing::warn!(
+            "--history-bytes: the messages of '{path}' do not all fit into the history in memory, so channels have \
+             lost messages; raise --history-bytes and restart now, before the file loses them too"
         );
     }
     if entries > 0 && node.config().history_limit == 0 {

@@ -15,7 +15,11 @@ use crate::api::{self, Frame, GroupId, Instant, Name, Timer};
 use crate::context::Context;
 use crate::feed::Scope;
 
-/// A sender gets this long to reconnect after a start, unless its messages are more frequent.
+/// A message that was sent while the server was stopped is lost, so after a start, a sender gets its
+/// whole interval. With this limit, daily restarts cannot postpone an alarm forever.
+const START_GRACE: Duration = Duration::from_secs(6 * 60 * 60);
+
+/// A sender gets this long to reconnect after a change of links, unless its messages are more frequent.
 const GRACE: Duration = Duration::from_secs(10 * 60);
 
 /// Changes of links delay an alarm by at most this time.
@@ -179,7 +183,7 @@ impl Watches {
         let age = Duration::from_micros(cx.now.unix.saturating_sub(ts));
         let left = it.expected.saturating_sub(age);
         it.deadline = match it.newest.replace(ts) {
-            None => cx.now.mono + left.max(it.expected.min(GRACE)),
+            None => cx.now.mono + left.max(it.expected.min(START_GRACE)),
             Some(_) => it.deadline.max(cx.now.mono + left),
         };
         let (deadline, is_early) = (it.deadline, it.deadline < it.queued);

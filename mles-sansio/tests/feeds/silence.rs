@@ -82,13 +82,22 @@ fn a_restart_repeats_no_alarm_and_forgets_no_recovery() {
 }
 
 #[test]
-fn after_a_long_stop_the_senders_have_ten_minutes_to_return() {
+fn after_a_long_stop_the_senders_have_their_interval_to_return() {
     let mut server = server();
     server.post("house.pump=on house.boiler=on");
     server.restart(600 * MINUTE, Some(enable()));
-    assert_eq!(wait(&mut server, 9 * MINUTE), NOTHING);
+    assert_eq!(wait(&mut server, 19 * MINUTE), NOTHING);
     server.post("house.pump=on");
     assert_eq!(wait(&mut server, MINUTE), ["house.boiler is silent"]);
+}
+
+#[test]
+fn a_restart_postpones_an_alarm_by_at_most_six_hours() {
+    let mut server = server();
+    server.post("backup=done");
+    server.restart(23 * 60 * MINUTE, Some(enable()));
+    assert_eq!(wait(&mut server, 359 * MINUTE), NOTHING);
+    assert_eq!(wait(&mut server, MINUTE), ["backup is silent"]);
 }
 
 #[test]

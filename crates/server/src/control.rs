@@ -49,7 +49,7 @@ pub(crate) use operator::Operator;
 pub(crate) use protocol::{BLOCK_MAX, Reply, write_line};
 pub use protocol::{ClientFilter, EraseOutcome, Matches, MessageFilter, Restarted};
 pub use rows::{ChannelRow, ClientRow, MessageRow};
-pub(crate) use service::Control;
+pub(crate) use service::ControlService;
 pub use status::{
     BlockStatus, CertificateStatus, HistoryStatus, KeyStatus, PeerStatus, Problem, PushStatus,
     Status,

@@ -24,6 +24,8 @@ mod key;
 #[cfg(feature = "push")]
 mod log;
 #[cfg(feature = "push")]
+mod opening;
+#[cfg(feature = "push")]
 mod queue;
 #[cfg(feature = "push")]
 mod reply;

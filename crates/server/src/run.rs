@@ -15,7 +15,7 @@ use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
 use crate::config::{Config, Settings, session_budget};
-use crate::control::{Control, HttpSenders, NodeHandle, Operator};
+use crate::control::{ControlService, HttpSenders, NodeHandle, Operator};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::remote::wire::Signer;
@@ -184,7 +184,7 @@ impl Server {
         };
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();
         let acceptors = acceptors.map_err(|error| format!("cannot listen: {error}"))?;
-        let push = Push::start(&ready, inbox);
+        let push = Push::start(&ready, inbox, history.has_predecessor() && !is_released);
         let (peers, meter) = (ready.peers().clone(), ready.meter.clone());
         // Metrics can be requested before the first iteration.
         meter.update(&ready.node);
@@ -225,7 +225,7 @@ impl Server {
                 addresses,
                 restarter: restarter.clone(),
             };
-            stop.set_control(Control::start(path, port, Arc::new(operator)));
+            stop.set_control(ControlService::start(path, port, Arc::new(operator)));
         }
         if let Some(signals) = signals {
             let stop = stop.clone();

@@ -20,6 +20,7 @@ suite! {
     a_phone_is_notified_and_an_open_laptop_is_not,
     a_post_notifies,
     subscriptions_survive_a_restart,
+    a_rolling_update_takes_over_push_and_the_control_socket,
     what_the_service_answers,
     a_service_that_hangs_delays_no_message,
     #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
@@ -378,6 +379,28 @@ fn files_that_are_damaged_or_in_use(binary: &Binary) {
         .without("XDG_DATA_HOME")
         .start();
     assert_eq!(status_of_key(&server), 404);
+}
+
+fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
+    let (service, volume) = (Service::new(), black_box::TempDir::new());
+    let socket = volume.path().join("control").display().to_string();
+    let launch = || {
+        service
+            .launch(binary)
+            .line(&format!("--keep 1y --control {socket}"))
+    };
+    let old = launch().start();
+    let new = launch().home(old.home()).start();
+    subscribe(&old, "garden", service.member("phone"));
+    assert_eq!(status_of_key(&new), 404);
+    old.stop().assert_code(0);
+    new.log().wait_for("took over the push notifications");
+    new.log().wait_for("took over the control socket");
+    black_box::Tool::start(binary, &["who", "--control", &socket], &[])
+        .wait()
+        .assert_code(0);
+    say(&new, "garden", "hello");
+    assert_eq!(service.next().device, "phone");
 }
 
 fn a_file_that_cannot_be_written(binary: &Binary) {

@@ -6,7 +6,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::{SERVICE, lock, spawn};
@@ -15,27 +15,66 @@ use mles_connection::accept::{Listener, Listening};
 use super::protocol::{LINE_MAX, NoLine, Reply, read_line, write_line};
 use super::requests::{Backend, answer};
 use super::socket_file::{SocketFile, name_for};
+use crate::program::periodic::{self, Trigger};
 use crate::tls::self_signed::data_directory;
 
-/// A control socket that accepts connections until it is closed or dropped.
+/// The control socket of a server, which may still wait for its path.
 #[derive(Debug)]
-pub(crate) struct Control(Mutex<Option<(SocketFile, Listening)>>);
+pub(crate) struct ControlService {
+    _control: Arc<OnceLock<Control>>,
+    _retry: Option<Trigger>,
+}
 
-impl Control {
+impl ControlService {
     /// Listens on `path`, or else in the data directory. If that fails, it logs why, and the server runs without it.
+    /// If another server uses the path, as in a rolling update, this one takes over when the path is free.
     pub(crate) fn start(path: Option<PathBuf>, port: u16, backend: impl Backend) -> Option<Self> {
         let path = path.or_else(|| Some(created_data_directory()?.join(name_for(port))))?;
-        let shown = path.display();
-        let started = Self::listen(&path, IDLE_MAX, backend);
-        match &started {
-            Ok(_) => tracing::debug!("the control socket is '{shown}'"),
+        let shown = path.display().to_string();
+        let listen = move || Control::listen(&path, IDLE_MAX, backend.clone());
+        let (control, mut retry) = (Arc::new(OnceLock::new()), None);
+        match listen() {
+            Ok(listening) => {
+                tracing::debug!("the control socket is '{shown}'");
+                control.get_or_init(|| listening);
+            }
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                tracing::warn!(
+                    "no control socket: cannot listen on '{shown}': {error}; this server takes over when that one \
+                     stops, so if both are meant to run, choose another path with --control"
+                );
+                let control = Arc::downgrade(&control);
+                let attempt = move || {
+                    let Some((control, Ok(listening))) =
+                        control.upgrade().map(|control| (control, listen()))
+                    else {
+                        return false;
+                    };
+                    control.get_or_init(|| listening);
+                    tracing::info!("took over the control socket '{shown}'");
+                    true
+                };
+                let started = periodic::retry("control", attempt);
+                retry = started
+                    .inspect_err(|why| tracing::warn!("no control socket: {why}"))
+                    .ok();
+            }
             Err(error) => {
                 tracing::warn!("no control socket: cannot listen on '{shown}': {error}; {ADVICE}")
             }
         }
-        started.ok()
+        Some(Self {
+            _control: control,
+            _retry: retry,
+        })
     }
+}
 
+/// A control socket that accepts connections until it is closed or dropped.
+#[derive(Debug)]
+pub(super) struct Control(Mutex<Option<(SocketFile, Listening)>>);
+
+impl Control {
     /// `idle_max` is the time in which a command has to send each request, and to take each reply.
     pub(super) fn listen(
         path: &Path,

@@ -86,7 +86,7 @@ fn has_identity(path: &Path, expected: (u64, u64)) -> bool {
 }
 
 fn in_use() -> io::Error {
-    io::Error::other("another server is using it")
+    io::Error::new(ErrorKind::AddrInUse, "another server is using it")
 }
 
 /// A file beside the socket that exists while a server creates the socket. Without it, a server that starts at the same

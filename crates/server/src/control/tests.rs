@@ -12,7 +12,7 @@ use mles_sansio::EntryId;
 
 use super::protocol::{LINE_MAX, REPLY_MAX, Request};
 use super::requests::{Backend, log_line};
-use super::service::CONNECTIONS_MAX;
+use super::service::{CONNECTIONS_MAX, Control};
 use super::socket_file::CreationLock;
 use super::*;
 use crate::history::erase::{Count, Erased, Filter};

@@ -48,6 +48,8 @@ pub(crate) struct WriterHandle {
     pub(crate) no_warning_before: Option<Instant>,
     /// The node's settings, which decide what the history admits.
     pub(crate) config: Config,
+    /// Whether another server had the file at the start.
+    pub(crate) was_in_use: bool,
 }
 
 impl WriterHandle {
@@ -125,6 +127,11 @@ impl Recorder {
             writer: Some(writer),
             ..Self::default()
         }
+    }
+
+    /// Whether this server has started beside another one that it replaces, as in a rolling update.
+    pub(crate) fn has_predecessor(&self) -> bool {
+        self.writer.as_ref().is_some_and(|writer| writer.was_in_use)
     }
 
     /// A runtime reads its clock once for many messages. Each of them gets a later date than the one

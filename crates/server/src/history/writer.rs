@@ -32,6 +32,7 @@ pub(crate) fn start(
     inbox: Inbox,
 ) -> Result<Recorder, String> {
     let opened = open_first(&path, node);
+    let was_in_use = matches!(opened, Err(Trouble::InUse));
     let queue = Arc::new(Queue::new(inbox.clone()));
     let readers = Arc::new(Readers::new(&path));
     let is_keeping = !settings.retentions.keeps_nothing();
@@ -96,6 +97,7 @@ pub(crate) fn start(
     });
     let (fetches, requested) = channel();
     let handle = WriterHandle {
+        was_in_use,
         queue: queue.clone(),
         reader: readers.clone(),
         fetches,

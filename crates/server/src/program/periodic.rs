@@ -34,3 +34,19 @@ pub(crate) fn start(
     spawn(name, SERVICE, repeat).map_err(|error| format!("cannot start a thread: {error}"))?;
     Ok(trigger)
 }
+
+/// Starts a thread that calls `attempt` every second, until it returns true or the [`Trigger`] is dropped.
+///
+/// # Errors
+/// One line: the system has no more threads.
+pub(crate) fn retry(
+    name: &str,
+    mut attempt: impl FnMut() -> bool + Send + 'static,
+) -> Result<Trigger, String> {
+    let pause = Duration::from_secs(1);
+    start(
+        name,
+        pause,
+        move |_| if attempt() { Duration::MAX } else { pause },
+    )
+}

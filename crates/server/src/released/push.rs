@@ -52,7 +52,10 @@ impl Push {
         wake: impl Fn() + Send + 'static,
     ) -> Option<Self> {
         let mailbox = super::mailbox(wake);
-        Some(Self::new(push::Push::start(ready, &mailbox)?, mailbox))
+        Some(Self::new(
+            push::Push::start(ready, &mailbox, false)?,
+            mailbox,
+        ))
     }
 
     /// The arguments of `Node::enable_push`, once.

@@ -9,7 +9,7 @@ use mles_connection::admission::{Acceptor, Admission};
 use mles_connection::incoming::IncomingBudget;
 use mles_sansio::Event;
 
-use crate::control::Control;
+use crate::control::ControlService;
 use crate::inbox::Inbox;
 use crate::observe::metrics::Meter;
 use crate::program::startup;
@@ -28,7 +28,7 @@ pub struct Stop {
 struct State {
     /// Each closes a listening socket.
     closers: Vec<Box<dyn Fn() + Send>>,
-    control: Option<Control>,
+    control: Option<ControlService>,
     began: Option<Instant>,
 }
 
@@ -61,7 +61,7 @@ impl Stop {
         }
     }
 
-    pub(super) fn set_control(&self, control: Option<Control>) {
+    pub(super) fn set_control(&self, control: Option<ControlService>) {
         lock(&self.state).control = control;
     }
 

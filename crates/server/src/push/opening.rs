@@ -1,0 +1,139 @@
+//! Opens the files of push and starts its threads, at once or when a predecessor has stopped.
+
+use std::fs::File;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use mles_common::io::thread::{SERVICE, spawn};
+use mles_connection::http::Health;
+use mles_sansio::push::{Input, Services};
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+
+use super::contact::contact;
+use super::key::ServerKey;
+use super::log::Log;
+use super::queue::Queue;
+use super::sender::Sender;
+use super::store::Store;
+use super::{KEY_FILE, SUBSCRIPTIONS_FILE};
+use crate::config::Config;
+use crate::inbox::Inbox;
+use crate::observe::metrics::{Meter, PushCounters};
+use crate::program::periodic::{self, Trigger};
+use crate::program::startup::Startup;
+
+/// The files, while they belong to this server.
+#[derive(Debug)]
+pub(super) struct Files {
+    pub(super) store: Arc<Store>,
+    /// Its lock keeps other servers from using the same files.
+    _directory: File,
+}
+
+impl Drop for Files {
+    fn drop(&mut self) {
+        self.store.close();
+    }
+}
+
+pub(super) struct Opener {
+    pub(super) queue: Arc<Queue>,
+    pub(super) log: Arc<Log>,
+    directory: PathBuf,
+    config: Arc<Config>,
+    host_names: Vec<String>,
+    meter: Arc<Meter>,
+    health: Arc<Health>,
+    inbox: Inbox,
+}
+
+impl Opener {
+    pub(super) fn new(ready: &Startup, directory: PathBuf, inbox: &Inbox) -> Self {
+        Self {
+            queue: Arc::default(),
+            log: Arc::default(),
+            directory,
+            config: ready.config.clone(),
+            host_names: ready.certificates.host_names(),
+            meter: ready.meter.clone(),
+            health: ready.admission().health.clone(),
+            inbox: inbox.clone(),
+        }
+    }
+
+    /// Sets `files`, or returns the thread that will. An error is a clause that says what to do.
+    pub(super) fn start(
+        self,
+        files: &Arc<OnceLock<Files>>,
+        may_wait: bool,
+    ) -> Result<Option<Trigger>, String> {
+        if self.try_open(files)? {
+            return Ok(None);
+        }
+        let shown = self.directory.display();
+        if !may_wait {
+            return Err(format!(
+                "another server uses '{shown}': give each its own XDG_DATA_HOME"
+            ));
+        }
+        tracing::info!(
+            "push notifications start when the other server that uses '{shown}' has stopped"
+        );
+        let files = Arc::downgrade(files);
+        let attempt = move || {
+            match files.upgrade().map(|files| self.try_open(&files)) {
+                Some(Ok(false)) | None => return false,
+                Some(Ok(true)) => tracing::info!("took over the push notifications"),
+                Some(Err(why)) => tracing::warn!("no push notifications: {why}"),
+            }
+            true
+        };
+        periodic::retry("push-start", attempt).map(Some)
+    }
+
+    /// Returns false if another server has the files.
+    fn try_open(&self, files: &OnceLock<Files>) -> Result<bool, String> {
+        let shown = self.directory.display();
+        let directory = File::open(&self.directory)
+            .map_err(|error| format!("can't read '{shown}': {error}"))?;
+        // Other errors mean that the file system has no such locks.
+        if flock(&directory, FlockOperation::NonBlockingLockExclusive) == Err(Errno::WOULDBLOCK) {
+            return Ok(false);
+        }
+        let counters = Arc::new(PushCounters::default());
+        let path = self.directory.join(SUBSCRIPTIONS_FILE);
+        let store = Arc::new(Store::open(
+            path,
+            self.config.peering.is_on(),
+            counters.clone(),
+        )?);
+        let (stored, server_id) = (store.subscriptions(), store.server_id);
+        let key = ServerKey::open(&self.directory.join(KEY_FILE), !stored.is_empty())?;
+        let public_key = key.public();
+
+        let contact = contact(&self.config, &self.host_names);
+        let sender = Sender::new(key, contact, self.queue.clone(), counters.clone());
+        let (writer, ended) = (store.clone(), self.log.clone());
+        let no_thread = |error| format!("cannot start a thread: {error}");
+        // Every end of a subscription causes a write, at most once a second.
+        spawn("push-file", SERVICE, move || writer.run(|| ended.flush())).map_err(no_thread)?;
+        let (to_node, to_file) = (self.inbox.clone(), store.clone());
+        spawn("push", SERVICE, move || sender.run(&to_node, &to_file)).map_err(no_thread)?;
+
+        files.get_or_init(|| Files {
+            store,
+            _directory: directory,
+        });
+        self.meter.set_push(counters);
+        let services = Services::new(self.config.push_services.clone());
+        self.health.set_push_services(&services.patterns());
+        self.inbox.send(Input::Enable {
+            services,
+            server_id,
+            stored,
+        });
+        self.health.set_push_key(public_key);
+        Ok(true)
+    }
+}

@@ -1,9 +1,10 @@
-"""Collects the sources of the manual's website in one directory, for mdBook.
+"""Collects the sources of the manual and of the specification, for mdBook.
 
     collect.py DIRECTORY
 
-mdBook reads only one directory, but the manual links to files all over the repository. The copies
+mdBook reads only one directory, but each book links to files all over the repository. The copies
 keep the repository's layout, so the same relative links work in the repository and on the website.
+Links between the books require that their websites are in neighbouring directories, named as in BOOKS.
 """
 
 import html
@@ -15,7 +16,8 @@ from pathlib import Path
 from urllib.parse import quote, unquote
 
 ROOT = Path(__file__).resolve().parents[2]
-SUMMARY = ROOT / "docs/SUMMARY.md"
+# The table of contents of each book.
+BOOKS = {"manual": ROOT / "docs/SUMMARY.md", "specification": ROOT / "spec/SUMMARY.md"}
 # The path of a relative link, without its anchor.
 LINK = re.compile(r"(?<=\]\()[^)#:\s]+(?=[)#])")
 
@@ -45,32 +47,56 @@ def copy_directory(directory: Path, copy: Path) -> None:
         (copy / "index.html").write_text(index, encoding="utf-8")
 
 
-def collect(book: Path) -> None:
+def text_for_website(page: Path, book_of: dict[Path, str]) -> str:
+    """Returns a page whose links to the other book lead to that book's website."""
+
+    def place(file: Path) -> Path:
+        return book_of[file] / file.relative_to(ROOT)
+
+    def relink(link: re.Match[str]) -> str:
+        target = resolve(page, link[0])
+        return os.path.relpath(place(target), place(page).parent) if target in book_of else link[0]
+
+    return LINK.sub(relink, page.read_text(encoding="utf-8"))
+
+
+def collect(name: str, book: Path) -> None:
     """Writes `book.toml` and the directory `src` into `book`."""
-    pages = targets(SUMMARY)
-    files = pages.union(*(targets(page) for page in pages))
-    if unlisted := sorted(file for file in files - pages - {SUMMARY} if file.suffix == ".md"):
+    book_of = {page: owner for owner, summary in BOOKS.items() for page in targets(summary) | {summary}}
+    pages = {page for page, owner in book_of.items() if owner == name}
+    attachments = {target for page in pages for target in targets(page)} - book_of.keys()
+    if unlisted := sorted(file for file in attachments if file.suffix == ".md"):
         names = ", ".join(str(file.relative_to(ROOT)) for file in unlisted)
-        sys.exit(f"error: the manual links to pages that docs/SUMMARY.md does not list: {names}")
+        sys.exit(f"error: the {name} links to pages that no SUMMARY.md lists: {names}")
 
     source = book / "src"
-    for file in files:
+    # Pages come last, because a copied directory can contain their unchanged text.
+    for file in [*attachments, *pages]:
         copy = source / file.relative_to(ROOT)
         copy.parent.mkdir(parents=True, exist_ok=True)
-        if file.is_dir():
+        if file in pages:
+            copy.write_text(text_for_website(file, book_of), encoding="utf-8")
+        elif file.is_dir():
             copy_directory(file, copy)
         else:
             shutil.copyfile(file, copy)
-    shutil.copyfile(ROOT / "docs/book.toml", book / "book.toml")
+    summary = BOOKS[name]
+    shutil.copyfile(summary.with_name("book.toml"), book / "book.toml")
 
     # mdBook expects the table of contents at the top, so its links must start from there.
-    contents = SUMMARY.read_text(encoding="utf-8")
-    contents = LINK.sub(lambda link: resolve(SUMMARY, link[0]).relative_to(ROOT).as_posix(), contents)
+    contents = summary.read_text(encoding="utf-8")
+    contents = LINK.sub(lambda link: resolve(summary, link[0]).relative_to(ROOT).as_posix(), contents)
     # Other pages link to the table of contents, so it is also a page of the website.
-    (source / "SUMMARY.md").write_text(f"{contents}\n---\n\n[All pages](docs/SUMMARY.md)\n", encoding="utf-8")
+    contents += f"\n---\n\n[All pages]({summary.relative_to(ROOT)})\n"
+    (source / "SUMMARY.md").write_text(contents, encoding="utf-8")
+    # mdBook's own start page is a copy of the first page, whose links break if it is in a subdirectory.
+    first = Path(LINK.findall(contents)[0]).with_suffix(".html")
+    redirect = f'<!doctype html>\n<meta http-equiv="refresh" content="0; url={first}">\n<a href="{first}">Start</a>\n'
+    (source / "index.html").write_text(redirect, encoding="utf-8")
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    collect(Path(sys.argv[1]))
+    for book_name in BOOKS:
+        collect(book_name, Path(sys.argv[1]) / book_name)

@@ -15,7 +15,8 @@ from pathlib import Path
 from servers import PATIENCE, PROGRAM, ROOT, Process, Server, clean_environment
 
 GUIDE = (ROOT / "docs/sensors.md").read_text(encoding="utf-8")
-BLOCKS: dict[str, str] = dict(re.findall(r"^<!-- test: (\S+) -->\n```\w+\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL))
+NAMED_BLOCK = re.compile(r"^<!-- test: (\S+) -->\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+BLOCKS: dict[str, str] = dict(NAMED_BLOCK.findall(GUIDE + (ROOT / "docs/programs.md").read_text(encoding="utf-8")))
 MICROPYTHON = os.environ.get("MICROPYTHON", "micropython")
 TESTER = "key=p3vu7kq2mzx4hd6wbn5ja2rtce"
 """The query with which a test may read and write every channel."""

@@ -1,4 +1,4 @@
-"""The bot of docs/sensors.md, on a server that keeps crashing."""
+"""The bot of docs/programs.md, on a server that keeps crashing."""
 
 import mles
 from guide import TESTER, Recipe

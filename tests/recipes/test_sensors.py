@@ -1,4 +1,4 @@
-"""The recipes of docs/sensors.md, except for the bot, and the examples of python/README.md."""
+"""The recipes of docs/sensors.md, and the examples of python/README.md."""
 
 import json
 import re
@@ -10,13 +10,14 @@ import unittest
 from pathlib import Path
 
 import mles
-from guide import BLOCKS, GUIDE, TESTER, Recipe
+from guide import BLOCKS, GUIDE, NAMED_BLOCK, TESTER, Recipe
 from servers import PATIENCE, ROOT, Process
 
 
 class Coverage(unittest.TestCase):
     def test_every_block_has_a_test(self) -> None:
-        self.assertEqual(len(re.findall("^```(?:sh|python|toml)$", GUIDE, re.MULTILINE)), len(BLOCKS))
+        blocks = re.findall("^```(?:sh|python|toml)$", GUIDE, re.MULTILINE)
+        self.assertEqual(len(blocks), len(dict(NAMED_BLOCK.findall(GUIDE))))
         tests = "".join(path.read_text() for path in Path(__file__).parent.glob("test_*.py"))
         self.assertEqual([name for name in BLOCKS if f'"{name}"' not in tests], [])
 
@@ -30,17 +31,28 @@ class Devices(Recipe):
         stored = [(it["uid"], it["payload"]) for it in server.messages("house.hall", TESTER)]
         self.assertEqual(stored, [("thermometer", "21.5")])
 
+    def test_a_sensor_accepts_status_202(self) -> None:
+        link = self.invite("sensor-key")
+        self.serve("limit = 0\n")
+        self.micropython("sensor", link).output_of_success()
+
+    def test_the_rule_for_settings_leaves_other_channels_archived(self) -> None:
+        server = self.serve(BLOCKS["config-server"] + "limit = 1\n")
+        for text in "first", "second":
+            server.post("family", text, TESTER)
+        self.assertEqual(server.payloads("family", f"last=2&{TESTER}"), ["first", "second"])
+
     def test_a_device_gets_its_settings_after_60_days(self) -> None:
         writer, device = self.invite("config-writer-key"), self.invite("config-reader-key")
-        server = self.serve(BLOCKS["config-server"])
+        server = self.serve(BLOCKS["config-server"].replace("1y", "30d"))
         self.assertEqual(self.micropython("config-read", device).output_of_success(), ["rpm: 800"])
         server.post("config.pump", '{"rpm": 1}', TESTER)
         self.shell("config-write", writer).output_of_success()
-        server.post("unkept", '{"rpm": 2}', TESTER)
+        server.post("other", '{"rpm": 2}', TESTER)
         server.process.stop()
         server.start(wrapper=["faketime", "--exclude-monotonic", "-m", "-f", "+60d"])
         self.assertEqual(self.micropython("config-read", device).output_of_success(), ["rpm: 1200"])
-        self.assertEqual(server.messages("unkept", TESTER), [], "the server must have noticed the 60 days")
+        self.assertEqual(server.messages("other", TESTER), [], "the server must have noticed the 60 days")
 
 
 class Dashboards(Recipe):
@@ -115,6 +127,21 @@ class Mosquitto(Recipe):
             message = client.receive(PATIENCE)
         self.assertEqual((message.sender, message.data), ("mqtt", self.awkward))
 
+    def test_a_reading_waits_for_a_stopped_server(self) -> None:
+        link = self.invite("from-mqtt-key")
+        server = self.serve()
+        self.forward("from-mqtt", link)
+        self.broker.expect("Sending SUBACK")
+        server.process.stop()
+        # The test takes the port, to know when the first attempt has failed.
+        with socket.create_server(("127.0.0.1", server.port)) as listener:
+            listener.settimeout(PATIENCE)
+            self.publish("-t", "tele/hall", "-m", "21.5")
+            listener.accept()[0].close()
+        server.start()
+        with mles.connect(f"{server.url}/#channel=tele.hall&{TESTER}", ssl=server.tls) as client:
+            self.assertEqual(client.receive(PATIENCE).data, "21.5")
+
     def test_to_mqtt(self) -> None:
         link = self.invite("to-mqtt-key")
         server = self.serve()
@@ -138,6 +165,8 @@ class Mosquitto(Recipe):
         server.post("cmnd.pump.speed", b"\xff", TESTER)
         server.post("cmnd.pump.speed", self.awkward, TESTER)
         self.assertEqual(device.expect("^cmnd/pump/speed (.*)")[1], self.awkward)
+        server.post("cmnd.pump", "ON", f"name=alice&{TESTER}")
+        self.assertEqual(device.expect("^cmnd/pump (.*)")[1], "ON")
 
 
 class Readme(Recipe):

@@ -1,4 +1,4 @@
-//! The history of a server in an SQLite file, so that it survives a restart. `docs/history.md` describes the file.
+//! The history of a server in an SQLite file, so that it survives a restart. `history/README.md` describes the file.
 //!
 //! ```text
 //! node's thread                          writer's thread

@@ -1,6 +1,6 @@
 //! A Mles server, without the event loop that waits for sockets.
 //!
-//! This crate is internal: see `docs/stability.md`. A runtime uses it in three steps:
+//! This crate is internal: see `docs/programs.md`. A runtime uses it in three steps:
 //!
 //! 1. [`Server::new`] prepares everything that can fail.
 //! 2. [`Server::start`] starts the threads of all features, and returns the listening sockets.

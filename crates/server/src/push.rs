@@ -1,4 +1,4 @@
-//! Web Push (`docs/notifications.md`).
+//! Web Push (`docs/operations.md`).
 //!
 //! The core decides who is notified ([`mles_sansio::push`]). [`Push::apply`] passes its outputs to two threads: `sender`
 //! sends notifications, and `store` writes `push.json`. The node's thread waits for neither.

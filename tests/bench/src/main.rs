@@ -1,4 +1,4 @@
-//! Benchmark of Mles servers, and of others that publish and subscribe. `docs/performance.md` says how to use it.
+//! Benchmark of Mles servers, and of others that publish and subscribe. `tests/bench/README.md` says how to use it.
 
 mod certificate;
 mod floor;

@@ -88,10 +88,10 @@ fn with_tls_and_a_password(pair: &Pair) {
     }
 }
 
-/// The user in `docs/backbone.md` can do what servers need, and can't use what others have in the same database.
+/// The user in `docs/scaling.md` can do what servers need, and can't use what others have in the same database.
 fn with_the_user_of_the_docs(pair: &Pair) {
     let engine = Engine::start();
-    let page = include_str!("../../../docs/backbone.md");
+    let page = include_str!("../../../docs/scaling.md");
     let mut lines = page.lines();
     let line = lines.find(|line| line.starts_with("ACL SETUSER mles "));
     assert_eq!(engine.execute(line.unwrap()), "+OK");

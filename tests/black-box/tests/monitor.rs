@@ -110,11 +110,11 @@ fn metrics(binary: &Binary) {
     let start = Duration::from_secs_f64(values(text, "process_start_time_seconds ")[0]);
     assert!((UNIX_EPOCH + start).elapsed().unwrap() < 2 * DEADLINE);
     assert!(!text.contains("alice") && !text.contains("a place"));
-    let manual = include_str!("../../../docs/metrics.md");
+    let manual = include_str!("../../../docs/monitoring.md");
     let families = text.lines().filter_map(|line| line.strip_prefix("# TYPE "));
     for name in families.filter_map(|line| line.split(' ').next()) {
         let is_named = |end| manual.contains(&format!("`{name}{end}"));
-        assert!(is_named('`') || is_named('{'), "docs/metrics.md: {name}");
+        assert!(is_named('`') || is_named('{'), "docs/monitoring.md: {name}");
     }
 
     assert_eq!(server.ask_metrics("GET /healthz").status, 404);

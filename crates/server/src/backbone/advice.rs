@@ -21,7 +21,7 @@ pub(crate) fn explain(text: &str) -> String {
         "WRONGPASS" => "user or password is wrong: correct them in the address",
         "NOAUTH" => "it wants a password: give it in the address, as in rediss://:PASSWORD@HOST",
         "NOPERM" => {
-            "the user lacks a permission: give it the commands of docs/backbone.md, and the keys and channels *mles:*"
+            "the user lacks a permission: give it the commands of docs/scaling.md, and the keys and channels *mles:*"
         }
         "READONLY" => "it is a replica: give the address of the primary",
         "OOM" => "its memory is full: raise maxmemory there, or lower --limit here",

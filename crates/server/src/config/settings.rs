@@ -1,7 +1,7 @@
 //! The table of the server's settings. The command line, the variables, the keys of the configuration file,
 //! `examples/mles.toml` and `docs/configuration.md` are made from it.
 //!
-//! To add a setting, add it here, and follow the steps in `docs/contributing.md`.
+//! To add a setting, add it here, and follow the steps in `crates/server/README.md`.
 
 use super::kind::Kind::{self, Directory, File, Number, Switch, Text};
 use super::kind::Unit::{Bytes, Count, Time};

@@ -1,4 +1,4 @@
-//! The archive: the older messages of kept channels, in tables of the history file (`docs/archive.md`).
+//! The archive: the older messages of kept channels, in tables of the history file (`docs/storage.md`).
 //!
 //! | module | job |
 //! |---|---|

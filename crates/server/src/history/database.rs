@@ -1,4 +1,4 @@
-//! The file: see `docs/history.md` for its tables.
+//! The file: see `README.md` in this folder for its tables.
 
 use std::collections::HashMap;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Reads the archive of another server: `--archive-server` (`docs/backbone.md`).
+//! Reads the archive of another server: `--archive-server` (`docs/scaling.md`).
 //!
 //! This server checks permissions, hides deleted messages and composes pages, as it does with an archive of its own. The
 //! archive server only answers the queries of [`FileReader`], to anyone who proves the peer key.

@@ -1,4 +1,4 @@
-//! The examples of `docs/http.md`, as they stand there, with the address of a server and its key.
+//! The examples of `docs/publish.md` and `docs/alerts.md`, with the address of a server and its key.
 
 use std::process::{Command, Stdio};
 
@@ -12,7 +12,10 @@ suite! {
     examples_work,
 }
 
-const PAGE: &str = include_str!("../../../../docs/http.md");
+const PAGES: &str = concat!(
+    include_str!("../../../../docs/publish.md"),
+    include_str!("../../../../docs/alerts.md"),
+);
 const KEY: &str = "p3vu7kq2p3vu7kq2p3vu";
 
 struct Reader {
@@ -30,7 +33,7 @@ impl Reader {
 
     /// The blocks of code below a heading.
     fn blocks(&self, heading: &str) -> Vec<String> {
-        let section = PAGE.split_once(&format!("# {heading}\n")).unwrap().1;
+        let section = PAGES.split_once(&format!("# {heading}\n")).unwrap().1;
         let section = section.split("\n##").next().unwrap();
         let blocks = section.split("```").skip(1).step_by(2);
         blocks
@@ -89,17 +92,25 @@ impl Reader {
         .remove(0)
     }
 
-    /// Sends what a service sends to the address of its example, and returns what `jq` makes of that.
-    fn sentence(&self, service: &str, block: usize, from: &str, body: &str) -> Value {
+    /// Sends a body to the address in a service's example, and returns the resulting alert.
+    fn alert(&self, service: &str, body: &str) -> String {
         let url = self.blocks(service).remove(0);
+        self.run(&format!("curl -fsS -d '{body}' '{}'", url.trim()));
+        self.newest("alerts")
+    }
+
+    /// Sends what GitHub sends to the address for `jq`, and returns what the pipeline makes of that.
+    fn sentence(&self, body: &str) -> Value {
+        let blocks = self.blocks("Filter events with jq");
+        let url = &blocks[0];
         let path = url[url.find("/mles/").unwrap()..].lines().next().unwrap();
         let mut follower = Lines::open(
             self.server.tls(),
             &format!("/mles/team/messages?follow&last=0&key={KEY}"),
         );
-        let joined = format!("on {from:?}");
-        let pipeline = self.start(&self.blocks("Turn a webhook into a chat message")[block]);
-        self.server.log().wait_for_all(&["joined: ", &joined]);
+        let pipeline = self.start(&blocks[1]);
+        let joined = r#"on "github""#;
+        self.server.log().wait_for_all(&["joined: ", joined]);
         for body in [
             "no JSON",
             "7",
@@ -156,7 +167,7 @@ fn examples_work(binary: &Binary) {
         .unwrap();
     assert!(!command.contains('%'), "cron would cut it there");
     reader.run(&command.replace("/usr/local/bin/backup", "false"));
-    assert_eq!(reader.newest("backups"), "backup failed");
+    assert_eq!(reader.newest("backups"), "backup failed (priority high)");
 
     let command = reader.value("systemd", "ExecStart=");
     reader.run(
@@ -176,34 +187,28 @@ fn examples_work(binary: &Binary) {
     follower.stdout().wait_for("21.5 °C");
     stop(follower);
 
-    // MicroPython has the same `requests`.
-    reader.dir.file("main.py", &reader.blocks("ESP32")[0]);
-    reader.run("python3 main.py");
-    assert_eq!(reader.newest("house"), "The door is open");
-
     // These services are not run here. The requests are as their manuals describe them.
     let (url, key) = (
         reader.value("Home Assistant", "url:"),
         reader.value("Home Assistant", "authorization:"),
     );
+    let body = r#"{"title":"","message":"Water leak","priority":"urgent"}"#;
     reader.run(&format!(
-        "curl -fsS -H Authorization:{key} -d 'The washing is done' {url}"
+        "curl -fsS -H Authorization:{key} -d '{body}' {url}"
     ));
-    assert_eq!(reader.newest("house"), "The washing is done");
-    reader.run(&format!(
-        "curl -fsS -d '[Shop] [Down] timeout' '{}'",
-        reader.value("Uptime Kuma", "Post URL")
-    ));
-    assert_eq!(reader.newest("alerts"), "[Shop] [Down] timeout");
+    assert_eq!(reader.newest("alerts"), "Water leak (priority urgent)");
+    let down = r#"{"monitor":{"name":"Shop"},"msg":"timeout"}"#;
+    assert_eq!(
+        reader.alert("Uptime Kuma", down),
+        "**Shop**\ntimeout (priority high)"
+    );
+    let firing = r#"{"title":"Disk","message":"full","alerts":[{"generatorURL":"https://grafana.example/1"}]}"#;
+    assert_eq!(
+        reader.alert("Grafana", firing),
+        "**Disk**\nfull (link https://grafana.example/1)"
+    );
+    let issue = r#"{"action":"opened","issue":{"title":"Typo"},"sender":{"login":"alice"},"repository":{"full_name":"a/b"}}"#;
+    assert_eq!(reader.alert("GitHub", issue), "**a/b**\nalice opened Typo");
     let push = r#"{"ref":"refs/heads/main","pusher":{"name":"alice"},"repository":{"full_name":"a/b"},"commits":[{},{}]}"#;
-    assert_eq!(
-        reader.sentence("GitHub", 0, "github", push),
-        "alice pushed 2 commits to a/b"
-    );
-    let alert =
-        r#"{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"Disk full"}}]}"#;
-    assert_eq!(
-        reader.sentence("Grafana", 1, "grafana", alert),
-        "Disk full is firing"
-    );
+    assert_eq!(reader.sentence(push), "alice pushed 2 commits to a/b");
 }

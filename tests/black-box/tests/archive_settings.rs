@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use black_box::{Binary, Launch, Server, Signal, TempDir, suite};
+use black_box::{Binary, Launch, Server, Signal, TempDir};
 
-suite! {
+black_box::shared! {
     keep_creates_a_history_file_in_the_data_directory,
     a_reload_says_what_is_still_kept,
     invite_says_how_far_back_a_key_can_read,

@@ -3,10 +3,10 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use black_box::{Binary, Certificate, Ended, Launch, Server, Signal, TempDir, suite};
+use black_box::{Binary, Certificate, Ended, Launch, Server, Signal, TempDir};
 use serde_json::Value;
 
-suite! {
+black_box::shared! {
     file_names_start_from_the_file,
     a_reload_says_what_takes_a_restart,
     check_config_says_yes,

@@ -2,7 +2,7 @@
 
 use black_box::{Binary, Ended, Server, TempDir, Tool};
 
-black_box::suite!(
+black_box::shared!(
     an_invitation_works_on_two_devices_at_once,
     a_personal_key_creates_private_channels_up_to_the_limit,
 );

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use black_box::{Binary, Ended, Launch, Server, Signal, TempDir, Terminal, Tool};
 
-black_box::suite!(
-    deletes_from_memory_and_file,
+black_box::suite!(deletes_from_memory_and_file,);
+
+black_box::shared!(
     refuses_without_a_terminal,
     keeps_messages_that_arrive_during_the_question,
     the_socket_belongs_to_one_live_server,

@@ -13,10 +13,13 @@ use black_box::{
 black_box::suite!(
     stopped,
     a_client_that_reads_nothing_does_not_keep_the_file_open,
-    the_file_gets_only_what_the_history_admits,
     killed,
     #[ignore = "takes minutes"]
     killed_a_hundred_times,
+);
+
+black_box::shared!(
+    the_file_gets_only_what_the_history_admits,
     opens_version_1,
     a_file_that_does_not_fit_into_memory_causes_a_warning,
     no_file_stops_the_server,

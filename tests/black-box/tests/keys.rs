@@ -10,6 +10,9 @@ mod many;
 
 suite! {
     five_people,
+}
+
+black_box::shared! {
     wrong_uses_say_what_to_do,
     a_mistake_in_the_file_opens_nothing,
     the_library_takes_a_link,

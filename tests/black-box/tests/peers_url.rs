@@ -8,10 +8,13 @@ use black_box::{Binary, Launch, Server, Signal, Site, fingerprint, read_head, su
 use super::peering::{linked, upper};
 
 suite! {
-    peers_on_a_page,
-    a_page_that_is_away,
     #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     a_page_that_hangs,
+}
+
+black_box::shared! {
+    peers_on_a_page,
+    a_page_that_is_away,
     what_is_no_list,
     a_certificate_of_nobody,
     asked_by_a_signal,

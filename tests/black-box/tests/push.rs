@@ -18,13 +18,16 @@ use service::Service;
 
 suite! {
     a_phone_is_notified_and_an_open_laptop_is_not,
-    a_post_notifies,
     subscriptions_survive_a_restart,
     a_rolling_update_takes_over_push_and_the_control_socket,
-    what_the_service_answers,
-    a_service_that_hangs_delays_no_message,
     #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     a_service_that_hangs_leaves_time_for_others,
+}
+
+black_box::shared! {
+    a_post_notifies,
+    what_the_service_answers,
+    a_service_that_hangs_delays_no_message,
     only_allowed_and_trusted_services_are_called,
     a_subscription_ends_with_its_key,
     files_that_are_damaged_or_in_use,

@@ -16,6 +16,9 @@ use support::{Gateway, KEY, frame, frame_with, hash, launch, next_message};
 
 suite! {
     both_sides_talk,
+}
+
+black_box::shared! {
     a_history_of_a_given_length,
     a_device_that_connects_for_each_message,
     a_name_is_there_once,

@@ -10,10 +10,13 @@ use super::*;
 use crate::history::SmallDisk;
 
 black_box::suite!(
-    killed_three_times,
     #[ignore = "takes minutes"]
     killed_fifty_times,
     a_full_disk_stops_no_delivery,
+);
+
+black_box::shared!(
+    killed_three_times,
     a_damaged_archive_is_set_aside,
     earlier_files_migrate,
     opens_version_2,

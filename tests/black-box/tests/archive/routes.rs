@@ -4,13 +4,14 @@ use black_box::{Binary, Message, Pair, Tool, header};
 
 use super::*;
 
-black_box::suite!(
+black_box::suite!(a_client_catches_up,);
+
+black_box::shared!(
     pages_and_searches_reach_beyond_the_window,
     a_channel_that_is_not_kept_is_paged_from_its_window,
     a_payload_is_served_in_ranges,
     only_authors_and_moderators_delete,
     a_guest_sees_nothing_before_its_time,
-    a_client_catches_up,
     an_evicted_configuration_returns,
     the_history_command_includes_the_archive,
 );

@@ -4,7 +4,7 @@ use black_box::{Binary, Relay, Server, Tool};
 
 use super::{lines, publish, start, texts};
 
-black_box::suite! {
+black_box::shared! {
     a_sender_downloads_no_history,
     last_and_since_reach_the_archive,
     a_state_file_continues_after_each_end,

@@ -5,7 +5,7 @@ use futures_lite::{StreamExt as _, future::block_on};
 use mles_client::blocking::Client;
 use mles_client::{Error, MessageAge, Options, Trust};
 
-black_box::suite! {
+black_box::shared! {
     send_and_end,
     refused,
     history_missed_and_live,

@@ -9,7 +9,7 @@ use tungstenite::protocol::Role;
 
 use super::{lines, publish, start, texts};
 
-black_box::suite! {
+black_box::shared! {
     binary_and_json,
     counts_and_signals,
     live_begins_with_the_join,

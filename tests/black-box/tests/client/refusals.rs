@@ -7,7 +7,7 @@ use black_box::{Binary, Certificate, Launch, Server, Tool, fingerprint, unused_p
 
 use super::{publish, start};
 
-black_box::suite! {
+black_box::shared! {
     what_goes_wrong,
     keys,
     certificates,

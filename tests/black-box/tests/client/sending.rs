@@ -12,12 +12,15 @@ use tungstenite::protocol::Role;
 use super::{lines, publish, start, texts};
 
 black_box::suite! {
-    one_message,
     thousands_of_lines,
-    odd_lines,
-    a_line_that_breaks,
     a_server_that_restarts,
     twenty_kills,
+}
+
+black_box::shared! {
+    one_message,
+    odd_lines,
+    a_line_that_breaks,
 }
 
 black_box::once! {

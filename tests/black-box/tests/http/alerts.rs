@@ -8,14 +8,17 @@ use serde_json::{Value, json};
 use super::{Lines, ask, messages, payloads};
 
 suite! {
+    a_subscriber_of_ntfy_reads_several_topics,
+    a_stop_ends_a_websocket_of_ntfy_without_a_close_frame,
+}
+
+black_box::shared! {
     every_sender_writes_the_same_alert,
     the_command_sends_a_file_with_a_caption,
-    a_subscriber_of_ntfy_reads_several_topics,
     an_attachment_of_ntfy_comes_back_unchanged,
     ntfy_refuses_what_it_would_drop,
     an_attachment_has_its_type_and_its_public_address,
     a_shared_key_is_not_anonymous,
-    a_stop_ends_a_websocket_of_ntfy_without_a_close_frame,
 }
 
 const ALERT: &str = "**Smoke**\nCellar (link https://h/cam) (tags fire) (priority urgent)";

@@ -10,13 +10,16 @@ use serde_json::Value;
 use super::{ask, messages, publish};
 
 suite! {
+    incomplete_requests_get_the_real_cause,
+    an_incompatible_tls_client_is_logged,
+}
+
+black_box::shared! {
     the_answer_says_what_members_get,
     a_get_request_is_no_successful_publish,
-    incomplete_requests_get_the_real_cause,
     damaged_links_lead_to_the_page,
     a_pattern_as_the_channel_gets_a_hint,
     the_shared_key_is_not_a_sender,
-    an_incompatible_tls_client_is_logged,
 }
 
 /// Q3.5, Q3.6, Q3.7, Q3.8, Q3.9

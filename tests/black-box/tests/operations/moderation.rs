@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 
 use super::{ANNA, GUEST, Operated};
 
-black_box::suite!(
-    a_flood_is_found_stopped_and_deleted,
+black_box::suite!(a_flood_is_found_stopped_and_deleted,);
+
+black_box::shared!(
     a_kicked_client_returns_when_the_block_ends,
     names_stay_text,
     messages_reach_the_archive_and_survive_a_restart,

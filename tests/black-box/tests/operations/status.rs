@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::Operated;
 
-black_box::suite!(reports_figures_and_problems, needs_a_server_that_answers);
+black_box::shared!(reports_figures_and_problems, needs_a_server_that_answers,);
 
 impl Operated {
     fn status(&self) -> Value {

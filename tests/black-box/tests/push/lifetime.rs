@@ -3,9 +3,12 @@
 use super::*;
 
 suite! {
+    a_stop_sends_what_waits,
+}
+
+black_box::shared! {
     a_device_is_warned_and_only_a_message_renews,
     an_evicted_device_is_told,
-    a_stop_sends_what_waits,
 }
 
 pairs! {

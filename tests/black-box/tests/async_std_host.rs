@@ -14,7 +14,7 @@ use super::stall::a_replay_that_nobody_takes;
 
 tests_of! {
     async_std: &black_box::ASYNC_STD;
-    #![ignore = "builds a workspace of its own with async-std: run by .ci/run"]
+    #![ignore = "builds a workspace of its own with async-std: run by .ci/run deep"]
     a_client_that_sends_all_at_once,
     a_replay_that_nobody_takes,
     a_flood_of_pings,

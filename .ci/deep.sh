@@ -1,0 +1,153 @@
+# shellcheck shell=bash
+# The tiers of `.ci/run deep` and `.ci/run release`.
+
+# The server's code again, with other features or another lock file.
+other_lints() {
+    cargo clippy --package runtime-smol --package runtime-std --features echo --locked -- -D warnings -C debug-assertions=off
+    local workspace
+    for workspace in examples/async-std-host packaging/cargo; do
+        cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --locked -- -D warnings
+    done
+}
+
+# All cases of the core's property tests, and all mutants of the conformance tester.
+property_tests() {
+    TEST_PART=${TEST_PART:-1/1} tests --test core --test judge
+}
+
+# Bugs that are put into the core have to be noticed.
+faults() {
+    python3 tests/faults.py --part "${TEST_PART:-1/1}"
+}
+
+# The code that both servers share, in mles-std.
+second_server() {
+    tests --test servers -- --ignored shared_std::
+    tests --test servers -- --ignored --test-threads 3 browser::mles_std::
+}
+
+# Every ignored test that has no tier of its own.
+slow_tests() {
+    apt haproxy haproxy
+    apt faketime faketime
+    TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
+        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills
+}
+
+# The same requests go to ntfy's server and to ours.
+ntfy_comparison() {
+    .ci/ntfy --compare
+}
+
+page_in_firefox() {
+    in_browser firefox firefox-esr firefox-esr
+}
+
+page_in_webkit() {
+    in_browser webkit WebKitWebDriver webkit2gtk-driver
+}
+
+in_browser() { # BROWSER COMMAND PACKAGE
+    if ! { apt "$2" "$3" && apt Xvfb xvfb; }; then
+        echo "skipped: the page in $1, for the package sources of this machine do not have $3 or xvfb"
+        return
+    fi
+    MLES_BROWSER=$1 tests --test servers -- --ignored --test-threads 3 browser::smol::
+}
+
+# The README's tests have an I/O thread for each core; here are one, and more than there are cores.
+numbers_of_threads() {
+    local threads
+    for threads in 1 3; do
+        BLACK_BOX_THREADS=$threads tests --test servers -- smol:: once::
+    done
+}
+
+# Targets without atomic compare-and-swap. Their standard libraries are compiled from the source.
+microcontrollers() {
+    local rust=$PWD/target/rust-src-$microcontroller_rust target
+    if ! command -v micromamba > /dev/null; then
+        echo "skipped: the core for microcontrollers, for this machine has no micromamba"
+        return
+    fi
+    [ -x "$rust/bin/cargo" ] ||
+        micromamba create -y -q -p "$rust" -c conda-forge {rust,rust-src}=$microcontroller_rust > /dev/null
+    for target in thumbv6m-none-eabi riscv32imc-unknown-none-elf; do
+        PATH=$rust/bin:$PATH RUSTC_BOOTSTRAP=1 cargo build -Z build-std=core,alloc --target $target \
+            --config profile.dev.package.mles-sansio.opt-level=0 \
+            --manifest-path tests/no-std/Cargo.toml --target-dir target/microcontrollers --locked
+    done
+}
+
+fuzz_corpus() {
+    cargo test --manifest-path fuzz/Cargo.toml --target-dir target --locked
+}
+
+other_executor() {
+    tests --test servers -- --ignored async_std_host::
+}
+
+# The WebSocket layer, by what others expect of one. For a moment, echo servers take the place of the programs.
+autobahn() {
+    $venv/bin/pip install --quiet --requirement tests/autobahn/requirements.txt
+    $venv/bin/python tests/autobahn/run.py
+}
+
+soak() {
+    apt faketime faketime
+    tests --test servers -- --ignored soak::
+}
+
+# It counts the messages that come twice, and so those that a killed server had not passed on: more on a busy machine.
+failover() {
+    apt haproxy haproxy
+    tests --test failover -- --ignored --test-threads 1
+}
+
+public_server() {
+    openssl_headers
+    [ "$(cat "$public/version" 2> /dev/null)" = $public_version ] || {
+        build mles $public_version --force --root "$public"
+        echo $public_version > "$public/version"
+    }
+    tests --test servers -- --ignored public_server::
+}
+
+# In network namespaces, so it needs root.
+v1_programs() {
+    apt ip iproute2
+    openssl_headers
+    [ "$(cat "$v1/version" 2> /dev/null)" = $v1_version ] || {
+        # As in a release build, without the checks of unsafe code, which can abort the old server.
+        local unchecked=(--debug --config profile.dev.debug-assertions=false --force --root "$v1")
+        build mles $v1_version "${unchecked[@]}"
+        # Its lock file has an openssl-sys that does not build with OpenSSL 3.
+        cargo install --quiet mles-client --version $v1_version "${unchecked[@]}"
+        echo $v1_version > "$v1/version"
+    }
+    MLES_V1_PROGRAMS=$v1/bin tests --test servers -- --ignored v1_programs::
+}
+
+# What people install: a trial release of this commit, built by the steps of the release workflow.
+packages() {
+    release_tools
+    PATH=$actionlint/bin:$PATH actionlint
+    packaging/test/workflow
+}
+
+# Needs root, and systems to boot, which it downloads.
+installations() {
+    packaging/test/release target/workflow/packaging/v*
+}
+
+# The packaged program under the emulator. Left out: tests with load, those of the gateway, which is built for this machine,
+# that of the version, which names the commit of the trial release, a download that must end within the few
+# seconds of a shutdown, for which a busy emulator is too slow, and the restart with a missing program, because the
+# emulator does not tell a process why its child could not start.
+server_on_arm() {
+    mkdir -p target/arm64
+    tar -C target/arm64 --strip-components=1 -xzf target/workflow/packaging/v*/mles-*-aarch64-linux.tar.gz
+    BLACK_BOX_MLES=$PWD/target/arm64/bin/mles \
+        tests --test servers -- --test-threads 4 smol:: --skip load:: --skip v1:: --skip help_and_version \
+        --skip a_download_at_the_shutdown --skip a_failed_check_changes_nothing
+}

@@ -192,7 +192,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "history-bytes": Number(Bytes, 0..=1024 * GIB), default: "64MiB";
 
         /// SQLite database that keeps the history across restarts. Without this file, a restart erases the history. The
-        /// file can grow to four times `history-bytes` plus 64 MiB.
+        /// file can grow to four times `history-bytes` plus 64 MiB, and an archive adds about `keep-bytes`.
         "history-file": File(1), example: &["/var/lib/mles/history.db"];
 
         /// Keep messages in an archive, so that clients can read further back than `limit`. RETENTION is a duration

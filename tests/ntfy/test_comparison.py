@@ -78,7 +78,7 @@ REQUESTS = [
     post({"Title": "=?UTF-8?B?V8Okcm1l?=", "Tags": "=?UTF-8?Q?k=C3=BCche?=,b"}),
     post({"Title": "header"}, query="?title=query"),
     post({"Message": r"one\ntwo"}, ""),
-    post({"Message": "header"}),
+    post({"Message": "header"}).differs("warning", "the header is ignored"),
     post({"Priority": "u=3, i"}),
     post({"Priority": "6"}),
     post({"Priority": "default"}).differs("priority", "an alert has no marker for the default priority"),
@@ -91,7 +91,7 @@ REQUESTS = [
     post({"Click": "geo:0,0"}).differs("click warning", FORM),
     post({"Click": f"{LINK}?q=two words"}).differs("click warning", FORM),
     post(body="", query="?x-title=T&x-priority=4&x-message=m"),
-    post({"Content-Encoding": "utf-8"}),
+    post({"Content-Encoding": "utf-8"}).differs("warning", "the header is ignored"),
     post(query="?name=").differs("warning", "the parameter names the sender"),
     post(body="x" * 5000).differs("attachment message", "a text of this size does not become a file"),
     # JSON

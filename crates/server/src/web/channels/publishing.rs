@@ -225,11 +225,16 @@ fn check_framing(head: &Head<'_>) -> Result<(), Response> {
     if !head.has_body() && head.content_length().is_none() {
         return Err(Response::text(411, NO_LENGTH));
     }
-    let mut codings = head.elements("content-encoding");
-    match codings.all(|coding| coding.is_empty() || coding.eq_ignore_ascii_case(b"identity")) {
-        true => Ok(()),
-        false => Err(Response::text(415, ENCODED)),
+    match is_encoded(head) {
+        true => Err(Response::text(415, ENCODED)),
+        false => Ok(()),
     }
+}
+
+/// Whether the body has a content coding, which the server never removes.
+pub(super) fn is_encoded(head: &Head<'_>) -> bool {
+    let mut codings = head.elements("content-encoding");
+    codings.any(|coding| !coding.is_empty() && !coding.eq_ignore_ascii_case(b"identity"))
 }
 
 const ENCODED: &str = "Send the body as it is, without a Content-Encoding.";

@@ -19,13 +19,8 @@ mod document;
 mod multipart;
 mod template;
 
-/// Where programs put their text, unless it is in `message`: Apprise, Slack and Discord.
+/// Where programs put their text, unless it is in `message`. Slack uses `text`, and Discord `content`.
 const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
-
-/// Limit on the segments of all pointers, multiplied by the bytes of the document. A segment can read all of those.
-const WORK_MAX: usize = 128 << 20;
-
-const TOO_MANY_POINTERS: &str = "Use fewer JSON pointers, or send a smaller body.";
 
 pub(super) struct Webhook;
 
@@ -40,11 +35,6 @@ impl Form for Webhook {
             Document::Text(source) => (None, source),
         };
         let template = |field: Field| fields::option(head, &[field.name()]);
-        let bytes = Field::ALL.into_iter().filter_map(template).flatten();
-        let segments = bytes.filter(|byte| *byte == b'/').count();
-        if segments.saturating_mul(source.len()) > WORK_MAX {
-            return Err(Response::text(413, TOO_MANY_POINTERS));
-        }
         draft
             .warnings
             .extend(Warning::for_unsupported_options(head));
@@ -72,20 +62,26 @@ impl Form for Webhook {
         draft
             .warnings
             .extend(filler.has_cut.then_some(Warning::ListWasCut));
+        draft
+            .warnings
+            .extend(filler.is_exhausted().then_some(Warning::TooManyPointers));
+        if fields::option(head, &["filename"]).is_some() {
+            draft.warnings.push(Warning::FileNameOfWebhook);
+        }
         if draft.file_name.is_some() {
             return Ok(());
         }
-        let has_text = !draft.given.message.is_empty();
-        let warning = if !has_text && !filler.has_selected {
+        let warning = if !draft.given.message.is_empty() {
+            json.is_none().then_some(Warning::BodyWasIgnored)
+        } else if json.is_some() && draft.given.fields.has_title() {
+            // The rest of the document can contain secrets.
+            Some(Warning::NoText)
+        } else {
             draft.given.message = prefix(source, 2 * TEXT_MAX).to_owned();
             match (&document, json) {
                 (Document::Json(_), None) => Some(Warning::InvalidJson),
                 _ => filler.has_missed.then_some(Warning::NothingSelected),
             }
-        } else if !has_text && template(Field::Title).is_none() {
-            Some(Warning::NoText)
-        } else {
-            json.is_none().then_some(Warning::BodyWasIgnored)
         };
         draft.warnings.extend(warning);
         draft.fit_message();

@@ -31,6 +31,8 @@ pub(in crate::web::channels) enum Warning {
     NoRoomForFields,
     InvalidJson,
     NothingSelected,
+    TooManyPointers,
+    FileNameOfWebhook,
     NoText,
     BodyWasIgnored,
     BytesWereReplaced,
@@ -113,7 +115,9 @@ impl fmt::Display for Warning {
             Self::NothingSelected => {
                 "The pointers in ?title= and ?message= have selected nothing, so the body was published as a text."
             }
-            Self::BodyWasIgnored => "Message has replaced the body, which is neither valid JSON nor a form.",
+            Self::BodyWasIgnored => "The body was ignored, because Message is set and the body is neither JSON nor a form.",
+            Self::TooManyPointers => "Some values were left out: use fewer JSON pointers.",
+            Self::FileNameOfWebhook => "Filename was ignored: send the file to /mles/CHANNEL, or in a multipart form.",
             Self::NoText => "Only the title was published: select the text with ?message=/FIELD.",
             Self::BytesWereReplaced => {
                 "Bytes that are not valid UTF-8 were replaced: send the body as UTF-8, or name its charset in \
@@ -126,7 +130,7 @@ impl fmt::Display for Warning {
                 "The text equals the sender's join announcement, so readers do not get it as a message: change the \
                  text, for example by adding a space."
             }
-            Self::NotStored => "The message was delivered, but the server has not stored it.",
+            Self::NotStored => "The server has not stored the message.",
             Self::TextWasCut => "The text was cut to 4,096 bytes.",
             Self::ActionsWereDropped => "Actions were left out: an alert has one HTTP link, and no buttons.",
             Self::FilesWereDropped => "Only the first file of the form was published.",

@@ -140,14 +140,9 @@ pub(super) fn to_line(event: &Value) -> String {
 /// proxy need no trust.
 pub(super) fn origin(request: &Request<'_, '_>) -> String {
     let header = |name| str::from_utf8(request.head.elements(name).next()?).ok();
-    // A port without TLS exists for a proxy, whose clients use TLS unless it says otherwise.
-    let is_direct = header("x-forwarded-for").is_none();
-    let is_plain = header("x-forwarded-proto").map_or(is_direct, |scheme| scheme == "http");
-    let scheme = if is_plain && !request.encrypted {
-        "http"
-    } else {
-        "https"
-    };
+    let is_secure = |scheme: &str| ["https", "wss"].contains(&&*scheme.to_ascii_lowercase());
+    let has_tls = request.encrypted || header("x-forwarded-proto").is_some_and(is_secure);
+    let scheme = if has_tls { "https" } else { "http" };
     let host = header("x-forwarded-host")
         .or(header("host"))
         .unwrap_or_default();

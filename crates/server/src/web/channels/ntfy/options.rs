@@ -7,6 +7,7 @@ use mles_connection::http::Head;
 use super::error::{self, Error};
 use crate::web::channels::content::Warning;
 use crate::web::channels::fields::{self, decode_text};
+use crate::web::channels::publishing::is_encoded;
 use crate::web::channels::raw_json::Json;
 
 const JSON_FIELDS: [&str; 17] = [
@@ -134,7 +135,9 @@ impl<'a> Options<'a> {
         if self.head.lists("content-encoding", "aes128gcm") {
             return Err(error::fixed(40000, NO_UNIFIED_PUSH));
         }
-        let mut warnings = Vec::new();
+        let mut warnings = Vec::from_iter(
+            is_encoded(self.head).then_some(Warning::Unsupported("Content-Encoding")),
+        );
         for Unsupported {
             names,
             is_used,
@@ -153,10 +156,14 @@ impl<'a> Options<'a> {
     }
 
     /// Whether an option has its usual spelling. Other spellings cause no refusal, because version 0.2.0 accepts such
-    /// requests.
+    /// requests, unless they also have another spelling of `topic`.
     pub(super) fn is_exact(&self, names: &[&str]) -> bool {
         let field = self.json.get(&*names[0].to_ascii_lowercase());
-        field.is_some_and(|field| field.is_lower_case)
+        let is_new_form = self
+            .json
+            .get("topic")
+            .is_some_and(|topic| !topic.is_lower_case);
+        field.is_some_and(|field| field.is_lower_case || is_new_form)
             || fields::exact_option(self.head, names).is_some()
     }
 

@@ -114,7 +114,8 @@ fn read_body(head: &Head<'_>, options: &Options<'_>, draft: &mut Draft<'_>) {
     // Beside `Attach`, a file name describes that address instead.
     let file_name = options.get(&["filename", "file", "f"]);
     let file_name = file_name.filter(|_| options.get(ATTACH).is_none() && !draft.body.is_empty());
-    if file_name.is_none() && !draft.body.is_empty() {
+    // Beside `Message`, a body in another encoding is a file with a caption.
+    if file_name.is_none() && !draft.body.is_empty() && draft.given.message.is_empty() {
         let converted = draft.convert_charset(&ContentType::of(head));
         draft.warnings.extend(converted.err());
     }
@@ -127,8 +128,8 @@ fn read_body(head: &Head<'_>, options: &Options<'_>, draft: &mut Draft<'_>) {
     let (start, length) = (text.len() - text.trim_start().len(), text.trim().len());
     draft.body.truncate(start + length);
     draft.body.drain(..start);
-    let message = std::mem::take(&mut draft.given.message);
     if draft.body.is_empty() {
+        let message = std::mem::take(&mut draft.given.message);
         let text = Some(message.trim()).filter(|text| !text.is_empty());
         draft.body = text.unwrap_or("triggered").into();
     }

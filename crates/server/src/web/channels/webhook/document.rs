@@ -94,9 +94,13 @@ impl Document {
         Some(document)
     }
 
-    /// GitHub, Plex and senders for Slack put their JSON into the field `payload` of a form.
+    /// GitHub, Plex and senders for Slack put their JSON into the field `payload` of a form, and senders for
+    /// Discord into `payload_json`.
     fn of_form(form: BTreeMap<String, String>) -> Self {
-        let payload = form.get("payload").and_then(|text| Json::parse(text));
+        let payload = form
+            .get("payload")
+            .or(form.get("payload_json"))
+            .and_then(|text| Json::parse(text));
         Self::Json(match payload.filter(|json| json.is_object()) {
             Some(payload) => payload.to_text(),
             None => serde_json::to_string(&form).expect("strings are valid in JSON"),

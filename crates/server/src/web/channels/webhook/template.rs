@@ -1,5 +1,7 @@
 //! Fills the JSON pointers of a template, such as `/status /alerts/*/labels/host` (RFC 6901).
 
+use std::cell::Cell;
+
 use mles_sansio::alert::prefix;
 
 use crate::alert_text::{CUT_MARK, TEXT_MAX};
@@ -14,11 +16,14 @@ const STARS_MAX: usize = 16;
 /// A longer result is cut later anyway. In bytes.
 const RESULT_MAX: usize = 2 * TEXT_MAX;
 
+/// The pointers of a request may read the document this many times. Each step also counts as some bytes.
+const READINGS_MAX: usize = 128;
+const STEP_BYTES: usize = 64;
+
 /// Fills the templates of one request.
 pub(super) struct Filler<'a> {
     document: Option<Json<'a>>,
-    /// Whether the title or the text contains a part of the document.
-    pub(super) has_selected: bool,
+    selector: Selector,
     /// Whether a pointer was dropped from the title or the text.
     pub(super) has_missed: bool,
     pub(super) has_cut: bool,
@@ -26,12 +31,20 @@ pub(super) struct Filler<'a> {
 
 impl<'a> Filler<'a> {
     pub(super) fn new(document: Option<Json<'a>>) -> Self {
+        let length = document.map_or(0, |json| json.source().len());
         Self {
             document,
-            has_selected: false,
+            selector: Selector {
+                bytes_left: Cell::new(READINGS_MAX * length.max(RESULT_MAX)),
+            },
             has_missed: false,
             has_cut: false,
         }
+    }
+
+    /// Whether pointers were skipped, because the request has used up its work.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.selector.bytes_left.get() == 0
     }
 
     /// A title or a text. With `may_be_literal`, a sentence such as `/var is full` stays as it is unless it selects
@@ -48,18 +61,17 @@ impl<'a> Filler<'a> {
             let list = self.rows(group);
             has_selected |= list.count > 0;
             has_missed |= list.count == 0;
-            append(&mut text, " ", &self.with_mark(list));
+            append(&mut text, " ", &list.with_mark(&mut self.has_cut));
         }
         if may_be_literal && !has_selected && !text.is_empty() {
             return words.join(" ");
         }
-        self.has_selected |= has_selected;
         self.has_missed |= has_missed;
         text
     }
 
     /// The field `name`, or else the first of the other fields that contains a string.
-    pub(super) fn default_text(&mut self, name: &str, others: &[&str]) -> String {
+    pub(super) fn default_text(&self, name: &str, others: &[&str]) -> String {
         let first = self
             .document
             .and_then(|json| json.child(name))
@@ -71,7 +83,6 @@ impl<'a> Filler<'a> {
             .into_iter()
             .chain(others)
             .find(|text| !text.trim().is_empty());
-        self.has_selected |= text.is_some();
         prefix(text.unwrap_or_default().trim(), RESULT_MAX).to_owned()
     }
 
@@ -83,7 +94,7 @@ impl<'a> Filler<'a> {
                 true => append(
                     &mut text,
                     " ",
-                    &List::of(self.document, word, separator).text,
+                    &self.selector.list(self.document, word, separator).text,
                 ),
                 false => append(&mut text, " ", word),
             }
@@ -96,26 +107,25 @@ impl<'a> Filler<'a> {
         let (Some(document), Some(array), [_, _, ..]) =
             (self.document, array_of(pointers[0]), pointers)
         else {
-            return List::of(self.document, pointers[0], "\n");
+            return self.selector.list(self.document, pointers[0], "\n");
         };
         let mut rows = List::default();
-        select(document, array, STARS_MAX, &mut |element| {
-            let mut row = String::new();
-            for pointer in pointers {
-                let cell = List::of(Some(element), &pointer[array.len()..], "\n");
-                append(&mut row, " ", &self.with_mark(cell));
-            }
-            rows.push("\n", &row);
-        });
+        self.selector
+            .select(document, array, STARS_MAX, &mut |element| {
+                if rows.count >= VALUES_MAX {
+                    rows.count += 1;
+                    return;
+                }
+                let mut row = String::new();
+                for pointer in pointers {
+                    let cell = self
+                        .selector
+                        .list(Some(element), &pointer[array.len()..], "\n");
+                    append(&mut row, " ", &cell.with_mark(&mut self.has_cut));
+                }
+                rows.push("\n", &row);
+            });
         rows
-    }
-
-    fn with_mark(&mut self, List { text, count }: List) -> String {
-        if count <= VALUES_MAX {
-            return text;
-        }
-        self.has_cut = true;
-        format!("{text}\n{CUT_MARK} (+{})", count - VALUES_MAX)
     }
 }
 
@@ -127,14 +137,12 @@ struct List {
 }
 
 impl List {
-    fn of(json: Option<Json<'_>>, pointer: &str, separator: &str) -> Self {
-        let mut list = Self::default();
-        if let Some(json) = json {
-            select(json, pointer, STARS_MAX, &mut |value| {
-                list.push(separator, value.to_text().trim())
-            });
+    fn with_mark(self, has_cut: &mut bool) -> String {
+        if self.count <= VALUES_MAX {
+            return self.text;
         }
-        list
+        *has_cut = true;
+        format!("{}\n{CUT_MARK} (+{})", self.text, self.count - VALUES_MAX)
     }
 
     fn push(&mut self, separator: &str, value: &str) {
@@ -158,21 +166,60 @@ fn array_of(word: &str) -> Option<&str> {
     Some(&word[..star + "/*".len()])
 }
 
-fn select<'a>(
-    mut json: Json<'a>,
-    mut pointer: &str,
-    stars: usize,
-    found: &mut dyn FnMut(Json<'a>),
-) {
-    while let Some(path) = pointer.strip_prefix('/') {
-        let (segment, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
-        if segment == "*" && json.is_array() && stars > 0 {
-            return json.for_each_child(|_, element| select(element, rest, stars - 1, found));
+/// Follows pointers, within a limit on the work.
+struct Selector {
+    bytes_left: Cell<usize>,
+}
+
+impl Selector {
+    fn list(&self, json: Option<Json<'_>>, pointer: &str, separator: &str) -> List {
+        let mut list = List::default();
+        if let Some(json) = json {
+            self.select(
+                json,
+                pointer,
+                STARS_MAX,
+                &mut |value| match list.count < VALUES_MAX {
+                    true => list.push(separator, value.to_text().trim()),
+                    false => list.count += 1,
+                },
+            );
         }
-        let Some(child) = json.child(&segment.replace("~1", "/").replace("~0", "~")) else {
-            return;
-        };
-        (json, pointer) = (child, rest);
+        list
     }
-    found(json);
+
+    fn select<'a>(
+        &self,
+        mut json: Json<'a>,
+        mut pointer: &str,
+        stars: usize,
+        found: &mut dyn FnMut(Json<'a>),
+    ) {
+        while self.spend(STEP_BYTES + pointer.len() + json.source().len()) {
+            let Some(path) = pointer.strip_prefix('/') else {
+                return found(json);
+            };
+            let (segment, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
+            if segment == "*" && json.is_array() && stars > 0 {
+                return json
+                    .for_each_child(|_, element| self.select(element, rest, stars - 1, found));
+            }
+            let (name, mut found) = (segment.replace("~1", "/").replace("~0", "~"), None);
+            json.for_each_child(|given, child| {
+                if self.spend(STEP_BYTES) && given == name {
+                    found = Some(child);
+                }
+            });
+            let Some(child) = found else {
+                return;
+            };
+            (json, pointer) = (child, rest);
+        }
+    }
+
+    /// Returns whether any work is left.
+    fn spend(&self, bytes: usize) -> bool {
+        self.bytes_left.update(|left| left.saturating_sub(bytes));
+        self.bytes_left.get() > 0
+    }
 }

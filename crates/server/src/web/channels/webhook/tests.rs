@@ -101,7 +101,8 @@ fn the_text_of_a_body_is_never_dropped_silently() {
     #[rustfmt::skip]
     let cases = [
         ("title=Backup", "no space", "**Backup**\nno space", None),
-        ("title=Backup", r#"{"a":"b"}"#, "**Backup**\n{\"a\":\"b\"}", None),
+        ("title=Backup", r#"{"a":"b"}"#, "**Backup**", Some(NoText)),
+        ("", r#"{"title":"\u0007"}"#, r#"{"title":"\u0007"}"#, None),
         ("title=Backup", "{broken", "**Backup**\n{broken", Some(InvalidJson)),
         ("", r#"{"title":"T","body":"b"}"#, "**T**\nb", None),
         ("", r#"{"text":"Slack"}"#, "Slack", None),
@@ -144,9 +145,15 @@ fn the_work_for_pointers_is_limited() {
     )
     .unwrap();
     assert!(content.warnings.contains(&Warning::NothingSelected));
-    let large = format!("{{{}}}", " ".repeat(JSON_MAX - 2));
-    let query = format!("message={}", "/a+".repeat(129));
-    assert_eq!(webhook(&query, JSON, large.as_bytes()).err(), Some(413));
+    let zeros = json!(vec![0; 8000]).to_string();
+    for pointers in [
+        "/*+".repeat(2500),
+        "/7999+".repeat(1000),
+        format!("/*/{}", "a".repeat(7000)),
+    ] {
+        let content = webhook(&format!("message={pointers}"), JSON, zeros.as_bytes()).unwrap();
+        assert!(content.warnings.contains(&Warning::TooManyPointers));
+    }
 }
 
 #[test]

@@ -184,7 +184,13 @@ impl Server {
         };
         let acceptors: Result<Vec<_>, _> = ready.take_listeners().map(acceptor).collect();
         let acceptors = acceptors.map_err(|error| format!("cannot listen: {error}"))?;
-        let push = Push::start(&ready, inbox, history.has_predecessor() && !is_released);
+        // An unrelated server must not keep waiting, or it would take the files from their owner during a restart.
+        let patience = match history.has_predecessor() {
+            _ if is_released => Duration::ZERO,
+            true => Duration::MAX,
+            false => SHUTDOWN_TIMEOUT,
+        };
+        let push = Push::start(&ready, inbox, patience);
         let (peers, meter) = (ready.peers().clone(), ready.meter.clone());
         // Metrics can be requested before the first iteration.
         meter.update(&ready.node);
@@ -225,7 +231,12 @@ impl Server {
                 addresses,
                 restarter: restarter.clone(),
             };
-            stop.set_control(ControlService::start(path, port, Arc::new(operator)));
+            stop.set_control(ControlService::start(
+                path,
+                port,
+                patience,
+                Arc::new(operator),
+            ));
         }
         if let Some(signals) = signals {
             let stop = stop.clone();

@@ -27,8 +27,13 @@ pub(crate) struct ControlService {
 
 impl ControlService {
     /// Listens on `path`, or else in the data directory. If that fails, it logs why, and the server runs without it.
-    /// If another server uses the path, as in a rolling update, this one takes over when the path is free.
-    pub(crate) fn start(path: Option<PathBuf>, port: u16, backend: impl Backend) -> Option<Self> {
+    /// If another server uses the path, as in a rolling update, this one waits for it up to `patience`.
+    pub(crate) fn start(
+        path: Option<PathBuf>,
+        port: u16,
+        patience: Duration,
+        backend: impl Backend,
+    ) -> Option<Self> {
         let path = path.or_else(|| Some(created_data_directory()?.join(name_for(port))))?;
         let shown = path.display().to_string();
         let listen = move || Control::listen(&path, IDLE_MAX, backend.clone());
@@ -40,8 +45,8 @@ impl ControlService {
             }
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 tracing::warn!(
-                    "no control socket: cannot listen on '{shown}': {error}; this server takes over when that one \
-                     stops, so if both are meant to run, choose another path with --control"
+                    "no control socket: cannot listen on '{shown}': {error}; unless this server replaces that one, \
+                     choose another path with --control"
                 );
                 let control = Arc::downgrade(&control);
                 let attempt = move || {
@@ -54,7 +59,7 @@ impl ControlService {
                     tracing::info!("took over the control socket '{shown}'");
                     true
                 };
-                let started = periodic::retry("control", attempt);
+                let started = periodic::retry("control", patience, attempt);
                 retry = started
                     .inspect_err(|why| tracing::warn!("no control socket: {why}"))
                     .ok();

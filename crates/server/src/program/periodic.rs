@@ -35,18 +35,23 @@ pub(crate) fn start(
     Ok(trigger)
 }
 
-/// Starts a thread that calls `attempt` every second, until it returns true or the [`Trigger`] is dropped.
+/// Starts a thread that calls `attempt` every second, until it returns true, `patience` has passed, or the [`Trigger`]
+/// is dropped.
 ///
 /// # Errors
 /// One line: the system has no more threads.
 pub(crate) fn retry(
     name: &str,
+    mut patience: Duration,
     mut attempt: impl FnMut() -> bool + Send + 'static,
 ) -> Result<Trigger, String> {
     let pause = Duration::from_secs(1);
-    start(
-        name,
-        pause,
-        move |_| if attempt() { Duration::MAX } else { pause },
-    )
+    start(name, pause, move |_| {
+        patience = patience.saturating_sub(pause);
+        if attempt() || patience.is_zero() {
+            Duration::MAX
+        } else {
+            pause
+        }
+    })
 }

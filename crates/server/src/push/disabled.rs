@@ -13,7 +13,7 @@ pub(crate) fn check_files() -> Vec<String> {
 pub(crate) enum Push {}
 
 impl Push {
-    pub(crate) fn start(ready: &Startup, _: &Inbox, _: bool) -> Option<Self> {
+    pub(crate) fn start(ready: &Startup, _: &Inbox, _: std::time::Duration) -> Option<Self> {
         if !ready.config.push_services.is_empty() {
             tracing::warn!("--push-service has no effect: this program was built without push");
         }

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_connection::http::Health;
@@ -66,20 +67,19 @@ impl Opener {
     pub(super) fn start(
         self,
         files: &Arc<OnceLock<Files>>,
-        may_wait: bool,
+        patience: Duration,
     ) -> Result<Option<Trigger>, String> {
         if self.try_open(files)? {
             return Ok(None);
         }
         let shown = self.directory.display();
-        if !may_wait {
-            return Err(format!(
-                "another server uses '{shown}': give each its own XDG_DATA_HOME"
-            ));
-        }
-        tracing::info!(
-            "push notifications start when the other server that uses '{shown}' has stopped"
+        let why = format!(
+            "another server uses '{shown}': unless this one replaces it, give each its own XDG_DATA_HOME"
         );
+        if patience.is_zero() {
+            return Err(why);
+        }
+        tracing::warn!("no push notifications: {why}");
         let files = Arc::downgrade(files);
         let attempt = move || {
             match files.upgrade().map(|files| self.try_open(&files)) {
@@ -89,7 +89,7 @@ impl Opener {
             }
             true
         };
-        periodic::retry("push-start", attempt).map(Some)
+        periodic::retry("push-start", patience, attempt).map(Some)
     }
 
     /// Returns false if another server has the files.

@@ -33,9 +33,8 @@ impl Push {
     /// Opens the files in the data directory, and starts the threads. If that fails, it logs why, and the server runs
     /// without push. The node gets its inputs from `inbox`, beginning with [`Input::Enable`].
     ///
-    /// Only a server with a predecessor waits for files that are in use. An unrelated server would take them from
-    /// their owner during a restart.
-    pub(crate) fn start(ready: &Startup, inbox: &Inbox, has_predecessor: bool) -> Option<Self> {
+    /// If another server has the files, this one takes them over if they become free within `patience`.
+    pub(crate) fn start(ready: &Startup, inbox: &Inbox, patience: Duration) -> Option<Self> {
         let Some(directory) = data_directory(&|name| std::env::var_os(name)) else {
             tracing::debug!("no push notifications: neither XDG_DATA_HOME nor HOME is set");
             return None;
@@ -54,7 +53,7 @@ impl Push {
         }
         let (opener, files) = (Opener::new(ready, directory, inbox), Arc::default());
         let (queue, log) = (opener.queue.clone(), opener.log.clone());
-        let retry = opener.start(&files, has_predecessor);
+        let retry = opener.start(&files, patience);
         Some(Self {
             queue,
             files,

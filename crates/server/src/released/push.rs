@@ -53,7 +53,7 @@ impl Push {
     ) -> Option<Self> {
         let mailbox = super::mailbox(wake);
         Some(Self::new(
-            push::Push::start(ready, &mailbox, false)?,
+            push::Push::start(ready, &mailbox, std::time::Duration::ZERO)?,
             mailbox,
         ))
     }

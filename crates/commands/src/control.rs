@@ -57,6 +57,9 @@ fn kick(
             duration(time.as_secs())
         );
     }
+    if is_unknown && !time.is_zero() {
+        say("The block applies only if you create such a key. To end the block, add --lift.");
+    }
     if closed == 0 && !is_unknown && server.clients(filter).is_ok_and(|it| it.is_empty()) {
         say("warning: no matching client is connected; mles who lists those that are");
     }

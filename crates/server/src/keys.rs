@@ -26,7 +26,7 @@ mod revoke;
 
 pub use crate::released::WatchedKeys;
 pub(crate) use counters::{KeyCounters, Usage};
-pub(crate) use fields::{parse_from, write_from};
+pub(crate) use fields::write_from;
 pub use line::Line;
 #[cfg(test)]
 pub(crate) use line::{DAY_MICROS, last_day};

@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 use std::time::SystemTime;
 
-use jiff::Timestamp;
 use jiff::tz::Offset;
+use jiff::{Span, Timestamp};
 use mles_common::client::chat;
 use mles_common::client::link::{Link, visible};
 use mles_common::client::secret::could_be_private;
@@ -215,20 +215,21 @@ impl Invite {
 }
 
 /// The time that `--from` names, in microseconds since 1970.
-fn from(text: &str, now: Timestamp) -> Result<u64, String> {
-    // A mistyped time must not reveal the whole history.
-    let from = time::Parser::for_command(now).parse(text);
-    let from = from
-        .filter(|from| *from > 0)
-        .or(keys::parse_from(text).ok());
-    from.ok_or_else(|| format!("--from: give now, {}, from 1970 on", time::FORMS))
+fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
+    // Beside `--until 14d`, an age could be taken for a time in the future, and would reveal old messages.
+    let from = time::Parser::for_command(now).absolute(text);
+    from.and_then(|from| from.as_microsecond().try_into().ok()).ok_or(
+        "--from: give now, a date such as 2026-12-26, or a time such as 2026-12-26T18:00:00Z, from 1970 on",
+    )
 }
 
 /// The end of the day that `--until` names.
 fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
     const FORMS: &str =
         "give a date such as 2027-01-31, or a time from now such as 24h, 7d, 2w, 6months or 1y";
-    let end = if let Some(span) = time::span(text).filter(|_| !time::is_ambiguous(text)) {
+    // A key expires at midnight, so minutes would promise too much. They could also be meant as months.
+    let is_coarse = |span: &Span| span.years(0).months(0).weeks(0).days(0).hours(0).is_zero();
+    let end = if let Some(span) = time::span(text).filter(is_coarse) {
         let later = Offset::UTC.to_datetime(now).checked_add(span);
         keys::end_of(later.map_err(|_| TOO_FAR)?.date())
     } else if text.starts_with(|c: char| c.is_ascii_digit()) && text.contains('-') {
@@ -370,7 +371,6 @@ mod tests {
         };
         assert_eq!(rule("--read"), Ok((false, None)));
         assert_eq!(rule("--moderate --read"), Ok((true, None)));
-        assert_eq!(rule("--from 1s"), Ok((false, Some(february - 500_000))));
         assert_eq!(rule("--from now"), Ok((false, Some(february + 500_000))));
         assert_eq!(
             rule("--from 2027-02-01 --until 2027-02-01"),
@@ -379,7 +379,8 @@ mod tests {
         for (options, expected) in [
             ("--moderate --write", "--moderate needs a key that may read"),
             ("--from now --write", "--from needs a key that may read"),
-            ("--from 1926-12-26", "--from: give now"),
+            ("--until 30min", "--until: give a date"),
+            ("--from 7d", "--from: give now"),
             ("--from 2027-02-02 --until 2027-02-01", "--from is after"),
         ] {
             assert!(

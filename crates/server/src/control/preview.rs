@@ -7,6 +7,7 @@ use mles_common::client::secret::could_be_private;
 use super::client::{Client, REPEAT, TIMEOUT};
 use super::protocol::{Counted, Matches, MessageFilter, Request};
 use crate::keys::patterns::wildcard_warning;
+use crate::time;
 
 /// What `mles erase` would delete.
 #[derive(Debug)]
@@ -41,6 +42,10 @@ pub fn preview(
     let (has_id, is_empty) = (filter.id.is_some(), matches.messages == 0);
     let is_unknown = |who: &String| !has_label(server, who);
     let remarks = [
+        (
+            filter.since > Some(time::micros(Timestamp::now())),
+            "warning: --since is in the future",
+        ),
         (
             has_id && matches.messages > 1,
             "The count includes the edits of the message.",

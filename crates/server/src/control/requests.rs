@@ -78,6 +78,7 @@ pub(super) fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filte
         name: filter.name,
         channel: filter.channel,
         id: filter.id.map(parse).transpose()?,
+        editor: None,
         since: filter.since,
         until,
     })

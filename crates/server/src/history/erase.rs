@@ -29,8 +29,9 @@ pub(crate) struct Filter {
     /// The sender's name.
     pub(crate) name: Option<String>,
     pub(crate) channel: Option<String>,
-    /// Also selects the edits of this message, which contain its text.
     pub(crate) id: Option<EntryId>,
+    /// Also selects the edits of the message `id` by this sender, which contain its text.
+    pub(crate) editor: Option<Name>,
     /// The earliest and the latest time, in microseconds since 1970.
     pub(crate) since: Option<u64>,
     pub(crate) until: Option<u64>,
@@ -103,6 +104,17 @@ impl Eraser {
 
     /// Also returns whether the selection is complete. It is not while messages wait for the archive.
     fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+        let (selection, is_complete) = self.search(filter)?;
+        match selection.author {
+            None => Ok((selection, is_complete)),
+            editor => self.search(&Filter {
+                editor,
+                ..filter.clone()
+            }),
+        }
+    }
+
+    fn search(&self, filter: &Filter) -> Result<(Selection, bool), String> {
         let is_archived = |channel: &str| self.0.retentions.kept(channel).is_some();
         if self.0.remote.is_some() && filter.channel.as_deref().is_none_or(is_archived) {
             return Err(
@@ -134,7 +146,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) uid: &'a str,
     pub(crate) who: Option<&'a str>,
     pub(crate) sent: Option<Sent>,
-    /// The end of its text. A filter without an id does not look at it.
+    /// The end of its text. A filter without an editor does not look at it.
     pub(crate) text_end: &'a [u8],
 }
 
@@ -154,9 +166,14 @@ impl<'a> Candidate<'a> {
         }
     }
 
-    /// See `spec/chat.md`.
-    fn is_edit_of(&self, id: EntryId) -> bool {
-        self.text_end.ends_with(b")")
+    /// See `spec/chat.md`. A user's second session has a name such as `alice-2`.
+    fn is_edit(&self, id: EntryId, editor: &str) -> bool {
+        fn person(uid: &str) -> &[u8] {
+            match uid.as_bytes() {
+                [person @ .., b'-', b'2'..=b'9'] | person => person,
+            }
+        }
+        person(self.uid) == person(editor)
             && self
                 .text_end
                 .ends_with(format!(" (corrects {id})").as_bytes())
@@ -177,7 +194,13 @@ impl Filter {
             .is_none_or(|channel| *channel == **it.channel)
             && self.who.as_deref().is_none_or(|who| Some(who) == it.who)
             && self.name.as_deref().is_none_or(|name| name == it.uid)
-            && self.id.is_none_or(|id| id == it.id || it.is_edit_of(id))
+            && self.id.is_none_or(|id| {
+                id == it.id
+                    || self
+                        .editor
+                        .as_ref()
+                        .is_some_and(|editor| it.is_edit(id, editor))
+            })
             && (self.since.unwrap_or(0)..=self.until.unwrap_or(u64::MAX)).contains(&it.ts)
     }
 
@@ -189,7 +212,11 @@ impl Filter {
 
 /// Selected messages, as runs of consecutive ids. Each message counts once, wherever it was found.
 #[derive(Debug, Default)]
-pub(crate) struct Selection(BTreeMap<Name, BTreeMap<EntryId, Deletion>>);
+pub(crate) struct Selection {
+    runs: BTreeMap<Name, BTreeMap<EntryId, Deletion>>,
+    /// The sender of the message that the filter names by its id.
+    author: Option<Name>,
+}
 
 impl Selection {
     pub(crate) fn of_window(node: &Node, filter: &Filter) -> Self {
@@ -208,7 +235,10 @@ impl Selection {
         if !filter.matches(it) {
             return;
         }
-        let runs = self.0.entry(it.channel.clone()).or_default();
+        if filter.id == Some(it.id) {
+            self.author = Some(it.uid.into());
+        }
+        let runs = self.runs.entry(it.channel.clone()).or_default();
         let earlier = runs
             .range(..=it.id)
             .next_back()
@@ -226,12 +256,12 @@ impl Selection {
     }
 
     fn count(&self) -> Count {
-        let runs = || self.0.values().flat_map(BTreeMap::values);
+        let runs = || self.runs.values().flat_map(BTreeMap::values);
         Count {
             messages: runs().map(|run| run.range.high - run.range.low + 1).sum(),
-            channels: self.0.len() as u64,
+            channels: self.runs.len() as u64,
             names: self
-                .0
+                .runs
                 .keys()
                 .take(NAMES_MAX)
                 .map(ToString::to_string)
@@ -243,7 +273,7 @@ impl Selection {
     /// Joins runs that touch. For a whole channel, one range for each server also covers its announcements.
     fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
         let (mut deletions, is_whole) = (Vec::<Deletion>::new(), filter.is_whole_channel());
-        for mut run in self.0.into_values().flat_map(BTreeMap::into_values) {
+        for mut run in self.runs.into_values().flat_map(BTreeMap::into_values) {
             let continues = |last: &&mut Deletion| {
                 let touches = is_whole || last.range.high + 1 == run.range.low;
                 last.channel == run.channel && last.range.server == run.range.server && touches

@@ -267,6 +267,7 @@ fn commands_explain_what_they_select(binary: &Binary) {
     }
     for (command, note) in [
         ("erase --since 2020-01-31", "Since: 2020-01-31T00:00:00Z"),
+        ("erase --since 2999-01-31", "in the future"),
         ("erase anna", r#"Channels: "cam.door", "club""#),
         ("erase --channel cam.*", "no pattern or list"),
         ("erase --channel club,lobby", "no pattern or list"),
@@ -287,12 +288,14 @@ fn erasing_a_message_erases_its_edits(binary: &Binary) {
     let answer: Value = serde_json::from_str(it.post(ANNA, "club", "secret").text()).unwrap();
     let id = answer["id"].as_str().unwrap();
     let others = [
+        format!("not by the author (corrects {id})"),
         format!("a (replies to {id})"),
         format!("b (corrects {id}0)"),
         format!("c (corrects {id}) "),
     ];
     let edits = [1, 5000, 2].map(|count| format!("{} (corrects {id})", "secret".repeat(count)));
-    for text in others.iter().chain(&edits) {
+    assert_eq!(it.post(GUEST, "club", &others[0]).status, 200);
+    for text in others[1..].iter().chain(&edits) {
         assert_eq!(it.post(ANNA, "club", text).status, 200);
     }
     let output = it.output(&format!("erase --channel club --id {id} --yes"));

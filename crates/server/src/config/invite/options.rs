@@ -38,7 +38,7 @@ pub(super) struct Invite {
     pub(super) until: Option<String>,
 
     /// Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC),
-    /// a time such as 2026-12-26T18:00:00Z, or an age such as 7d.
+    /// or a time such as 2026-12-26T18:00:00Z.
     #[arg(long, value_name = "now|DATE|TIME", verbatim_doc_comment)]
     pub(super) from: Option<String>,
 

@@ -259,19 +259,18 @@ fn select_from_archive(
     let mut select =
         connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let (condition, values) = match filter.id {
-        // Any text can be an edit of that message.
-        Some(id) => (
-            "(server = ? AND seq = ? OR typeof(payload) = 'text')",
-            [id.server, id.number],
-        ),
+    let (condition, values) = match filter.id.filter(|_| filter.editor.is_none()) {
+        Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
         None => (
             "ts BETWEEN ? AND ?",
             [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)],
         ),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
-    let content = filter.id.map_or("NULL, NULL", |_| "payload, has_file");
+    let content = filter
+        .editor
+        .as_ref()
+        .map_or("NULL, NULL", |_| "payload, has_file");
     let select = format!(
         "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE channel = ? AND {condition}"
     );
@@ -286,7 +285,7 @@ fn select_from_archive(
                 server: number(0)?,
                 number: number(1)?,
             };
-            let file = match row.get::<_, Option<bool>>(7)? {
+            let file = match text(6)?.and(row.get::<_, Option<bool>>(7)?) {
                 Some(true) => Channel::open(connection, folder, &name)?.open_payload(id)?,
                 Some(false) | None => None,
             };

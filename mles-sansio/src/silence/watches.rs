@@ -16,8 +16,9 @@ use crate::context::Context;
 use crate::feed::Scope;
 
 /// A message that was sent while the server was stopped is lost, so after a start, a sender gets its
-/// whole interval. With this limit, daily restarts cannot postpone an alarm forever.
-const START_GRACE: Duration = Duration::from_secs(6 * 60 * 60);
+/// whole interval. The node does not know how long it was stopped, so every restart can delay an
+/// alarm by up to this limit.
+const START_GRACE: Duration = Duration::from_secs(2 * 60 * 60);
 
 /// A sender gets this long to reconnect after a change of links, unless its messages are more frequent.
 const GRACE: Duration = Duration::from_secs(10 * 60);

@@ -92,11 +92,11 @@ fn after_a_long_stop_the_senders_have_their_interval_to_return() {
 }
 
 #[test]
-fn a_restart_postpones_an_alarm_by_at_most_six_hours() {
+fn a_restart_postpones_an_alarm_by_at_most_two_hours() {
     let mut server = server();
     server.post("backup=done");
     server.restart(23 * 60 * MINUTE, Some(enable()));
-    assert_eq!(wait(&mut server, 359 * MINUTE), NOTHING);
+    assert_eq!(wait(&mut server, 119 * MINUTE), NOTHING);
     assert_eq!(wait(&mut server, MINUTE), ["backup is silent"]);
 }
 

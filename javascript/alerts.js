@@ -130,7 +130,20 @@ function cleanTags(given) {
 }
 
 /** @param {import('./alerts.js').AlertFields} fields */
-export function writeAlert({ title, text = '', link = null, tags = [], priority = 'default' }) {
+export function writeAlert({
+  title,
+  text = '',
+  link = null,
+  tags = [],
+  priority = 'default',
+  ...others
+}) {
+  const unknown = Object.keys(others).join(', ');
+  if (unknown !== '') {
+    console.warn(
+      `mles: ignoring unknown fields: ${unknown}. An alert has: title, text, link, tags, priority.`,
+    );
+  }
   if (link !== null && !isLink(link)) {
     throw new TypeError('The link must be an HTTP(S) address without spaces, up to 2,000 bytes.');
   }

@@ -13,6 +13,7 @@ import {
   parseLink,
   retryDelay,
   splitFrame,
+  warnOfUnknown,
   whyUnreachable,
 } from './mles.js';
 
@@ -29,6 +30,7 @@ import {
  * @property {boolean} [isRenewal] It replaces a silent connection, without a change of status.
  */
 
+const OPTIONS = ['name', 'key', 'last', 'cursor', 'retryFirst', 'WebSocket', 'clock'];
 const PATTERNS_MAX = 64;
 const HEADER_MAX = 4096; // bytes (H2.1)
 const REPLAY_MAX = 10_000; // messages (Z2.3)
@@ -50,7 +52,7 @@ const isCursor = (value) => typeof value === 'string' && CURSOR.test(value);
 function listOf(channels) {
   const encode = (/** @type {string} */ pattern) =>
     pattern.replace(/[%,]|\*(?!$)/g, (it) => `%${it.charCodeAt(0).toString(16).toUpperCase()}`);
-  const patterns = typeof channels === 'string' ? channels.split(',') : channels.map(encode);
+  const patterns = typeof channels === 'string' ? channels.split(/\s*,\s*/) : channels.map(encode);
   if (patterns.length === 0 || patterns.length > PATTERNS_MAX || patterns.includes('')) {
     throw new TypeError(`A feed needs 1 to ${PATTERNS_MAX} channels or prefixes.`);
   }
@@ -90,6 +92,7 @@ export class Feed extends EventTarget {
   constructor(link, channels, options = {}) {
     super();
     if (isPrivateLink(String(link))) throw new TypeError('A feed cannot read a private channel.');
+    warnOfUnknown(options, OPTIONS);
     const found = parseLink(String(link));
     const { key = found.key, last = REPLAY_MAX, cursor = undefined, retryFirst = true } = options;
     const boundName = key !== '' && key === found.key ? found.name : '';

@@ -350,4 +350,5 @@ export const CLOCK: { now(): number; after(ms: number, run: () => void): () => v
 export function addressOf(text: string): string;
 export function newToken(): string;
 export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];
+export function warnOfUnknown(options: object, known: string[]): void;
 export function whyUnreachable(url: string, cause: string): string;

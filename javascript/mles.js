@@ -499,6 +499,21 @@ export const CLOCK = {
   },
 };
 
+const OPTIONS = [
+  'name', 'channel', 'key', 'device', 'person', 'marked', 'retryFirst', 'last', 'start', 'replayLimit', 'stubs', 'position',
+  'receive', 'catchUp', 'allDeletions', 'fetch', 'WebSocket', 'clock',
+];
+
+/**
+ * Only warns, because programs may pass an object that also contains their own settings.
+ *
+ * @type {(options: object, known: string[]) => void}
+ */
+export function warnOfUnknown(options, known) {
+  const unknown = Object.keys(options).filter((option) => !known.includes(option) && options[option] !== undefined);
+  if (unknown.length > 0) console.warn(`mles: ignoring unknown options: ${unknown.join(', ')}. The options are: ${known.join(', ')}.`);
+}
+
 const isUnaccepted = (message) => !message.accepted;
 
 function end(link) {
@@ -568,6 +583,7 @@ export class Client extends EventTarget {
   constructor(url, { marked, retryFirst = true, WebSocket = globalThis.WebSocket, clock = CLOCK, ...given } = {}) {
     super();
     if (isPrivateLink(String(url)) || given.secret !== undefined) throw new TypeError('A private channel needs PrivateClient of private.js.');
+    warnOfUnknown(given, OPTIONS);
     const found = parseLink(String(url));
     const { channel = found.channel, key = found.key } = given;
     const isInvited = key !== '' && key === found.key;

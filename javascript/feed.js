@@ -4,6 +4,7 @@
 
 import {
   CLOCK,
+  Download,
   addressOf,
   authOf,
   explainClose,
@@ -26,6 +27,7 @@ import {
  * @property {string} mark The text that ends the replay.
  * @property {'dialing' | 'asking' | 'replay' | 'live'} stage `asking` lasts until the confirmation.
  * @property {string} [newest] The cursor of the confirmation.
+ * @property {Download} [download]
  * @property {number} [confirmedAt]
  * @property {boolean} [isRenewal] It replaces a silent connection, without a change of status.
  */
@@ -40,6 +42,7 @@ const SEEN_MAX = 2 * REPLAY_MAX;
 const CONFIRM_MS = 20_000;
 /** A WebSocket cannot send pings, so a new connection replaces one that is silent for so long. */
 const SILENCE_MS = 60_000;
+const SILENCE_MAX_MS = 60 * 60_000;
 /** After a connection has lasted so long, the backoff starts again. */
 const STABLE_MS = 10_000;
 const CURSOR = /^[0-9A-Za-z]{12}$/;
@@ -81,6 +84,8 @@ export class Feed extends EventTarget {
   /** The messages from before the first connection are delivered. */
   #hasHistory;
   #tries = 0;
+  /** Grows while replays fall silent, because a large message may need longer. */
+  #silence = SILENCE_MS;
   #cancelTimer = () => {};
   #onOnline = () => this.connect();
 
@@ -171,6 +176,9 @@ export class Feed extends EventTarget {
     let cause = '';
     this.#connection = connection;
     socket.binaryType = 'arraybuffer';
+    socket.on?.('upgrade', (/** @type {unknown} */ response) => {
+      connection.download = new Download(socket, response);
+    });
     socket.onopen = () => {
       connection.stage = 'asking';
       socket.send(this.#header(connection.token, connection.mark, this.cursor));
@@ -192,7 +200,8 @@ export class Feed extends EventTarget {
     if (frame === connection.token) return;
     const [envelope, data] = splitFrame(frame);
     if (connection.stage === 'asking') return this.#confirm(connection, envelope);
-    if (connection === this.#connection) this.#watchSilence();
+    if (frame === connection.mark) this.#silence = SILENCE_MS;
+    if (connection === this.#connection) this.#watchSilence(connection);
     if (frame === connection.mark) {
       connection.stage = 'live';
       this.cursor = connection.newest ?? this.cursor;
@@ -225,7 +234,7 @@ export class Feed extends EventTarget {
     connection.newest = isCursor(cursor) ? cursor : undefined;
     connection.confirmedAt = this.#clock.now();
     this.#wasConfirmed = true;
-    this.#watchSilence();
+    this.#watchSilence(connection);
     if (!connection.isRenewal) this.#setStatus('joined');
     if (gap === true && connection === this.#connection) this.#emit('gap', {});
   }
@@ -259,9 +268,15 @@ export class Feed extends EventTarget {
     this.#emit('deleted', { channel, ranges, includes });
   }
 
-  #watchSilence() {
-    this.#after(SILENCE_MS, () => {
-      [this.#silent, this.#tries] = [this.#connection, 0];
+  /** @param {Connection} connection */
+  #watchSilence(connection) {
+    const { download } = connection;
+    download?.reset();
+    this.#after(download === undefined ? this.#silence : SILENCE_MS, () => {
+      if (download?.keepAlive()) return this.#watchSilence(connection);
+      if (connection.stage === 'replay')
+        this.#silence = Math.min(SILENCE_MAX_MS, 2 * this.#silence);
+      [this.#silent, this.#tries] = [connection, 0];
       this.#dial(true);
     });
   }

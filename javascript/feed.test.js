@@ -25,6 +25,7 @@ function world({ link = 'wss://example.org', channels = ['house.*'], ...options 
     constructor() {
       sockets.push(this);
     }
+    on = (_, upgraded) => (this.upgraded = upgraded);
     send = (frame) => (this.header = JSON.parse(frame));
     close = () => (this.isClosed = true);
     get = (...frames) => frames.forEach((data) => this.onmessage?.({ data }));
@@ -227,4 +228,27 @@ test('no event and no timer follows close(), even from within a listener', () =>
   w.confirm(1, { gap: true });
   w.socket().get(entry(1, 'a'));
   assert.deepEqual([w.feed.status, w.log, w.timers.size], ['idle', [], 0]);
+});
+
+test("with 'ws', a message that arrives slowly keeps its connection", (t) => {
+  const [w, stream, ping] = [world(), { bytesRead: 0 }, t.mock.fn()];
+  w.socket().ping = ping;
+  w.socket().upgraded({ headers: { 'mles-live': '1' }, socket: stream });
+  w.confirm(1);
+  stream.bytesRead += 7_500_000;
+  w.wait();
+  assert.deepEqual([w.sockets.length, ping.mock.callCount()], [1, 1]);
+  w.wait();
+  assert.equal(w.sockets.length, 2);
+});
+
+test('each replay that falls silent doubles the time for the next replay', () => {
+  const w = world();
+  for (const ms of [60_000, 120_000, 240_000]) {
+    w.confirm(1);
+    assert.equal(w.wait(), ms);
+  }
+  w.confirm(1);
+  w.mark();
+  assert.equal(w.wait(), 60_000);
 });

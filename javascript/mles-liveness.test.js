@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import test from 'node:test';
 
-import { answer, settled, states, world } from './testing.js';
+import { A, answer, entry, settled, states, world } from './testing.js';
 
 test('a silent connection is tested; a dead one is replaced within 75 s, and nothing is lost', () => {
   const w = world();
@@ -295,4 +295,49 @@ test('the client tests its connection when the device has lost its network or ha
   assert.equal(tests(), 1);
   page.dispatchEvent(new Event('offline'));
   assert.deepEqual([tests(), w.client.status], [2, 'joined']);
+});
+
+test("with 'ws', a message that arrives slowly keeps its connection, and the server hears from the client", (t) => {
+  const [w, stream] = [world(), { bytesRead: 0 }];
+  w.client.connect();
+  const [socket] = w.sockets;
+  socket.ping = t.mock.fn();
+  socket.upgraded({ headers: { 'mles-live': '1', 'mles-entries': '1' }, socket: stream });
+  w.open();
+  answer(w, 0);
+  w.client.send('its receipt waits behind the message');
+  for (let look = 0; look < 12; look += 1) {
+    stream.bytesRead += 1_250_000;
+    w.pass(10_000);
+  }
+  assert.deepEqual([w.sockets.length, socket.ping.mock.callCount()], [1, 12]);
+  w.pass(60_000);
+  assert.equal(w.sockets.length, 2);
+});
+
+test('each probe that interrupts a replay doubles the time for the next replay, which stays history', () => {
+  const w = world();
+  const beginReplay = () => {
+    w.open();
+    w.pass(5000);
+    w.get(w.header().entries, '{"accepted":0}\n');
+  };
+  const expectProbeAfter = (ms) => {
+    const { length } = w.sockets;
+    w.pass(ms - 1);
+    assert.equal(w.sockets.length, length);
+    w.pass(10_000);
+    assert.equal(w.sockets.length, length + 1);
+  };
+  w.client.connect();
+  for (const ms of [60_000, 120_000]) {
+    beginReplay();
+    expectProbeAfter(ms);
+  }
+  beginReplay();
+  w.pass(230_000);
+  w.get(entry(`${A}.1`, 'large'));
+  w.mark();
+  assert.deepEqual(w.log, ['<large']);
+  expectProbeAfter(60_000);
 });

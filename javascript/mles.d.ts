@@ -347,6 +347,11 @@ export class ReplayMatcher<Item extends { key: number; own: unknown }> {
 
 // For feed.js. These declarations are not part of the stable interface.
 export const CLOCK: { now(): number; after(ms: number, run: () => void): () => void; random(): number };
+export class Download {
+  constructor(socket: unknown, response: unknown);
+  reset(): void;
+  keepAlive(): boolean;
+}
 export function addressOf(text: string): string;
 export function newToken(): string;
 export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];

@@ -23,6 +23,7 @@ const ANSWER_MS = 10_000; // for the server to answer the header of a probe
 const CONSENT_MS = 1_000; // without an answer to the header, after which the server has let this client in, or soon will
 const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
 const CLOSES_MAX = 3; // close frames without an answer
+const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
 const NAMES_MAX = 5000;
@@ -514,6 +515,32 @@ export function warnOfUnknown(options, known) {
   if (unknown.length > 0) console.warn(`mles: ignoring unknown options: ${unknown.join(', ')}. The options are: ${known.join(', ')}.`);
 }
 
+/** Notices a large message while it arrives. Only the package 'ws' shows that, through the response to the upgrade. */
+export class Download {
+  #socket;
+  #stream;
+  #answersPings; // the original server forwards them to the channel
+  #bytes;
+
+  constructor(socket, { socket: stream, headers }) {
+    [this.#socket, this.#stream, this.#bytes] = [socket, stream, stream?.bytesRead];
+    this.#answersPings = headers['mles-live'] === '1';
+  }
+
+  /** Call this for each whole frame. */
+  reset() {
+    this.#bytes = this.#stream?.bytesRead;
+  }
+
+  /** Returns whether the message has advanced. If so, pings the server, whose own pings wait behind the message (K1.2). */
+  keepAlive() {
+    const hasAdvanced = this.#stream?.bytesRead - this.#bytes >= PROGRESS_MIN;
+    this.reset();
+    if (hasAdvanced && this.#answersPings) this.#socket.ping();
+    return hasAdvanced;
+  }
+}
+
 const isUnaccepted = (message) => !message.accepted;
 
 function end(link) {
@@ -576,6 +603,7 @@ export class Client extends EventTarget {
   #link = null; // the present connection
   #probe = null; // a second connection, which tests the present one
   #silence = SILENCE_MS;
+  #replayPatience = 0; // ms for a frame of a replay; it grows while probes interrupt replays, which may only be slow
   #hidden = null; // since when the page is, by the clock's date
   #listening = null; // ends it
   #cancelRetry = () => {};
@@ -821,6 +849,7 @@ export class Client extends EventTarget {
       test: null, frames: 0, isAnswered: false, joined: false, closing: false, cause: '', timers: {},
       mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
       mayHaveEntries: true,
+      download: null,
       token: null, // of its header, until the first frame
       hasStart: false, // its header has `last` or `start`, so the replay may come from the archive (V4.3)
       floor: 0, // the `ts` before which its replay has nothing for the application
@@ -833,7 +862,9 @@ export class Client extends EventTarget {
     socket.onmessage = current(({ data }) => this.#receive(link, typeof data === 'string' ? data : new Uint8Array(data)));
     socket.onclose = current(({ code, reason, wasClean }) => this.#closed(link, code, String(reason), wasClean));
     socket.onerror = ({ message = '' }) => { link.cause = message; }; // a close follows
-    socket.on?.('upgrade', ({ headers }) => { // the package 'ws' shows what the server has (J2.8, E1.2)
+    socket.on?.('upgrade', (response) => { // the package 'ws' shows what the server has (J2.8, E1.2)
+      const { headers } = response;
+      link.download = new Download(socket, response);
       this.#marked = this.#proven = headers['mles-live'] === '1';
       link.mayHaveEntries = headers['mles-entries'] === '1';
     });
@@ -878,6 +909,8 @@ export class Client extends EventTarget {
     link.timers.watch = this.#clock.after(WATCH_MS, () => {
       if (this.#clock.date() - due > SLEPT_MS) return this.connect();
       const now = this.#clock.now();
+      if (link.download?.keepAlive()) link.tested = now;
+      if (now - link.heard < this.#replayPatience) return this.#watch(link);
       const most = this.#hidden === null ? this.#silence : Math.max(this.#silence, SILENCE_HIDDEN_MS);
       const isSilent = Math.max(link.heard, link.tested) <= now - most;
       const asked = link.sent.find(({ at }) => at >= Math.max(link.heard, link.proven))?.at;
@@ -918,6 +951,7 @@ export class Client extends EventTarget {
     // Where a name leads to several servers in turn, each probe may find another one.
     if (this.#clock.now() - probe.opened >= INCUMBENT_MS) this.#silence = SILENCE_MS;
     else this.#testLess();
+    if (!this.live) this.#replayPatience = Math.min(SILENCE_MAX_MS, 2 * Math.max(this.#replayPatience, SILENCE_MS));
     this.#drop();
     this.#settle(link);
     this.#use(probe);
@@ -1027,6 +1061,7 @@ export class Client extends EventTarget {
     if (link === this.#probe) this.#replace();
     if (this.#link !== link) return; // a listener has closed it
     link.heard = this.#clock.now();
+    link.download?.reset();
     this.#member = link.isAnswered = true;
     [this.#renames, this.#hasNewDevice] = [0, false];
     this.#endTest(link);
@@ -1090,7 +1125,7 @@ export class Client extends EventTarget {
   /** Without a mark, a pause ends the history. */
   #awaitLive(link) {
     link.timers.live?.();
-    if (link.mode === 'entries' && link.hasStart) return; // the replay may take hours; #watch() notices a dead connection
+    if (link.mode === 'entries') return; // the mark is certain (E1.2), but may take hours; #watch() notices a dead connection
     const { first, pause, most } = PAUSE[link.mode === 'token' ? 'answer' : this.#proven ? 'proven' : this.#marked ? 'marked' : 'unmarked'];
     const end = Math.min(link.heard + (link.frames === 0 ? first : pause), link.opened + most);
     link.timers.live = this.#clock.after(Math.max(0, end - this.#clock.now()), () => {
@@ -1108,6 +1143,7 @@ export class Client extends EventTarget {
   #endHistory(link) {
     if (this.live || this.#link !== link) return;
     this.live = true;
+    this.#replayPatience = 0;
     link.timers.live();
     const { arrived, unknown, lost } = this.#guesser.judge();
     this.#guesser.isNeeded = link.mode === 'plain';

@@ -1,44 +1,22 @@
 """The blocking client. It runs the asyncio client in a background thread, which also answers pings."""
 
-import asyncio
-import os
-import threading
-from collections.abc import Awaitable, Iterable
+from collections.abc import Iterable
 from datetime import datetime
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
 
 from . import aio
+from ._background import background, run_once
 from ._message import Message
 
-_T = TypeVar("_T")
 _A = TypeVar("_A", aio.Client, aio.Feed)
 _R = TypeVar("_R", bound="_Reader[Any]")
-
-# One loop for each process, because a thread does not survive a fork.
-_loops: dict[int, asyncio.AbstractEventLoop] = {}
-_lock = threading.Lock()
-
-
-def _run(awaitable: Awaitable[_T]) -> _T:
-    async def wait() -> _T:
-        return await awaitable
-
-    with _lock:
-        loop = _loops.get(os.getpid())
-        if loop is None:
-            loop = _loops[os.getpid()] = asyncio.new_event_loop()
-            threading.Thread(target=loop.run_forever, name="mles", daemon=True).start()
-    future = asyncio.run_coroutine_threadsafe(wait(), loop)
-    try:
-        return future.result()
-    finally:
-        future.cancel()  # After Ctrl-C.
 
 
 class _Reader(Generic[_A]):
     def __init__(self, inner: _A) -> None:
         self._inner: _A = inner
+        self._background = background()
 
     def receive(self, timeout: float | None = None) -> Message:
         """Returns the next message, across reconnects.
@@ -46,18 +24,18 @@ class _Reader(Generic[_A]):
         Raises TimeoutError after `timeout` seconds, Refused if the server has rejected the client,
         and ConnectionError after `close`.
         """
-        return _run(self._inner.receive(timeout))
+        return self._background.run(lambda: self._inner.receive(timeout))
 
     def close(self) -> None:
         """Disconnects. Calls that are waiting in other threads raise an error, and iteration ends."""
-        _run(self._inner.close())
+        self._background.clean_up(self._inner.close)
 
     def __iter__(self: _R) -> _R:
         return self
 
     def __next__(self) -> Message:
         try:
-            return _run(anext(self._inner))
+            return self._background.run(lambda: anext(self._inner))
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -96,7 +74,7 @@ class Client(_Reader[aio.Client]):
 
         Raises Unconfirmed if the message may have arrived. After Refused or ConnectionError, it has not.
         """
-        return _run(self._inner.send(data, timeout))
+        return self._background.run(lambda: self._inner.send(data, timeout))
 
 
 def connect(
@@ -138,7 +116,7 @@ def connect(
         ssl=ssl,
         retry=retry,
     )
-    return Client(_run(connecting))
+    return Client(background().run(lambda: connecting))
 
 
 def feed(
@@ -157,7 +135,8 @@ def feed(
     A prefix requires a key with the permission `list`. `last` counts for each channel. The other
     arguments are those of `connect`.
     """
-    return Feed(_run(aio.feed(link, channels, last, name=name, key=key, live=live, ssl=ssl, retry=retry)))
+    connecting = aio.feed(link, channels, last, name=name, key=key, live=live, ssl=ssl, retry=retry)
+    return Feed(background().run(lambda: connecting))
 
 
 def publish(
@@ -177,7 +156,8 @@ def publish(
     `timeout` limits connecting and sending together. The other arguments are those of `connect`, and
     the result and the errors are those of `Client.send`.
     """
-    publishing = aio.publish(
-        link, data, channel=channel, name=name, key=key, secret=secret, ssl=ssl, retry=retry, timeout=timeout
+    return run_once(
+        lambda: aio.publish(
+            link, data, channel=channel, name=name, key=key, secret=secret, ssl=ssl, retry=retry, timeout=timeout
+        )
     )
-    return _run(publishing)

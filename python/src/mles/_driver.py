@@ -7,12 +7,14 @@ import logging
 import ssl
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from urllib.parse import urlsplit
 
 from websockets.exceptions import ConnectionClosed, WebSocketException
 from websockets.protocol import State
 
 from ._backoff import MAX_SECONDS
+from ._callbacks import Callbacks
 from ._errors import Refused, Unconfirmed, Violation
 from ._message import Message
 from ._options import Options
@@ -42,6 +44,7 @@ class Driver:
         self._inbox: deque[Message] = deque()
         self._inbox_size = 0
         self._changed = asyncio.Event()
+        self._callbacks = Callbacks()
 
     async def start(self, timeout: float | None = None) -> None:
         """Returns when the client has joined."""
@@ -56,13 +59,15 @@ class Driver:
             raise
 
     async def close(self) -> None:
+        self._check_loop()
         self.is_closed = True
         self._stop(ConnectionError("the client is closed"))
-        if self._task is not None:
+        if self._task is not None and not self._task.done():
             self._task.cancel()
             await asyncio.wait([self._task])
 
     async def send(self, data: str | bytes, timeout: float | None) -> str | None:
+        self._check_loop()
         self._raise_if_stopped()
         outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         message = self.protocol.send(data, outcome.set_result)
@@ -84,6 +89,7 @@ class Driver:
         raise ConnectionError(f"the message was not sent to {self._host}: {cause}")
 
     async def receive(self, timeout: float | None) -> Message:
+        self._check_loop()
         await self._until(lambda: bool(self._inbox or self._error) or not self.protocol.can_read, timeout)
         if self._inbox and not self.is_closed:
             message = self._inbox.popleft()
@@ -94,6 +100,10 @@ class Driver:
         if not self.protocol.can_read:
             raise Refused("this key may only write")
         raise TimeoutError("no message has arrived in time")
+
+    def _check_loop(self) -> None:
+        if self._task and not self._task.done() and self._task.get_loop() is not asyncio.get_running_loop():
+            raise RuntimeError("the client belongs to another event loop: connect in this loop, or use mles.connect")
 
     def _raise_if_stopped(self) -> None:
         if self._error is not None:
@@ -138,8 +148,12 @@ class Driver:
                 if self.protocol.uid == uid:
                     if not self.protocol.has_joined and not self._retry:
                         return self._stop(self._cannot_connect())
-                    _log.info("%s: %s; next attempt in %.1f s", self._host, self._problem, delay)
+                    line = "%s: %s; next attempt in %.1f s"
+                    self._callbacks.call(partial(_log.info, line, self._host, self._problem, delay))
                 await asyncio.sleep(delay)
+        except asyncio.CancelledError:
+            self._stop(ConnectionError("the client has ended with its event loop, or was cancelled: connect again"))
+            raise
         except Refused as refusal:
             self._stop(refusal)
         except Exception as error:  # noqa: BLE001 - Callers must not wait for a task that has died.
@@ -154,6 +168,11 @@ class Driver:
         except (OSError, EOFError, asyncio.TimeoutError, WebSocketException) as error:
             self._problem = describe(error)
             return max(self.protocol.closed(None), min(retry_after(error), MAX_SECONDS))
+        except RuntimeError as error:
+            if "shutdown" in str(error):  # Python has closed the executor of the program's loop.
+                text = "asyncio cannot look up a host after the main thread has ended: use mles instead of mles.aio"
+                self._stop(ConnectionError(text))
+            raise
         self._problem = "the connection was lost"
         try:
             await self._exchange(socket)

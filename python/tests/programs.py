@@ -1,0 +1,63 @@
+"""Programs of unusual shapes, for test_programs.py. The arguments are a function's name and a link."""
+
+import atexit
+import logging
+import os
+import sys
+import threading
+import unittest
+from collections.abc import Iterator
+from unittest import mock
+
+import mles
+
+LINK = sys.argv[2]
+check = unittest.TestCase()
+
+
+def after_the_main_thread() -> None:
+    def report() -> None:
+        threading.main_thread().join()
+        mles.publish(LINK, "thread")
+
+    threading.Thread(target=report).start()
+    atexit.register(mles.publish, LINK, "atexit")
+
+
+def without_threads() -> None:
+    with mock.patch("threading.Thread.start", side_effect=RuntimeError("can't create new thread")):
+        check.assertRaisesRegex(RuntimeError, "connect earlier", mles.connect, LINK)
+        mles.publish(LINK, "sent")
+
+
+def fork() -> None:
+    with mles.connect(LINK) as client:
+        if os.fork() == 0:
+            check.assertRaisesRegex(RuntimeError, "after the fork", client.send, "inherited")
+            mles.publish(LINK, "child")
+            return
+        os.wait()
+        client.send("parent")
+
+
+def open_at_exit() -> Iterator[None]:
+    def read() -> Iterator[None]:
+        with mles.connect(LINK) as client:
+            client.send("sent")
+            yield
+
+    reader = read()
+    next(reader)
+    return reader
+
+
+def log_handler() -> None:
+    class Handler(logging.Handler):
+        def emit(self, record: logging.LogRecord) -> None:
+            mles.publish(LINK, record.getMessage())
+
+    logging.basicConfig(level=logging.DEBUG, handlers=[Handler()])
+    logging.getLogger("program").error("logged")
+
+
+kept_until_exit = globals()[sys.argv[1]]()

@@ -1,0 +1,67 @@
+"""Wherever a program calls the client, the call works or raises a clear error."""
+
+import asyncio
+import logging
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import mles
+import mles.aio
+from mles._background import background
+from servers import PATIENCE, Network, Process, Server, clean_environment
+from test_client import WithServer
+
+
+class Programs(WithServer):
+    def test_processes(self) -> None:
+        server = Server(self)
+        env = clean_environment() | {"SSL_CERT_FILE": str(server.certificate)}
+        command = [sys.executable, "-Wignore::DeprecationWarning", str(Path(__file__).with_name("programs.py"))]
+        for program, payloads in {
+            "after_the_main_thread": ["thread", "atexit"],
+            "without_threads": ["sent"],
+            "fork": ["child", "parent"],
+            "open_at_exit": ["sent"],
+            "log_handler": ["logged"],
+        }.items():
+            with self.subTest(program):
+                link = f"wss://localhost:{server.port}/#channel={program}"  # A name needs a lookup.
+                self.assertEqual(Process(self, [*command, program, link], env).output_of_success(), [])
+                self.assertEqual(server.payloads(program), payloads)
+
+    def test_a_log_handler_sends_the_news_of_a_reconnect(self) -> None:
+        server = Server(self)
+        network = Network(self, server)
+        client, reader = self.connect(server, network), self.connect(server)
+
+        class Handler(logging.Handler):
+            def emit(self, record: logging.LogRecord) -> None:
+                client.send(record.getMessage())
+
+        with self.assertLogs("mles"):  # It restores the handlers.
+            logging.getLogger("mles").addHandler(Handler())
+            network.cut()
+            self.assertIn("next attempt", reader.receive(PATIENCE).data)
+
+    def test_a_finalizer_in_the_thread_of_the_client(self) -> None:
+        client = self.connect(Server(self))
+
+        async def finalize() -> None:
+            self.assertRaisesRegex(RuntimeError, "own thread", client.send, "a")
+            client.close()
+
+        background().run(finalize)
+        self.assertRaisesRegex(ConnectionError, "closed", client.receive, PATIENCE)
+
+    def test_an_asyncio_client_outside_its_loop(self) -> None:
+        server = Server(self)
+
+        async def connect() -> mles.aio.Client:
+            client = await mles.aio.connect(server.url, channel="c", ssl=server.tls)
+            with ThreadPoolExecutor() as threads, self.assertRaisesRegex(RuntimeError, "another event loop"):
+                threads.submit(asyncio.run, client.send("a", PATIENCE)).result()
+            return client
+
+        with self.assertRaisesRegex(ConnectionError, "ended with its event loop"):
+            asyncio.run(asyncio.run(connect()).send("a", PATIENCE))

@@ -65,3 +65,10 @@ class Programs(WithServer):
 
         with self.assertRaisesRegex(ConnectionError, "ended with its event loop"):
             asyncio.run(asyncio.run(connect()).send("a", PATIENCE))
+
+    def test_threads_publish_under_one_name(self) -> None:
+        server = Server(self)
+        link = f"{server.url}/#channel=c"
+        with ThreadPoolExecutor() as threads:
+            list(threads.map(lambda text: mles.publish(link, text, name="web", ssl=server.tls), "abc"))
+        self.assertCountEqual([(m["uid"], m["payload"]) for m in server.messages("c")], [("web", t) for t in "abc"])

@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from dataclasses import replace
 from typing import Any
 
 import mles
@@ -157,6 +158,12 @@ class Feeds(unittest.TestCase):
 
 
 class Reconnecting(unittest.TestCase):
+    def test_a_name_that_stays_in_use_is_refused(self) -> None:
+        script = Script(replace(channel_options(URL, channel="c", name="me"), waits_for_name=True))
+        script.protocol.closed(4002)
+        script.now = 30
+        self.assertRaisesRegex(mles.Refused, "in use", script.protocol.closed, 4002)
+
     def test_delays_double_up_to_30_seconds(self) -> None:
         script = Script()
         for limit in 0.5, 1, 2, 4, 8, 16, 30, 30:

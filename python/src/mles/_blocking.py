@@ -153,6 +153,7 @@ def publish(
 ) -> str | None:
     """Connects without the history, sends one message, and disconnects.
 
+    If the name is in use, for example by another call, this call waits for it for up to 30 seconds.
     `timeout` limits connecting and sending together. The other arguments are those of `connect`, and
     the result and the errors are those of `Client.send`.
     """

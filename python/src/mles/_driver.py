@@ -53,7 +53,7 @@ class Driver:
             await self._until(lambda: self.protocol.has_joined or self._error is not None, timeout)
             if not self.protocol.has_joined:
                 self._raise_if_stopped()
-                raise self._cannot_connect()
+                raise self.protocol.name_refusal or self._cannot_connect()
         except BaseException:
             await self.close()
             raise
@@ -145,7 +145,7 @@ class Driver:
             while True:
                 uid = self.protocol.uid
                 delay = await self._attempt()
-                if self.protocol.uid == uid:
+                if self.protocol.uid == uid and self.protocol.name_refusal is None:
                     if not self.protocol.has_joined and not self._retry:
                         return self._stop(self._cannot_connect())
                     line = "%s: %s; next attempt in %.1f s"

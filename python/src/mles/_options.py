@@ -26,6 +26,8 @@ class Options:
     cipher: Cipher | None = field(default=None, repr=False)
     may_rename: bool = False
     """Whether the client appends -2, -3 and so on to a uid that is in use."""
+    waits_for_name: bool = False
+    """Whether the client tries again while its name is in use, because another sender is about to leave."""
     is_feed: bool = False
     last: int | None = None
     start: int | None = None

@@ -18,6 +18,7 @@ from ._private import PrivateChannel, message_id
 
 _MAX_HEADER_BYTES = 4096
 _MAX_NAME_SUFFIX = 9
+_NAME_WAIT_SECONDS = 30.0
 _MAX_TRIES_AGAINST_OWN_SESSION = 3
 # Without a mark, a pause ends the replay. A server may take 7 s for its first frame.
 _FIRST_PAUSE_SECONDS = 8.0
@@ -74,6 +75,8 @@ class Protocol:
         self.uid = options.uid
         self.has_joined = False
         self.can_read = self.can_write = True
+        self.name_refusal: Refused | None = None
+        """Set while the client waits for its name."""
         self.outbox = Outbox()
         self.private = PrivateChannel(options.cipher, options.name) if options.cipher else None
         self._monotonic, self._unix_time = monotonic, unix_time
@@ -89,6 +92,7 @@ class Protocol:
         self._avoids_entries = False
         self._has_gap = False
         self._name_suffix = 1
+        self._name_deadline = monotonic() + _NAME_WAIT_SECONDS
         self._tries_against_own_session = 0
         if self._header({}) is None or (self._feed and self._entries_header("0" * 32) is None):
             raise ValueError(f"the name and the channel do not fit into a header of {_MAX_HEADER_BYTES} bytes")
@@ -180,6 +184,7 @@ class Protocol:
         `code` is None if the server has sent no close frame. Raises Refused if the client must stop.
         """
         session, self._session = self._session, None
+        self.name_refusal = None
         now = self._monotonic()
         self.outbox.settle_without_ids()
         if session is not None and session.is_joined:
@@ -195,6 +200,9 @@ class Protocol:
         elif code == _NAME_IN_USE and self._may_rename:
             self._name_suffix += 1
             self.uid = f"{self.options.uid}-{self._name_suffix}"
+            self._backoff.reset()
+        elif code == _NAME_IN_USE and self.options.waits_for_name and now < self._name_deadline:
+            self.name_refusal = Refused(self._refusal(code, reason), code)
             self._backoff.reset()
         elif code in _REFUSALS:
             raise Refused(self._refusal(code, reason), code)

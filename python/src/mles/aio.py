@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Generator, Iterable
+from dataclasses import replace
 from datetime import datetime
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
@@ -149,7 +150,8 @@ async def publish(
 ) -> str | None:
     """Connects, sends one message, and disconnects. `mles.publish` describes the arguments."""
     began = time.monotonic()
-    driver = Driver(channel_options(link, channel=channel, name=name, key=key, secret=secret, last=0), ssl, retry)
+    options = channel_options(link, channel=channel, name=name, key=key, secret=secret, last=0)
+    driver = Driver(replace(options, waits_for_name=True), ssl, retry)
     await driver.start(timeout)
     try:
         return await driver.send(data, None if timeout is None else timeout - (time.monotonic() - began))

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import socket
 import subprocess
 import threading
@@ -97,6 +98,32 @@ class Errors(WithServer):
             link = f"wss://127.0.0.1:{unused.getsockname()[1]}/#channel=c"
             self.assertRaisesRegex(ConnectionError, "cannot connect", mles.connect, link)
             self.assertRaisesRegex(ConnectionError, "cannot connect", mles.publish, link, "a", retry=True, timeout=0.2)
+
+    def test_a_missing_key_and_a_wrong_key(self) -> None:
+        server = Server(self, rules=f"reader {KEY} read c")
+        self.assertRaisesRegex(mles.Refused, "pass key=[^:]*$", self.connect, server)
+        self.assertRaisesRegex(mles.Refused, "rejected the key$", self.connect, server, key=OTHER_KEY)
+
+    def test_a_proxy_that_fails_is_named_without_its_password(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as proxy, ThreadPoolExecutor() as threads:
+            address = f"127.0.0.1:{proxy.getsockname()[1]}"
+
+            def failure(scheme: str) -> str:
+                env = {"https_proxy": f"{scheme}://me:hunter2@{address}"}
+                with mock.patch.dict(os.environ, env, clear=True), self.assertRaises(ConnectionError) as caught:
+                    mles.connect(f"wss://{address}", channel="c")
+                self.assertNotIn("hunter2", str(caught.exception))
+                return str(caught.exception)
+
+            rejected = threads.submit(failure, "http")
+            proxy.settimeout(PATIENCE)
+            with proxy.accept()[0] as connection:
+                connection.recv(4096)
+                connection.sendall(b"HTTP/1.1 407 Login\r\n\r\n")
+                self.assertIn("the proxy responded with HTTP status 407", rejected.result())
+            proxy.close()
+            self.assertIn("https_proxy", failure("http"))
+            self.assertIn("the proxy's address", failure("ftp"))
 
     def test_an_untrusted_certificate(self) -> None:
         self.assertRaisesRegex(ConnectionError, "certificate", mles.connect, Server(self).url, channel="c")

@@ -1,8 +1,10 @@
 """The protocol without I/O, in situations that a real server does not produce on request."""
 
 import json
+import time
 import unittest
 from dataclasses import replace
+from datetime import date, datetime, timedelta, timezone
 from typing import Any
 
 import mles
@@ -10,6 +12,7 @@ from mles._errors import Violation
 from mles._options import Options, channel_options, feed_options
 from mles._outbox import Result
 from mles._protocol import Protocol
+from mles._since import read_age, start_of
 
 URL = "wss://example.org"
 SERVER = "4f1c09ab77e2"
@@ -212,3 +215,23 @@ class Arguments(unittest.TestCase):
                 Protocol(channel_options(URL, channel="c", **arguments))
         for channels in [], ["a", ""], ["a"] * 65:
             self.assertRaises(ValueError, feed_options, URL, channels)
+
+    def test_only_the_spaces_around_a_comma_are_ignored(self) -> None:
+        self.assertEqual(feed_options(URL, "a, b ,c*").channel, "a,b,c*")
+        self.assertEqual(feed_options(URL, ["a", " b", "c,d"]).channel, "a, b,c,d")
+        for unchanged in "living room,b", "a,%20b", " a ":
+            self.assertEqual(feed_options(URL, unchanged).channel, unchanged)
+
+    def test_since_takes_an_age_or_a_time(self) -> None:
+        hours = {"30m": 0.5, "30min": 0.5, "1h30m": 1.5, "1 h 1800 s": 1.5, "2 days": 48, "2w": 336, "1y": 8760}
+        self.assertEqual({text: read_age(text) / 3600 for text in hours}, hours)
+        for age in "1h", timedelta(hours=1):
+            start = channel_options(URL, channel="c", since=age).start or 0
+            self.assertAlmostEqual(start / 1e6, time.time() - 3600, delta=60)
+        self.assertEqual(start_of(datetime(1970, 1, 2, tzinfo=timezone.utc)), 86_400_000_000)
+        self.assertEqual([start_of(datetime(1960, 1, 1, tzinfo=timezone.utc)), start_of("9999y")], [0, 0])
+        for invalid in "", "5", "-1h", "1.5h", "6M", "1 month", "1h30", 3600, date(2026, 1, 1), timedelta(-1):
+            self.assertRaisesRegex(ValueError, "since must be", start_of, invalid)
+
+    def test_a_missing_link(self) -> None:
+        self.assertRaisesRegex(TypeError, "link must be a str", mles.connect, None)

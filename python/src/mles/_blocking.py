@@ -1,7 +1,7 @@
 """The blocking client. It runs the asyncio client in a background thread, which also answers pings."""
 
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import datetime, timedelta
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
 
@@ -85,7 +85,7 @@ def connect(
     key: str | None = None,
     secret: str | None = None,
     last: int | None = None,
-    since: datetime | None = None,
+    since: datetime | timedelta | str | None = None,
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,
@@ -97,7 +97,7 @@ def connect(
         channel, name, key: Override the link. The default name is `user@host`.
         secret: The secret of a private channel, in place of `channel`.
         last: Start with this many of the newest messages, instead of the history in the server's memory.
-        since: Start with the messages since this time. Like `last`, it reaches into the archive.
+        since: Start with the messages since this time, or up to an age such as "1h". It reaches into the archive.
         live: Skip the history, like `last=0`. Messages that the client misses later still arrive.
         ssl: A TLS context, for example one that trusts a self-signed certificate.
         retry: Keep trying if the first attempt fails, instead of raising ConnectionError.

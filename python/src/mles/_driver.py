@@ -19,7 +19,7 @@ from ._errors import Refused, Unconfirmed, Violation
 from ._message import Message
 from ._options import Options
 from ._outbox import Result
-from ._protocol import Protocol
+from ._protocol import Protocol, describe_close
 from ._socket import Socket, describe, open_socket, retry_after
 
 # The client reads no further messages while this much is unread.
@@ -165,8 +165,8 @@ class Driver:
         """Runs one connection, and returns the delay before the next one."""
         try:
             socket = await open_socket(self.protocol.options.url, self._context)
-        except (OSError, EOFError, asyncio.TimeoutError, WebSocketException) as error:
-            self._problem = describe(error)
+        except (OSError, EOFError, ImportError, asyncio.TimeoutError, WebSocketException) as error:
+            self._problem = describe(error, self.protocol.options.url)
             return max(self.protocol.closed(None), min(retry_after(error), MAX_SECONDS))
         except RuntimeError as error:
             if "shutdown" in str(error):  # Python has closed the executor of the program's loop.
@@ -183,7 +183,7 @@ class Driver:
             close = socket.protocol.close_rcvd if socket.protocol.close_rcvd_then_sent else None
             await self._hang_up(socket)
         if close is not None:
-            self._problem = f"the server has closed the connection with code {close.code}"
+            self._problem = describe_close(close.code)
             return self.protocol.closed(close.code, close.reason)
         if socket.protocol.close_sent is not None and socket.protocol.close_sent.code == 1009:
             raise Refused("the channel contains a message above 16 MiB, which this client cannot receive")

@@ -1,15 +1,16 @@
 """Combines a link with the caller's arguments, and checks the result."""
 
 import getpass
+import re
 import socket
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from urllib.parse import urlsplit, urlunsplit
 
 from ._links import Link, normalize, read_link
-from ._message import to_microseconds
 from ._private import Cipher
+from ._since import start_of
 
 _MAX_PATTERNS = 64
 
@@ -41,10 +42,10 @@ def channel_options(
     key: str | None = None,
     secret: str | None = None,
     last: int | None = None,
-    since: datetime | None = None,
+    since: datetime | timedelta | str | None = None,
     live: bool = False,
 ) -> Options:
-    parts = read_link(link)
+    parts = _read_link(link)
     secret = parts.secret if secret is None else secret
     cipher = None if secret is None else Cipher(secret)
     own_name = uid = _name(name, parts)
@@ -71,7 +72,7 @@ def channel_options(
         cipher=cipher,
         may_rename=name is None or cipher is not None,
         last=_last(last, live),
-        start=None if since is None else max(to_microseconds(since), 0),
+        start=None if since is None else start_of(since),
     )
 
 
@@ -84,10 +85,11 @@ def feed_options(
     last: int | None = None,
     live: bool = False,
 ) -> Options:
-    parts = read_link(link)
+    parts = _read_link(link)
     if parts.secret is not None:
         raise ValueError("a feed cannot decrypt a private channel: use connect()")
-    patterns = channels if isinstance(channels, str) else ",".join(channels)
+    lists = [channels] if isinstance(channels, str) else channels
+    patterns = ",".join(re.sub(r"\s*,\s*", ",", text) for text in lists)
     if "" in patterns.split(",") or patterns.count(",") >= _MAX_PATTERNS:
         raise ValueError(f"a feed needs 1 to {_MAX_PATTERNS} channels or prefixes, and none may be empty")
     own_name = _name(name, parts)
@@ -100,6 +102,12 @@ def feed_options(
         is_feed=True,
         last=_last(last, live),
     )
+
+
+def _read_link(link: str) -> Link:
+    if not isinstance(link, str):  # Such as the None of a missing environment variable.
+        raise TypeError(f"the address or link must be a str, not {type(link).__name__}")
+    return read_link(link)
 
 
 def _url(address: str) -> str:

@@ -1,5 +1,6 @@
 """The client's side of the protocol, without I/O: headers, entries, feeds and reconnecting."""
 
+import re
 import secrets
 import time
 from collections.abc import Callable
@@ -36,7 +37,20 @@ _REFUSALS = {
     _NAME_IN_USE: "the name is in use on this channel",
     4011: "the server accepts no peers",
 }
+_INTERRUPTIONS = {
+    1001: "the server is shutting down",
+    1012: "the server is restarting",
+    _NAME_IN_USE: "the name is still in use on this channel",
+    4003: "the server has waited too long for the client",
+    4004: "the server is full, or its operator has blocked the client for a while",
+    4005: "the server has heard nothing from the client for too long",
+    4008: "the client could not keep up with the channel",
+}
 _NO_FEEDS = "the server does not support feeds; it may be too old"
+
+
+def describe_close(code: int) -> str:
+    return f"{_INTERRUPTIONS.get(code, 'the server has closed the connection')} (code {code})"
 
 
 @dataclass
@@ -95,7 +109,9 @@ class Protocol:
         self._name_deadline = monotonic() + _NAME_WAIT_SECONDS
         self._tries_against_own_session = 0
         if self._header({}) is None or (self._feed and self._entries_header("0" * 32) is None):
-            raise ValueError(f"the name and the channel do not fit into a header of {_MAX_HEADER_BYTES} bytes")
+            raise ValueError(
+                f"the name and the channel are too long: together they must stay below {_MAX_HEADER_BYTES} bytes"
+            )
 
     @property
     def is_joined(self) -> bool:
@@ -116,7 +132,7 @@ class Protocol:
         if header is not None:
             session.mark, session.token = mark, self.outbox.token
         elif self._feed:
-            raise Refused("the list of channels does not fit into the header")
+            raise Refused("the list of channels is too long")
         else:
             self.outbox.lose_count()
             self._position = ChannelPosition(None, None)
@@ -125,7 +141,7 @@ class Protocol:
             session.mark = mark if header else None
             header = header or self._header({})
         if header is None:
-            raise Refused("the name is in use, and the header has no room for a longer name")
+            raise Refused("the name is in use, and is too long for a suffix")
         if self._compares_payloads:
             self._payloads.begin_replay()
             session.is_gap_suspected = self.has_joined
@@ -220,11 +236,14 @@ class Protocol:
 
     def _refusal(self, code: int, reason: str) -> str:
         text = _REFUSALS[code]
-        if reason and self.private is None:  # D4.1
+        if code == _WRONG_KEY and self.options.key is None:
+            text = "the server requires a key (pass key=, or use an invitation link)"
+        # A reason that names a field of the header is meant for the authors of clients.
+        if reason and self.private is None and not re.search(r"\b(auth|uid)\b", reason):  # D4.1
             if self.options.key:
                 reason = reason.replace(self.options.key, "…")
             text += ": " + "".join(character for character in reason if character.isprintable())
-        if self._feed and code == _WRONG_KEY and not self.has_joined:
+        if self._feed and code == _WRONG_KEY and self.options.key and not self.has_joined:
             text += " (a server that is too old for feeds also rejects a valid key)"
         return text
 

@@ -6,9 +6,11 @@ import socket
 import ssl
 import time
 from typing import cast
+from urllib.parse import urlsplit
+from urllib.request import getproxies, proxy_bypass
 
 from websockets.asyncio.client import ClientConnection, connect
-from websockets.exceptions import InvalidStatus
+from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidStatus, ProxyError
 from websockets.typing import Subprotocol
 
 PING_SECONDS = 20.0
@@ -72,8 +74,22 @@ async def open_socket(url: str, context: ssl.SSLContext) -> Socket:
     return cast(Socket, connection)
 
 
-def describe(error: BaseException) -> str:
-    """Explains a failed attempt, without a text that the server has chosen."""
+def describe(error: BaseException, url: str) -> str:
+    """Explains a failed attempt, without a text that the server has chosen, and without a proxy's password."""
+    parts, proxies = urlsplit(url), getproxies()
+    scheme = next((scheme for scheme in ("wss", "socks", "https") if scheme in proxies), None)  # As in websockets.
+    if scheme is None or proxy_bypass(f"{parts.hostname}:{parts.port or 443}"):
+        return _cause(error)
+    return f"{_cause(error)} (using the proxy in {scheme}_proxy; to bypass it, add the server to no_proxy)"
+
+
+def _cause(error: BaseException) -> str:
+    if isinstance(error, InvalidProxyStatus):
+        return f"the proxy responded with HTTP status {error.response.status_code}"
+    if isinstance(error, InvalidProxy):
+        return "the proxy's address must have the form http://[USER:PASSWORD@]HOST:PORT"
+    if isinstance(error, ProxyError | ImportError):  # A SOCKS proxy requires another package.
+        return str(error)
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"the certificate is not trusted ({error.verify_message}); pass ssl= for a self-signed certificate"
     if isinstance(error, InvalidStatus):
@@ -82,7 +98,7 @@ def describe(error: BaseException) -> str:
         return "the server did not respond in time"
     if isinstance(error, OSError):
         return str(error) or "the connection was reset"
-    return f"the WebSocket handshake failed ({type(error).__name__})"
+    return f"the address did not respond like an Mles server ({type(error).__name__})"
 
 
 def retry_after(error: BaseException) -> float:

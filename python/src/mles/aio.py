@@ -3,7 +3,7 @@
 import time
 from collections.abc import Generator, Iterable
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
 
@@ -108,7 +108,7 @@ def connect(
     key: str | None = None,
     secret: str | None = None,
     last: int | None = None,
-    since: datetime | None = None,
+    since: datetime | timedelta | str | None = None,
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,

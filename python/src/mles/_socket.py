@@ -14,7 +14,7 @@ from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidStatu
 from websockets.typing import Subprotocol
 
 PING_SECONDS = 20.0
-"""After this much silence the client sends a ping, and after twice as much it gives the connection up."""
+"""The time between pings. After twice as much silence, the client gives the connection up."""
 _MAX_FRAME_BYTES = 2**24 + 2**13
 _OPEN_SECONDS = 10.0
 _CLOSE_SECONDS = 2.0
@@ -37,19 +37,21 @@ class Socket(ClientConnection):
         """Returns when nothing has moved for too long.
 
         The keepalive of websockets waits for a pong, which a large message on a slow link delays. Here
-        any received byte counts, and so does progress in sending.
+        any received byte counts, and so does progress in sending. The client pings even while it receives,
+        because the server's own pings may wait behind a large message (K1.2).
         """
         if not self.supports("Mles-Live"):  # The original server would forward pings to the channel.
             self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             await asyncio.Event().wait()
-        steps, quiet_steps, before = 4, 0, (0.0, 0)
+        steps, step, quiet_steps, before = 4, 0, 0, (0.0, 0)
         while quiet_steps < 2 * steps:
             await asyncio.sleep(PING_SECONDS / steps)
             state = self.last_heard, self.transport.get_write_buffer_size()
             is_waiting_for_program = not self.transport.is_reading()
             quiet_steps = quiet_steps + 1 if state == before and not is_waiting_for_program else 0
             before = state
-            if quiet_steps == steps and self.transport.get_write_buffer_size() == 0:
+            step += 1
+            if step % steps == 0 and not is_waiting_for_program and self.transport.get_write_buffer_size() == 0:
                 await self.ping()
 
 

@@ -7,6 +7,7 @@ from ._alerts import Alert, Priority, alert
 from ._blocking import Client, Feed, connect, feed, publish
 from ._errors import Refused, Unconfirmed
 from ._message import Age, Message
+from ._status import Status
 
 HISTORY = Age.HISTORY
 MISSED = Age.MISSED
@@ -23,6 +24,7 @@ __all__ = [
     "Message",
     "Priority",
     "Refused",
+    "Status",
     "Unconfirmed",
     "alert",
     "connect",

@@ -1,6 +1,6 @@
 """The blocking client. It runs the asyncio client in a background thread, which also answers pings."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
@@ -8,6 +8,7 @@ from typing import Any, Generic, TypeVar
 from . import aio
 from ._background import background, run_once
 from ._message import Message
+from ._status import Status
 
 _A = TypeVar("_A", aio.Client, aio.Feed)
 _R = TypeVar("_R", bound="_Reader[Any]")
@@ -17,6 +18,11 @@ class _Reader(Generic[_A]):
     def __init__(self, inner: _A) -> None:
         self._inner: _A = inner
         self._background = background()
+
+    @property
+    def status(self) -> Status:
+        """The current state of the connection."""
+        return self._inner.status
 
     def receive(self, timeout: float | None = None) -> Message:
         """Returns the next message, across reconnects.
@@ -52,6 +58,11 @@ class _Reader(Generic[_A]):
 class Feed(_Reader[aio.Feed]):
     """Reads many channels over one connection. `feed` creates it."""
 
+    @property
+    def cursor(self) -> str | None:
+        """A text with which a later feed continues after the last message that you have received, or None."""
+        return self._inner.cursor
+
 
 class Client(_Reader[aio.Client]):
     """A member of one channel. `connect` creates it. Several threads may use one client."""
@@ -60,6 +71,11 @@ class Client(_Reader[aio.Client]):
     def name(self) -> str:
         """The name that other members see. It ends in a suffix such as -2 if the name was in use."""
         return self._inner.name
+
+    @property
+    def position(self) -> str | None:
+        """A text with which a later client continues after the last message that you have received, or None."""
+        return self._inner.position
 
     @property
     def unreadable(self) -> int:
@@ -89,6 +105,8 @@ def connect(
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,
+    position: str | None = None,
+    on_status: Callable[[Status], object] | None = None,
 ) -> Client:
     """Joins a channel. From then on, the client reconnects by itself until it is closed or refused.
 
@@ -101,6 +119,8 @@ def connect(
         live: Skip the history, like `last=0`. Messages that the client misses later still arrive.
         ssl: A TLS context, for example one that trusts a self-signed certificate.
         retry: Keep trying if the first attempt fails, instead of raising ConnectionError.
+        position: The `position` of an earlier client. It overrides `last`, `since` and `live`.
+        on_status: Receives each new `status`, in another thread. `mles.aio` calls it in the event loop.
 
     Raises Refused if the server rejects the key or the name, and ValueError for an invalid argument.
     """
@@ -115,6 +135,8 @@ def connect(
         live=live,
         ssl=ssl,
         retry=retry,
+        position=position,
+        on_status=on_status,
     )
     return Client(background().run(lambda: connecting))
 
@@ -129,13 +151,17 @@ def feed(
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,
+    cursor: str | None = None,
+    on_status: Callable[[Status], object] | None = None,
 ) -> Feed:
     """Reads up to 64 channels or prefixes such as `house.*`, written as in the key file.
 
-    A prefix requires a key with the permission `list`. `last` counts for each channel. The other
-    arguments are those of `connect`.
+    A prefix requires a key with the permission `list`. `last` counts for each channel. The `cursor` of
+    an earlier feed overrides `last` and `live`. The other arguments are those of `connect`.
     """
-    connecting = aio.feed(link, channels, last, name=name, key=key, live=live, ssl=ssl, retry=retry)
+    connecting = aio.feed(
+        link, channels, last, name=name, key=key, live=live, ssl=ssl, retry=retry, cursor=cursor, on_status=on_status
+    )
     return Feed(background().run(lambda: connecting))
 
 

@@ -3,10 +3,12 @@
 import asyncio
 import contextlib
 import copy
+import inspect
 import logging
 import ssl
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 from urllib.parse import urlsplit
 
@@ -21,6 +23,7 @@ from ._options import Options
 from ._outbox import Result
 from ._protocol import Protocol, describe_close
 from ._socket import Socket, describe, open_socket, retry_after
+from ._status import Status
 
 # The client reads no further messages while this much is unread.
 INBOX_MESSAGES = 10_000
@@ -31,17 +34,36 @@ _NORMAL_CLOSURE = 1000
 _log = logging.getLogger("mles")
 
 
+@dataclass
+class _Unread:
+    message: Message
+    position: str | None = None
+    """It also covers the receipts and announcements between this message and the next one."""
+
+
 class Driver:
-    def __init__(self, options: Options, context: ssl.SSLContext | None, retry: bool) -> None:
+    def __init__(
+        self,
+        options: Options,
+        context: ssl.SSLContext | None,
+        retry: bool,
+        on_status: Callable[[Status], object] | None = None,
+    ) -> None:
+        if inspect.iscoroutinefunction(on_status):
+            raise TypeError("on_status must be an ordinary function, without async")
         self.protocol = Protocol(options)
         self.is_closed = False
+        self.position = options.position
+        """It covers no message that is still in the inbox."""
+        self.status = Status("connecting")
+        self._on_status = on_status
         self._context = context or ssl.create_default_context()
         self._retry = retry
         self._host = urlsplit(options.url).netloc
         self._task: asyncio.Task[None] | None = None
         self._error: Exception | None = None
         self._problem = "the server did not respond in time"
-        self._inbox: deque[Message] = deque()
+        self._inbox: deque[_Unread] = deque()
         self._inbox_size = 0
         self._changed = asyncio.Event()
         self._callbacks = Callbacks()
@@ -92,10 +114,11 @@ class Driver:
         self._check_loop()
         await self._until(lambda: bool(self._inbox or self._error) or not self.protocol.can_read, timeout)
         if self._inbox and not self.is_closed:
-            message = self._inbox.popleft()
-            self._inbox_size -= len(message.data)
+            unread = self._inbox.popleft()
+            self.position = unread.position or self.position
+            self._inbox_size -= len(unread.message.data)
             self._notify()
-            return message
+            return unread.message
         self._raise_if_stopped()
         if not self.protocol.can_read:
             raise Refused("this key may only write")
@@ -116,6 +139,23 @@ class Driver:
         if self._error is None:
             self._error = error
             self.protocol.stop(error)
+            self._set_status(Status("refused" if isinstance(error, Refused) else "closed", str(error)))
+        self._notify()
+
+    def _set_status(self, status: Status) -> None:
+        if self.status.state not in ("closed", "refused"):
+            self.status = status
+            if self._on_status is not None:
+                self._callbacks.call(partial(self._on_status, status))
+
+    def _note_progress(self) -> None:
+        """Updates the position and the status, and wakes the callers."""
+        if self._inbox:
+            self._inbox[-1].position = self.protocol.position or self._inbox[-1].position
+        else:
+            self.position = self.protocol.position or self.position
+        if self.protocol.is_joined and self.status.state == "connecting":
+            self._set_status(Status("joined"))
         self._notify()
 
     def _notify(self) -> None:
@@ -144,10 +184,12 @@ class Driver:
         try:
             while True:
                 uid = self.protocol.uid
+                self._set_status(Status("connecting"))
                 delay = await self._attempt()
                 if self.protocol.uid == uid and self.protocol.name_refusal is None:
                     if not self.protocol.has_joined and not self._retry:
                         return self._stop(self._cannot_connect())
+                    self._set_status(Status("waiting", self._problem, delay))
                     line = "%s: %s; next attempt in %.1f s"
                     self._callbacks.call(partial(_log.info, line, self._host, self._problem, delay))
                 await asyncio.sleep(delay)
@@ -196,7 +238,7 @@ class Driver:
         )
         with contextlib.suppress(ConnectionClosed):
             await socket.send(header)
-        self._notify()
+        self._note_progress()
         jobs = self._read(socket), self._write(socket), self._watch(socket), self._supervise()
         tasks = [asyncio.create_task(job) for job in jobs]
         try:
@@ -236,9 +278,9 @@ class Driver:
                     if self._is_full():  # A receipt is behind messages for which there is no room.
                         protocol.skip_messages()
                 if (message := protocol.received(await socket.recv())) is not None:
-                    self._inbox.append(message)
+                    self._inbox.append(_Unread(message))
                     self._inbox_size += len(message.data)
-                self._notify()
+                self._note_progress()
 
     async def _write(self, socket: Socket) -> None:
         with contextlib.suppress(ConnectionClosed):

@@ -7,7 +7,7 @@ from typing import Any
 
 from ._errors import Violation
 
-_ID = re.compile(r"([0-9a-f]{12})\.([0-9]{1,16})")
+ID = re.compile(r"([0-9a-f]{12})\.([0-9]{1,16})")
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ def split(frame: str | bytes) -> tuple[dict[str, Any], Entry | None]:
     if "at" not in fields:
         return fields, None
     uid, ts, sent = fields.get("uid"), whole_number(fields.get("ts")), fields.get("sent")
-    found = _ID.fullmatch(fields["at"]) if isinstance(fields["at"], str) else None
+    found = ID.fullmatch(fields["at"]) if isinstance(fields["at"], str) else None
     if not isinstance(uid, str) or ts is None or found is None or not 0 < int(found[2]) < 2**53:
         raise Violation("an envelope has no valid sender, time or id")
     return fields, Entry(uid, ts, found[1], int(found[2]), sent if isinstance(sent, str) else None, accepted, payload)

@@ -32,6 +32,8 @@ class Options:
     is_feed: bool = False
     last: int | None = None
     start: int | None = None
+    position: str | None = None
+    """For a feed, the cursor. It overrides `last` and `start`."""
 
 
 def channel_options(
@@ -44,6 +46,7 @@ def channel_options(
     last: int | None = None,
     since: datetime | timedelta | str | None = None,
     live: bool = False,
+    position: str | None = None,
 ) -> Options:
     parts = _read_link(link)
     secret = parts.secret if secret is None else secret
@@ -73,6 +76,7 @@ def channel_options(
         may_rename=name is None or cipher is not None,
         last=_last(last, live),
         start=None if since is None else start_of(since),
+        position=position,
     )
 
 
@@ -84,6 +88,7 @@ def feed_options(
     key: str | None = None,
     last: int | None = None,
     live: bool = False,
+    cursor: str | None = None,
 ) -> Options:
     parts = _read_link(link)
     if parts.secret is not None:
@@ -101,6 +106,7 @@ def feed_options(
         key=_key(key, parts),
         is_feed=True,
         last=_last(last, live),
+        position=cursor,
     )
 
 

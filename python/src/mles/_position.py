@@ -1,17 +1,21 @@
 """Remembers what a client has received, so that it can resume and drop duplicates."""
 
 import hashlib
+import json
+import re
 from collections import Counter, deque
 from collections.abc import Iterator
 from typing import Any
 
-from ._envelope import Entry, whole_number
+from ._envelope import ID, Entry, to_json, whole_number
 from ._recent import Recent
 
 _MAX_SENT = 1000  # E4.1
 _MAX_FEED_REPLAY = 10_000  # Z2.3
 _MAX_PAYLOADS = 1000
 _MAX_SERVERS_IN_HEADER = 280  # More ids than this never fit.
+_MAX_SERVERS_IN_TEXT = 100  # So that a stored position fits into the next header.
+_DAMAGED = "the position is damaged: pass the unchanged text of client.position"
 
 
 class ChannelPosition:
@@ -23,9 +27,36 @@ class ChannelPosition:
         self._last = last
         self._is_answered = False
         self._highest: dict[str, tuple[int, int]] = {}  # The number and time. The server heard last comes last.
+        self._undated: list[str] = []  # The servers of a stored position, which contains no times.
         self._sent = Recent(_MAX_SENT)
 
-    def header_fields(self) -> Iterator[dict[str, object]]:
+    def restore(self, text: str, channel: str) -> None:
+        """Continues at a result of `to_text`. Raises ValueError."""
+        try:
+            fields = json.loads(text)
+            stored_channel, words = fields["channel"], fields["since"].split()
+            start, notices = fields.get("start"), fields.get("notices", "")
+            is_valid = all(map(ID.fullmatch, words)) and re.fullmatch("[0-9a-f]{0,16}", notices)
+        except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+            raise ValueError(_DAMAGED) from None
+        if not is_valid or start != whole_number(start):
+            raise ValueError(_DAMAGED)
+        if stored_channel != channel:
+            raise ValueError("the position belongs to another channel")
+        self.start, self.notices, self._is_answered = start, notices, True
+        for server, number in (word.split(".") for word in reversed(words)):
+            self._highest[server] = int(number), -1
+        self._undated = list(self._highest)
+
+    def to_text(self, channel: str) -> str | None:
+        """Returns the format that the JavaScript and Rust libraries also use."""
+        return (
+            to_json({"channel": channel} | next(self.header_fields(_MAX_SERVERS_IN_TEXT)))
+            if self._is_answered
+            else None
+        )
+
+    def header_fields(self, max_servers: int = _MAX_SERVERS_IN_HEADER) -> Iterator[dict[str, object]]:
         """Yields the fields for the next header, and then shorter and shorter alternatives."""
         fields: dict[str, object] = {"notices": self.notices}
         if self.start is not None:
@@ -35,7 +66,7 @@ class ChannelPosition:
             return
         newest_first = sorted(self._highest.items(), key=lambda item: item[1][1])[::-1]
         ids = [f"{server}.{number}" for server, (number, _) in newest_first]
-        for count in range(min(len(ids), _MAX_SERVERS_IN_HEADER), -1, -1):
+        for count in range(min(len(ids), max_servers), -1, -1):
             if count < len(ids) and self.start is not None:
                 _, (_, newest_omitted) = newest_first[count]
                 fields["start"] = max(self.start, newest_omitted + 1)
@@ -52,6 +83,9 @@ class ChannelPosition:
         """Returns whether the entry is new."""
         if entry.number <= self._highest.get(entry.server, (0, 0))[0]:
             return False
+        while self._undated:  # Their entries precede the first entry after the position.
+            server = self._undated.pop()
+            self._highest[server] = self._highest[server][0], entry.ts - 1
         self._highest.pop(entry.server, None)
         self._highest[entry.server] = entry.number, entry.ts
         return entry.sent is None or self._sent.add(entry.sent)
@@ -60,17 +94,21 @@ class ChannelPosition:
 class FeedPosition:
     """The position in a feed (Z3.3)."""
 
-    def __init__(self, last: int | None) -> None:
+    def __init__(self, last: int | None, cursor: str | None) -> None:
+        if cursor is not None:
+            last, cursor = None, cursor.strip()
+            if not re.fullmatch("[0-9A-Za-z]{12}", cursor):
+                raise ValueError("the cursor is damaged: pass the unchanged text of feed.cursor")
         self._watch = _MAX_FEED_REPLAY if last is None else last
-        self._cursor: str | None = None
+        self.cursor = cursor
         self._cursor_at_mark: str | None = None
         self._ids = Recent(2 * _MAX_FEED_REPLAY)
         self._sent = Recent(_MAX_FEED_REPLAY)
 
     def header_fields(self) -> dict[str, object]:
-        if self._cursor is None:
+        if self.cursor is None:
             return {"feed": True, "watch": self._watch}
-        return {"feed": True, "watch": _MAX_FEED_REPLAY, "cursor": self._cursor}
+        return {"feed": True, "watch": _MAX_FEED_REPLAY, "cursor": self.cursor}
 
     def confirmed(self, cursor: str | None) -> None:
         self._cursor_at_mark = cursor
@@ -78,12 +116,12 @@ class FeedPosition:
             self.caught_up()
 
     def caught_up(self) -> None:
-        self._cursor = self._cursor_at_mark or self._cursor
+        self.cursor = self._cursor_at_mark or self.cursor
         self._watch = _MAX_FEED_REPLAY
 
     def record(self, entry: Entry, channel: str, cursor: str) -> bool:
         """Returns whether the entry is new."""
-        self._cursor = cursor
+        self.cursor = cursor
         return self._ids.add((channel, entry.id)) and (entry.sent is None or self._sent.add((channel, entry.sent)))
 
 

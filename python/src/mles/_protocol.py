@@ -95,13 +95,15 @@ class Protocol:
         self.private = PrivateChannel(options.cipher, options.name) if options.cipher else None
         self._monotonic, self._unix_time = monotonic, unix_time
         self._position = ChannelPosition(options.last, options.start)
-        self._feed = FeedPosition(options.last) if options.is_feed else None
+        self._feed = FeedPosition(options.last, options.position) if options.is_feed else None
+        if options.position is not None and not options.is_feed:
+            self._position.restore(options.position, options.channel)
         self._payloads = Payloads()
         self._backoff = Backoff()
         self._session: _Session | None = None
         self._first_joined_ts: int | None = None  # Set when the first session ends.
         self._joined_ts = 0
-        self._is_caught_up = False
+        self._is_caught_up = options.position is not None
         self._compares_payloads = False
         self._avoids_entries = False
         self._has_gap = False
@@ -120,6 +122,13 @@ class Protocol:
     @property
     def is_skipping(self) -> bool:
         return self._session is not None and self._session.is_skipping
+
+    @property
+    def position(self) -> str | None:
+        """The position or cursor after the last frame. None if this is no place to resume."""
+        if self._has_gap or self._compares_payloads:  # A later client must find a gap that no message has reported.
+            return None
+        return self._feed.cursor if self._feed else self._position.to_text(self.options.channel)
 
     def opened(self, *, has_entries: bool, has_live: bool) -> str:
         """Starts a connection, and returns its header. The arguments come from the upgrade response."""

@@ -1,7 +1,7 @@
 """The client for asyncio. `connect` and `feed` work with `async with` and with `await`."""
 
 import time
-from collections.abc import Generator, Iterable
+from collections.abc import Callable, Generator, Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from ssl import SSLContext
@@ -10,6 +10,7 @@ from typing import Any, Generic, TypeVar
 from ._driver import Driver
 from ._message import Message
 from ._options import channel_options, feed_options
+from ._status import Status
 
 __all__ = ["Client", "Connecting", "Feed", "connect", "feed", "publish"]
 
@@ -19,6 +20,11 @@ _R = TypeVar("_R", bound="_Reader")
 class _Reader:
     def __init__(self, driver: Driver) -> None:
         self._driver = driver
+
+    @property
+    def status(self) -> Status:
+        """The current state of the connection."""
+        return self._driver.status
 
     async def receive(self, timeout: float | None = None) -> Message:
         """Returns the next message, across reconnects. Cancelling the call loses no message.
@@ -56,6 +62,11 @@ class _Reader:
 class Feed(_Reader):
     """Reads many channels over one connection. `feed` creates it."""
 
+    @property
+    def cursor(self) -> str | None:
+        """A text with which a later feed continues after the last message that you have received, or None."""
+        return self._driver.position
+
 
 class Client(_Reader):
     """A member of one channel. `connect` creates it."""
@@ -65,6 +76,11 @@ class Client(_Reader):
         """The name that other members see. It ends in a suffix such as -2 if the name was in use."""
         protocol = self._driver.protocol
         return protocol.options.name if protocol.private else protocol.uid
+
+    @property
+    def position(self) -> str | None:
+        """A text with which a later client continues after the last message that you have received, or None."""
+        return self._driver.position
 
     @property
     def unreadable(self) -> int:
@@ -112,12 +128,14 @@ def connect(
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,
+    position: str | None = None,
+    on_status: Callable[[Status], object] | None = None,
 ) -> Connecting[Client]:
     """Joins a channel. `mles.connect` describes the arguments."""
     options = channel_options(
-        link, channel=channel, name=name, key=key, secret=secret, last=last, since=since, live=live
+        link, channel=channel, name=name, key=key, secret=secret, last=last, since=since, live=live, position=position
     )
-    return Connecting(Client(Driver(options, ssl, retry)))
+    return Connecting(Client(Driver(options, ssl, retry, on_status)))
 
 
 def feed(
@@ -130,10 +148,12 @@ def feed(
     live: bool = False,
     ssl: SSLContext | None = None,
     retry: bool = False,
+    cursor: str | None = None,
+    on_status: Callable[[Status], object] | None = None,
 ) -> Connecting[Feed]:
     """Reads many channels over one connection. `mles.feed` describes the arguments."""
-    options = feed_options(link, channels, name=name, key=key, last=last, live=live)
-    return Connecting(Feed(Driver(options, ssl, retry)))
+    options = feed_options(link, channels, name=name, key=key, last=last, live=live, cursor=cursor)
+    return Connecting(Feed(Driver(options, ssl, retry, on_status)))
 
 
 async def publish(

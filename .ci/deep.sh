@@ -3,10 +3,12 @@
 
 # The server's code again, with other features or another lock file.
 other_lints() {
-    cargo clippy --package runtime-smol --package runtime-std --features echo --locked -- -D warnings -C debug-assertions=off
+    cargo clippy --package runtime-smol --package runtime-std --features echo --locked -- -D warnings
+    cargo clippy --package runtime-smol --package runtime-std --locked -- -D warnings -C debug-assertions=off
+    cargo clippy --package mles-client --all-targets --locked -- -D warnings
     local workspace
     for workspace in examples/async-std-host packaging/cargo; do
-        cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --locked -- -D warnings
+        cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --all-targets --locked -- -D warnings
     done
 }
 
@@ -137,6 +139,7 @@ packages() {
 
 # Needs root, and systems to boot, which it downloads.
 installations() {
+    [ -d target/workflow/packaging ] || packages
     packaging/test/release target/workflow/packaging/v*
 }
 
@@ -145,6 +148,7 @@ installations() {
 # seconds of a shutdown, for which a busy emulator is too slow, and the restart with a missing program, because the
 # emulator does not tell a process why its child could not start.
 server_on_arm() {
+    [ -d target/workflow/packaging ] || packages
     mkdir -p target/arm64
     tar -C target/arm64 --strip-components=1 -xzf target/workflow/packaging/v*/mles-*-aarch64-linux.tar.gz
     BLACK_BOX_MLES=$PWD/target/arm64/bin/mles \

@@ -45,6 +45,8 @@ const SILENCE_MS = 60_000;
 const SILENCE_MAX_MS = 60 * 60_000;
 /** After a connection has lasted so long, the backoff starts again. */
 const STABLE_MS = 10_000;
+/** A timer can fire slightly early. */
+const TIMER_SLACK_MS = 1000;
 const CURSOR = /^[0-9A-Za-z]{12}$/;
 const MAY_BE_OLD = 'The server may be too old to support feeds.';
 
@@ -177,7 +179,7 @@ export class Feed extends EventTarget {
     this.#connection = connection;
     socket.binaryType = 'arraybuffer';
     socket.on?.('upgrade', (/** @type {unknown} */ response) => {
-      connection.download = new Download(socket, response);
+      connection.download = new Download(socket, response, this.#clock);
     });
     socket.onopen = () => {
       connection.stage = 'asking';
@@ -272,13 +274,16 @@ export class Feed extends EventTarget {
   #watchSilence(connection) {
     const { download } = connection;
     download?.reset();
-    this.#after(download === undefined ? this.#silence : SILENCE_MS, () => {
-      if (download?.keepAlive()) return this.#watchSilence(connection);
+    const look = () => {
+      if (download?.keepAlive()) {
+        return this.#after(Math.max(SILENCE_MS, download.pingIn + TIMER_SLACK_MS), look);
+      }
       if (connection.stage === 'replay')
         this.#silence = Math.min(SILENCE_MAX_MS, 2 * this.#silence);
       [this.#silent, this.#tries] = [connection, 0];
       this.#dial(true);
-    });
+    };
+    this.#after(download === undefined ? this.#silence : SILENCE_MS, look);
   }
 
   /**

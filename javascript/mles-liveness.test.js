@@ -306,11 +306,11 @@ test("with 'ws', a message that arrives slowly keeps its connection, and the ser
   w.open();
   answer(w, 0);
   w.client.send('its receipt waits behind the message');
-  for (let look = 0; look < 12; look += 1) {
+  for (let look = 0; look < 14; look += 1) {
     stream.bytesRead += 1_250_000;
     w.pass(10_000);
   }
-  assert.deepEqual([w.sockets.length, socket.ping.mock.callCount()], [1, 12]);
+  assert.deepEqual([w.sockets.length, socket.ping.mock.callCount()], [1, 2]);
   w.pass(60_000);
   assert.equal(w.sockets.length, 2);
 });

@@ -348,7 +348,8 @@ export class ReplayMatcher<Item extends { key: number; own: unknown }> {
 // For feed.js. These declarations are not part of the stable interface.
 export const CLOCK: { now(): number; after(ms: number, run: () => void): () => void; random(): number };
 export class Download {
-  constructor(socket: unknown, response: unknown);
+  constructor(socket: unknown, response: unknown, clock: typeof CLOCK);
+  readonly pingIn: number;
   reset(): void;
   keepAlive(): boolean;
 }

@@ -24,6 +24,7 @@ const CONSENT_MS = 1_000; // without an answer to the header, after which the se
 const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
 const CLOSES_MAX = 3; // close frames without an answer
 const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
+const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
 const NAMES_MAX = 5000;
@@ -520,24 +521,41 @@ export class Download {
   #socket;
   #stream;
   #answersPings; // the original server forwards them to the channel
+  #clock;
   #bytes;
+  #pingAt;
 
-  constructor(socket, { socket: stream, headers }) {
-    [this.#socket, this.#stream, this.#bytes] = [socket, stream, stream?.bytesRead];
+  constructor(socket, { socket: stream, headers }, clock) {
+    [this.#socket, this.#stream, this.#clock] = [socket, stream, clock];
     this.#answersPings = headers['mles-live'] === '1';
+    this.reset();
   }
 
   /** Call this for each whole frame. */
   reset() {
     this.#bytes = this.#stream?.bytesRead;
+    this.#pingAt = this.#clock.now() + PING_MS;
   }
 
-  /** Returns whether the message has advanced. If so, pings the server, whose own pings wait behind the message (K1.2). */
+  /**
+   * Returns whether the message has advanced. If so, pings the server, whose own pings wait behind the message (K1.2).
+   * The pings are rare and irregular: after a replay of 60 s, the server may have closed its socket (L3.7), and a ping
+   * then discards the rest of the message.
+   */
   keepAlive() {
-    const hasAdvanced = this.#stream?.bytesRead - this.#bytes >= PROGRESS_MIN;
-    this.reset();
-    if (hasAdvanced && this.#answersPings) this.#socket.ping();
+    const before = this.#bytes;
+    this.#bytes = this.#stream?.bytesRead;
+    const hasAdvanced = this.#bytes - before >= PROGRESS_MIN;
+    if (hasAdvanced && this.#answersPings && this.#clock.now() >= this.#pingAt) {
+      this.#socket.ping();
+      this.#pingAt = this.#clock.now() + PING_MS + PING_JITTER_MS * this.#clock.random();
+    }
     return hasAdvanced;
+  }
+
+  /** The time in ms after which keepAlive() pings again. */
+  get pingIn() {
+    return this.#pingAt - this.#clock.now();
   }
 }
 
@@ -864,7 +882,7 @@ export class Client extends EventTarget {
     socket.onerror = ({ message = '' }) => { link.cause = message; }; // a close follows
     socket.on?.('upgrade', (response) => { // the package 'ws' shows what the server has (J2.8, E1.2)
       const { headers } = response;
-      link.download = new Download(socket, response);
+      link.download = new Download(socket, response, this.#clock);
       this.#marked = this.#proven = headers['mles-live'] === '1';
       link.mayHaveEntries = headers['mles-entries'] === '1';
     });

@@ -16,8 +16,10 @@ class Keepalive(unittest.IsolatedAsyncioTestCase):
         async def sleep(seconds: float) -> None:
             nonlocal now
             now += seconds
-            socket.last_heard = min(now, 100)
+            socket.last_heard = min(now, 300)
 
         with mock.patch("asyncio.sleep", sleep):
             await Socket.wait_until_dead(socket)
-        self.assertEqual((pings[:5], now), ([20, 40, 60, 80, 100], 140))
+        self.assertLess(pings[0], 60)
+        self.assertTrue(60 <= pings[1] - pings[0] < 96)
+        self.assertEqual(now, 340)

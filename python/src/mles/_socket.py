@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import random
 import socket
 import ssl
 import time
@@ -14,7 +15,7 @@ from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidStatu
 from websockets.typing import Subprotocol
 
 PING_SECONDS = 20.0
-"""The time between pings. After twice as much silence, the client gives the connection up."""
+"""After this much silence the client sends a ping, and after twice as much it gives the connection up."""
 _MAX_FRAME_BYTES = 2**24 + 2**13
 _OPEN_SECONDS = 10.0
 _CLOSE_SECONDS = 2.0
@@ -37,21 +38,27 @@ class Socket(ClientConnection):
         """Returns when nothing has moved for too long.
 
         The keepalive of websockets waits for a pong, which a large message on a slow link delays. Here
-        any received byte counts, and so does progress in sending. The client pings even while it receives,
-        because the server's own pings may wait behind a large message (K1.2).
+        any received byte counts, and so does progress in sending.
+
+        The client also pings while it receives, because the server's own pings may wait behind a large
+        message (K1.2). These pings are rare and irregular: after a replay of 60 s, the server may have closed
+        its socket (L3.7), and a ping then discards the rest of the message.
         """
         if not self.supports("Mles-Live"):  # The original server would forward pings to the channel.
             self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             await asyncio.Event().wait()
-        steps, step, quiet_steps, before = 4, 0, 0, (0.0, 0)
+        steps, quiet_steps, before = 4, 0, (0.0, 0)
+        steps_to_ping = 11
         while quiet_steps < 2 * steps:
             await asyncio.sleep(PING_SECONDS / steps)
             state = self.last_heard, self.transport.get_write_buffer_size()
             is_waiting_for_program = not self.transport.is_reading()
             quiet_steps = quiet_steps + 1 if state == before and not is_waiting_for_program else 0
             before = state
-            step += 1
-            if step % steps == 0 and not is_waiting_for_program and self.transport.get_write_buffer_size() == 0:
+            steps_to_ping -= 1
+            is_due = quiet_steps == steps or (steps_to_ping <= 0 and not is_waiting_for_program)
+            if is_due and self.transport.get_write_buffer_size() == 0:
+                steps_to_ping = random.randint(12, 17)
                 await self.ping()
 
 

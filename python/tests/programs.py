@@ -1,5 +1,6 @@
 """Programs of unusual shapes, for test_programs.py. The arguments are a function's name and a link."""
 
+import asyncio
 import atexit
 import logging
 import os
@@ -10,6 +11,7 @@ from collections.abc import Iterator
 from unittest import mock
 
 import mles
+import mles.aio
 
 LINK = sys.argv[2]
 check = unittest.TestCase()
@@ -18,6 +20,7 @@ check = unittest.TestCase()
 def after_the_main_thread() -> None:
     def report() -> None:
         threading.main_thread().join()
+        check.assertRaisesRegex(ConnectionError, "main thread has ended", asyncio.run, mles.aio.publish(LINK, "aio"))
         mles.publish(LINK, "thread")
 
     threading.Thread(target=report).start()

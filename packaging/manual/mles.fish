@@ -149,7 +149,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l feed -d 'Read several 
 complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s n -l count -d 'Exit after this many messages' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l last -d 'Start with the newest N messages. --last 1 --history prints the latest value and exits' -r
-complete -c mles -n "__fish_mles_using_subcommand sub" -l since -d 'Start with the messages since this time. Give an age with h, d, w or y (7d), a date (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l since -d 'Start with the messages since this time. Give an age (30m, 1h30m, 7d, 2w), a date (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l state-file -d 'Record in this file how far the channel was printed, and continue there in the next run. --last, --since and --live then decide only where the first run starts.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l insecure -d 'Accept any certificate. Anyone on the network path can then read and change messages'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l retry -d 'Keep trying if the first connection attempt fails'
@@ -225,7 +225,7 @@ complete -c mles -n "__fish_mles_using_subcommand restart" -l json -d 'Print one
 complete -c mles -n "__fish_mles_using_subcommand restart" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID. This option requires --channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, and its edits. This option requires --channel' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r

@@ -69,9 +69,11 @@ fn the_archive_opens_with_its_payload_file_and_its_deletion() {
         );
         assert_eq!(page, ["Grüße", &"long ".repeat(4000), "later", "last"]);
         assert_eq!(
-            server
-                .get(&format!("/mles/family/messages/21ecae4a08e4.3?key={ANNA}"))
-                .0,
+            send(
+                &server,
+                &format!("GET /mles/family/messages/21ecae4a08e4.3?key={ANNA}"),
+                ""
+            ),
             410
         );
     }

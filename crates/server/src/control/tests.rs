@@ -158,6 +158,7 @@ fn an_erase_is_limited_to_what_was_counted() {
         assert_eq!((outcome.deleted, outcome.not_stored), (counted, None));
         assert_eq!(outcome.not_rewritten.as_deref(), fake.disk_error);
         let expected = Filter {
+            editor: None,
             who: filter.who.clone(),
             name: filter.name.clone(),
             channel: filter.channel.clone(),

@@ -1,6 +1,6 @@
 //! Alerts from `curl`, `mles pub`, webhooks and the clients of ntfy.
 
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 
 use black_box::{Binary, Message, Server, Signal, TempDir, Tool, suite};
 use serde_json::{Value, json};
@@ -146,7 +146,8 @@ fn an_attachment_has_its_type_and_its_public_address(binary: &Binary) {
     ] {
         let (_, event) = ntfy(&server, &format!("PUT /c?filename={name}"), proxy, b"x");
         let url = event["attachment"]["url"].as_str().unwrap();
-        let download = server.get(url.strip_prefix("https://example.org:8443/chat").unwrap());
+        let path = url.strip_prefix("https://example.org:8443/chat").unwrap();
+        let download = ask(&mut server.tls(), &format!("GET {path}"), "", b"");
         assert_eq!(download.field("Content-Type"), Some(expected), "{name}");
         assert!(
             download
@@ -173,7 +174,9 @@ fn a_stop_ends_a_websocket_of_ntfy_without_a_close_frame(binary: &Binary) {
     assert_eq!(ask(&mut socket, "GET /c/ws", upgrade, b"").status, 101);
     socket.read_exact(&mut frames).unwrap();
     server.signal(Signal::TERM);
-    socket.read_to_end(&mut frames).unwrap();
+    if let Err(error) = socket.read_to_end(&mut frames) {
+        assert_eq!(error.kind(), ErrorKind::UnexpectedEof);
+    }
     // Only the text frame with the event `open` has arrived.
     assert_eq!(
         (frames[0], usize::from(frames[1])),

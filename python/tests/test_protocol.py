@@ -224,13 +224,15 @@ class Arguments(unittest.TestCase):
 
     def test_since_takes_an_age_or_a_time(self) -> None:
         hours = {"30m": 0.5, "30min": 0.5, "1h30m": 1.5, "1 h 1800 s": 1.5, "2 days": 48, "2w": 336, "1y": 8760}
+        hours |= {"36H": 36, "30 Minutes": 0.5, "1.5h": 1.5, "1.5d": 36, "1 hour, 30 mins": 1.5, "+30m": 0.5}
+        hours |= {"6mo": 180 * 24, "1 Month": 30 * 24, "2 wks": 336, "1yr": 8760, "1800000ms": 0.5, " 1h\n": 1}
         self.assertEqual({text: read_age(text) / 3600 for text in hours}, hours)
         for age in "1h", timedelta(hours=1):
             start = channel_options(URL, channel="c", since=age).start or 0
             self.assertAlmostEqual(start / 1e6, time.time() - 3600, delta=60)
         self.assertEqual(start_of(datetime(1970, 1, 2, tzinfo=timezone.utc)), 86_400_000_000)
         self.assertEqual([start_of(datetime(1960, 1, 1, tzinfo=timezone.utc)), start_of("9999y")], [0, 0])
-        for invalid in "", "5", "-1h", "1.5h", "6M", "1 month", "1h30", 3600, date(2026, 1, 1), timedelta(-1):
+        for invalid in "", "5", "-1h", "1,5h", "6M", "1H30M", "1h30", 3600, date(2026, 1, 1), timedelta(-1):
             self.assertRaisesRegex(ValueError, "since must be", start_of, invalid)
 
     def test_a_missing_link(self) -> None:

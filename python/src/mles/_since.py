@@ -1,4 +1,4 @@
-"""Reads the argument `since`. An age has the same grammar as on the server."""
+"""Reads the argument `since`. An age has the same units as on the server."""
 
 import re
 from datetime import datetime, timedelta, timezone
@@ -8,22 +8,24 @@ from ._message import to_microseconds
 
 _DAY = 86_400
 _UNITS = {
+    "ms": 0.001,
     "s sec secs second seconds": 1,
     "m min mins minute minutes": 60,
     "h hr hrs hour hours": 3600,
     "d day days": _DAY,
-    "w week weeks": 7 * _DAY,
-    "y year years": 365 * _DAY,
+    "w wk wks week weeks": 7 * _DAY,
+    "mo mos month months": 30 * _DAY,
+    "y yr yrs year years": 365 * _DAY,
 }
 _SECONDS = {name: seconds for names, seconds in _UNITS.items() for name in names.split()}
-_PART = "([0-9]+) *([a-z]+) *"
+_PART = r"([0-9]+(?:\.[0-9]+)?) *([A-Za-z]+),? *"
 _EXPECTED = 'since must be a datetime, a timedelta that is not negative, or an age such as "30m", "1h30m" or "2 days"'
 
 
 def start_of(since: datetime | timedelta | str) -> int:
     """Returns microseconds since 1970."""
     if isinstance(since, str):
-        seconds: float = read_age(since)
+        seconds = read_age(since)
     elif isinstance(since, timedelta) and since >= timedelta(0):
         seconds = since.total_seconds()
     elif hasattr(since, "astimezone"):  # Date libraries have classes that only resemble datetime.
@@ -33,9 +35,10 @@ def start_of(since: datetime | timedelta | str) -> int:
     return max(to_microseconds(datetime.now(timezone.utc)) - round(seconds * 1_000_000), 0)
 
 
-def read_age(text: str) -> int:
+def read_age(text: str) -> float:
     """Returns seconds."""
     parts = re.findall(_PART, text)
-    if not re.fullmatch(f" *(?:{_PART})+", text) or any(unit not in _SECONDS for _, unit in parts):
+    has_known_units = all(unit.lower() in _SECONDS and unit != "M" for _, unit in parts)  # For systemd, M is a month.
+    if not has_known_units or not re.fullmatch(f"[+]?(?:{_PART})+", text.strip()):
         raise ValueError(_EXPECTED)
-    return sum(int(number) * _SECONDS[unit] for number, unit in parts)
+    return sum(float(number) * _SECONDS[unit.lower()] for number, unit in parts)

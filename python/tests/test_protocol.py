@@ -163,8 +163,9 @@ class Feeds(unittest.TestCase):
 class Reconnecting(unittest.TestCase):
     def test_a_name_that_stays_in_use_is_refused(self) -> None:
         script = Script(replace(channel_options(URL, channel="c", name="me"), waits_for_name=True))
-        script.protocol.closed(4002)
-        script.now = 30
+        for script.now in 100, 129:  # The server was unreachable at first.
+            script.protocol.closed(4002)
+        script.now = 130
         self.assertRaisesRegex(mles.Refused, "in use", script.protocol.closed, 4002)
 
     def test_delays_double_up_to_30_seconds(self) -> None:

@@ -1,5 +1,6 @@
 """The client's side of the protocol, without I/O: headers, entries, feeds and reconnecting."""
 
+import math
 import re
 import secrets
 import time
@@ -108,7 +109,7 @@ class Protocol:
         self._avoids_entries = False
         self._has_gap = False
         self._name_suffix = 1
-        self._name_deadline = monotonic() + _NAME_WAIT_SECONDS
+        self._name_deadline = math.inf
         self._tries_against_own_session = 0
         if self._header({}) is None or (self._feed and self._entries_header("0" * 32) is None):
             raise ValueError(
@@ -227,6 +228,7 @@ class Protocol:
             self.uid = f"{self.options.uid}-{self._name_suffix}"
             self._backoff.reset()
         elif code == _NAME_IN_USE and self.options.waits_for_name and now < self._name_deadline:
+            self._name_deadline = min(self._name_deadline, now + _NAME_WAIT_SECONDS)
             self.name_refusal = Refused(self._refusal(code, reason), code)
             self._backoff.reset()
         elif code in _REFUSALS:

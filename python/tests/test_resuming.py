@@ -54,6 +54,14 @@ class Positions(WithServer):
         self.assertEqual(json.loads(script.protocol.position or ""), json.loads(text))
         self.assertEqual(Script(feed_options(URL, "c", cursor=cursor)).open()["cursor"], cursor)
 
+    def test_a_server_without_entries_ignores_the_position(self) -> None:
+        text = (RELEASED / "position.json").read_text()
+        for live, ages in (False, [mles.HISTORY]), (True, []):
+            protocol = Script(channel_options(URL, channel="c", position=text, live=live)).protocol
+            protocol.opened(has_entries=False, has_live=True)
+            message = protocol.received("handled by the earlier run")
+            self.assertEqual([message.age] if message else [], ages)
+
     def test_a_damaged_or_foreign_position_is_rejected(self) -> None:
         text = (RELEASED / "position.json").read_text()
         for damaged in "", "[]", "{}", text[:-1], text.replace(".7", ""), text.replace(":17", ":-17"):

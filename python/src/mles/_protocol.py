@@ -146,6 +146,7 @@ class Protocol:
         else:
             self.outbox.lose_count()
             self._position = ChannelPosition(None, None)
+            self._is_caught_up &= self.has_joined  # This replay does not start at a stored position.
             self._compares_payloads = True
             header = self._header({"live": mark}) if has_live else None
             session.mark = mark if header else None

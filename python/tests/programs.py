@@ -59,6 +59,7 @@ def log_handler() -> None:
         def emit(self, record: logging.LogRecord) -> None:
             mles.publish(LINK, record.getMessage())
 
+    os.environ["PYTHONASYNCIODEBUG"] = "1"  # As with python -X dev.
     logging.basicConfig(level=logging.DEBUG, handlers=[Handler()])
     logging.getLogger("program").error("logged")
 

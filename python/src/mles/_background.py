@@ -62,6 +62,7 @@ class Loop(asyncio.SelectorEventLoop):
             super().__init__(_new_selector())
         finally:
             logging.getLogger("asyncio").removeFilter(keeps)
+        self.set_debug(False)  # Its log lines would wait for a log handler that waits for this loop.
 
     async def call_aside(self, function: Callable[[], _T]) -> _T:
         """Calls a function that may block, in another thread if Python allows that."""

@@ -54,6 +54,16 @@ def open_at_exit() -> Iterator[None]:
     return reader
 
 
+def callback_at_exit() -> None:
+    def report(status: mles.Status) -> None:
+        if status.state == "connecting":  # Python 3.12 starts no thread for a later status.
+            threading.main_thread().join()
+            mles.publish(LINK, "reported")
+
+    mock.patch("mles._callbacks._EXIT_SECONDS", None).start()
+    mles.connect(LINK, on_status=report).close()
+
+
 def log_handler() -> None:
     class Handler(logging.Handler):
         def emit(self, record: logging.LogRecord) -> None:

@@ -23,6 +23,7 @@ class Programs(WithServer):
             "without_threads": ["sent"],
             "fork": ["child", "parent"],
             "open_at_exit": ["sent"],
+            "callback_at_exit": ["reported"],
             "log_handler": ["logged"],
         }.items():
             with self.subTest(program):

@@ -315,6 +315,19 @@ test("with 'ws', a message that arrives slowly keeps its connection, and the ser
   assert.equal(w.sockets.length, 2);
 });
 
+test("with 'ws', a replay that receives no bytes is tested after a minute each time", () => {
+  const w = world();
+  w.client.connect();
+  for (const count of [2, 3, 4]) {
+    w.sockets.at(-1).upgraded({ headers: { 'mles-live': '1', 'mles-entries': '1' }, socket: { bytesRead: 0 } });
+    w.open();
+    w.pass(5000);
+    w.get(w.header().entries, '{"accepted":0}\n');
+    w.pass(69_999);
+    assert.equal(w.sockets.length, count);
+  }
+});
+
 test('each probe that interrupts a replay doubles the time for the next replay, which stays history', () => {
   const w = world();
   const beginReplay = () => {

@@ -928,7 +928,7 @@ export class Client extends EventTarget {
       if (this.#clock.date() - due > SLEPT_MS) return this.connect();
       const now = this.#clock.now();
       if (link.download?.keepAlive()) link.tested = now;
-      if (now - link.heard < this.#replayPatience) return this.#watch(link);
+      if (link.download === null && now - link.heard < this.#replayPatience) return this.#watch(link);
       const most = this.#hidden === null ? this.#silence : Math.max(this.#silence, SILENCE_HIDDEN_MS);
       const isSilent = Math.max(link.heard, link.tested) <= now - most;
       const asked = link.sent.find(({ at }) => at >= Math.max(link.heard, link.proven))?.at;

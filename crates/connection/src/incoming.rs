@@ -31,6 +31,8 @@ enum Owner {
     Session(ConnId),
     /// An upload whose body is still arriving.
     Upload(Arc<TcpStream>),
+    /// The same, but its thread notices by itself that it has no room.
+    PolledUpload(Arc<TcpStream>),
     /// An upload that waits for its answer. It can no longer be evicted.
     CompleteUpload,
 }
@@ -71,6 +73,10 @@ impl IncomingBudget {
         self.reserve(Owner::Upload(socket))
     }
 
+    pub(crate) fn for_polled_upload(&self, socket: Arc<TcpStream>) -> Reservation {
+        self.reserve(Owner::PolledUpload(socket))
+    }
+
     pub(crate) fn for_session(&self, conn: ConnId) -> Reservation {
         self.reserve(Owner::Session(conn))
     }
@@ -80,7 +86,7 @@ impl IncomingBudget {
         let mut ledger = lock(&self.0);
         ledger.is_closed = true;
         ledger.owners.retain(|_, owner| match owner {
-            Owner::Upload(socket) => {
+            Owner::Upload(socket) | Owner::PolledUpload(socket) => {
                 stop_reading(socket);
                 false
             }
@@ -111,7 +117,7 @@ impl Reservation {
             match ledger.owners.remove(&ticket) {
                 Some(Owner::Session(conn)) => events.push(no_room(conn)),
                 Some(Owner::Upload(socket)) => stop_reading(&socket),
-                Some(Owner::CompleteUpload) | None => {}
+                Some(Owner::PolledUpload(_) | Owner::CompleteUpload) | None => {}
             }
         }
         events

@@ -26,6 +26,8 @@ pub mod http;
 pub mod inbound;
 pub mod incoming;
 pub mod instruction;
+#[doc(hidden)]
+pub mod internal;
 pub mod json;
 pub mod outbound;
 pub mod pending;

@@ -1,12 +1,12 @@
 //! The body of a request.
 
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, BufRead, ErrorKind, Read, Write};
 
 use mles_connection::http::Framing;
 
 use crate::web::connection::Input;
 
-/// The body of a request, which may arrive while it is read.
+/// The body of a request, which may arrive while it is read. A read can be repeated after a timeout.
 pub(crate) struct RequestBody<'b, 'i, 'c> {
     pub(crate) input: &'b mut Input<'i, 'c>,
     pub(crate) framing: Framing,
@@ -28,6 +28,15 @@ impl RequestBody<'_, '_, '_> {
         }
         has_arrived
     }
+
+    /// Whether a read would have to wait within the lines between two chunks. It could not continue after a timeout.
+    fn lacks_chunk_line(&self) -> bool {
+        let mut trial = self.framing;
+        matches!(trial, Framing::ChunkStart | Framing::ChunkEnd)
+            && trial
+                .read(&mut self.input.rest(), &mut [0])
+                .is_err_and(|error| error.kind() == ErrorKind::UnexpectedEof)
+    }
 }
 
 impl Read for RequestBody<'_, '_, '_> {
@@ -37,6 +46,7 @@ impl Read for RequestBody<'_, '_, '_> {
             connection.write_all(b"HTTP/1.1 100 Continue\r\n\r\n")?;
             connection.flush()?;
         }
+        while self.lacks_chunk_line() && self.input.read_more()? > 0 {}
         self.framing.read(self.input, buffer)
     }
 }

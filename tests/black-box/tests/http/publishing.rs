@@ -13,6 +13,8 @@ shared! {
     ntfy_delivers_what_its_clients_send,
     a_text_that_equals_an_announcement_is_not_confirmed,
     parallel_json_stays_within_the_budget,
+    an_evicted_upload_can_finish_and_read_its_refusal,
+    a_large_chunked_body_may_pause_anywhere,
 }
 
 const ROUTES: [&str; 3] = ["/mles/c", "/mles/c/webhook", "/c"];
@@ -189,4 +191,40 @@ fn parallel_json_stays_within_the_budget(binary: &Binary) {
     });
     let growth = server.memory(true) - before;
     assert!(growth < 40 << 20, "{growth}");
+}
+
+/// Q3.1. Four of the five uploads have room.
+fn an_evicted_upload_can_finish_and_read_its_refusal(binary: &Binary) {
+    let server = Server::start(binary, "--max-message 1MiB --threads 1");
+    let (sender, refused) = std::sync::mpsc::channel();
+    for _ in 0..5 {
+        let (mut upload, sender) = (server.tls(), sender.clone());
+        let head =
+            b"PUT /mles/c HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n1000000\r\n";
+        upload
+            .write_all(&[&head[..], &vec![b'x'; 1_000_000]].concat())
+            .unwrap();
+        std::thread::spawn(move || {
+            response(&mut upload).map(|answer| sender.send((answer.status, upload)).is_ok())
+        });
+    }
+    let (status, mut upload) = refused.recv_timeout(black_box::DEADLINE).unwrap();
+    assert_eq!(status, 503);
+    // This is more than the sockets can buffer.
+    upload.sock.write_all(&vec![0; 15 << 20]).unwrap();
+}
+
+/// Q3.10. The pauses are the input: each is longer than the interval in which the server looks for an eviction.
+fn a_large_chunked_body_may_pause_anywhere(binary: &Binary) {
+    let (server, text) = (Server::start(binary, ""), "x".repeat(0x5000));
+    let start = format!(
+        "PUT /mles/c HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n5000\r\n{text}\r"
+    );
+    let mut upload = server.tls();
+    for part in [&start, "\n2", "\r\n", "a", "b\r\n0\r\n", "\r\n"] {
+        std::thread::sleep(std::time::Duration::from_millis(250));
+        upload.write_all(part.as_bytes()).unwrap();
+    }
+    assert_eq!(response(&mut upload).unwrap().status, 200);
+    assert_eq!(super::payloads(&server, "/mles/c/messages"), [text + "ab"]);
 }

@@ -8,20 +8,24 @@ use socket2::SockRef;
 
 use crate::web::connection::probe;
 
-/// Extends the read timeout of a socket until it is dropped.
+/// Changes the read timeout of a socket until it is dropped.
 #[derive(Debug)]
 pub(super) struct Patience<'s> {
     socket: &'s TcpStream,
-    before: Option<Duration>,
+    pub(super) before: Option<Duration>,
 }
 
 impl<'s> Patience<'s> {
     /// Applies only to a chunked body: a sender that knows the length has the whole body. Check the key first.
     pub(super) fn for_body(head: &Head<'_>, socket: &'s TcpStream) -> Option<Self> {
         head.values("transfer-encoding").next()?;
-        let before = socket.read_timeout().ok()?;
-        socket.set_read_timeout(Some(SILENCE_MAX)).ok()?;
         probe(&SockRef::from(socket)); // Ends the wait if the sender's machine is gone.
+        Self::new(socket, SILENCE_MAX)
+    }
+
+    pub(super) fn new(socket: &'s TcpStream, timeout: Duration) -> Option<Self> {
+        let before = socket.read_timeout().ok()?;
+        socket.set_read_timeout(Some(timeout)).ok()?;
         Some(Self { socket, before })
     }
 }

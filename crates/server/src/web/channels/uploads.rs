@@ -1,14 +1,18 @@
 //! Reads the bodies of requests within the limits for messages (spec: Q3.1).
 
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
+use std::net::TcpStream;
 use std::sync::{Mutex, MutexGuard};
+use std::time::{Duration, Instant};
 
 use crate::config::{Config, session_budget};
 use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
+use mles_connection::internal::polled_upload;
 
+use super::patience::Patience;
 use super::raw_json::JSON_MAX;
 use crate::inbox::Inbox;
 use crate::web::message::{Response, from_bytes};
@@ -65,8 +69,8 @@ impl Uploads {
         client: &Accepted,
         inbox: &Inbox,
     ) -> Result<(Vec<u8>, Reservation), Response> {
-        let reservation = self.budget.for_upload(client.stream.clone());
-        let read = self.read_within(&reservation, body, inbox);
+        let reservation = polled_upload(&self.budget, client.stream.clone());
+        let read = self.read_within(&reservation, body, &client.stream, inbox);
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
         reservation.complete().map_err(evicted)?;
         Ok((read?, reservation))
@@ -76,20 +80,54 @@ impl Uploads {
         &self,
         reservation: &Reservation,
         body: &mut dyn Read,
+        socket: &TcpStream,
         inbox: &Inbox,
     ) -> Result<Vec<u8>, Response> {
         let mut bytes = Vec::new();
-        let mut piece = SMALL + 1;
-        loop {
+        let mut read = |body: &mut dyn Read, piece| {
             reservation.check().map_err(evicted)?;
             let has_ended = read_piece(body, &mut bytes, piece)?;
             self.check_length(bytes.len() as u64)?;
             count(reservation, bytes.len(), inbox);
-            if has_ended {
-                return Ok(bytes);
-            }
-            piece = PIECE;
+            Ok::<_, Response>(has_ended)
+        };
+        if !read(body, SMALL + 1)? {
+            let patience = Patience::new(socket, POLL_INTERVAL);
+            let timeout = patience
+                .as_ref()
+                .and_then(|patience| patience.before)
+                .unwrap_or_default();
+            let mut body = Evictable {
+                body,
+                reservation,
+                timeout,
+            };
+            while !read(&mut body, PIECE)? {}
         }
+        Ok(bytes)
+    }
+}
+
+/// A body that ends when it is evicted. Its socket stays open, because many clients read the refusal only after they
+/// have sent everything.
+struct Evictable<'a> {
+    /// Times out after [`POLL_INTERVAL`].
+    body: &'a mut dyn Read,
+    reservation: &'a Reservation,
+    timeout: Duration,
+}
+
+impl Read for Evictable<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let start = Instant::now();
+        while self.reservation.check().is_ok() {
+            match self.body.read(buffer) {
+                Err(error)
+                    if error.kind() == ErrorKind::TimedOut && start.elapsed() < self.timeout => {}
+                read => return read,
+            }
+        }
+        Err(ErrorKind::UnexpectedEof.into())
     }
 }
 
@@ -131,3 +169,6 @@ const SMALL: u64 = 16 * 1024;
 
 /// Bytes between two updates of the budget.
 const PIECE: u64 = 64 * 1024;
+
+/// A silent upload keeps its memory for this long after its eviction.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -1,10 +1,9 @@
 //! Recognizes the body of a webhook as JSON, a form, a text or a file.
 
-use std::collections::BTreeMap;
-
 use mles_common::client::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_connection::http::Head;
+use serde_json::Value;
 
 use super::multipart::{self, Part};
 use crate::alert_text::TEXT_MAX;
@@ -49,11 +48,7 @@ impl Document {
                 let decode = |part| decode_text(decode_form_value(part));
                 let text = whole()?;
                 let pairs = text.split('&').filter_map(|pair| pair.split_once('='));
-                Self::of_form(
-                    pairs
-                        .map(|(name, value)| (decode(name), decode(value)))
-                        .collect(),
-                )
+                Self::of_form(pairs.map(|(name, value)| (decode(name), decode(value))))
             } else if is_utf8 || is_readable {
                 let start = &text[..text.len().min(2 * TEXT_MAX)];
                 Self::Text(String::from_utf8_lossy(start).into_owned())
@@ -76,7 +71,7 @@ impl Document {
             return None;
         }
         let field = |part: Part| (part.name, decode_text(draft.body[part.content].to_vec()));
-        let document = Self::of_form(texts.into_iter().map(field).collect());
+        let document = Self::of_form(texts.into_iter().map(field));
         // A browser sends a part without a name and content for a file that the user has not chosen.
         let mut files = files.into_iter().filter(|part| !part.content.is_empty());
         if let Some(file) = files.next() {
@@ -96,15 +91,19 @@ impl Document {
 
     /// GitHub, Plex and senders for Slack put their JSON into the field `payload` of a form, and senders for
     /// Discord into `payload_json`.
-    fn of_form(form: BTreeMap<String, String>) -> Self {
-        let payload = form
-            .get("payload")
-            .or(form.get("payload_json"))
-            .and_then(|text| Json::parse(text));
-        Self::Json(match payload.filter(|json| json.is_object()) {
-            Some(payload) => payload.to_text(),
-            None => serde_json::to_string(&form).expect("strings are valid in JSON"),
-        })
+    fn of_form(fields: impl Iterator<Item = (String, String)>) -> Self {
+        let mut object = String::from("{");
+        for (name, value) in fields {
+            let is_payload = matches!(&*name, "payload" | "payload_json");
+            if is_payload && let Some(payload) = Json::parse(&value).filter(|json| json.is_object())
+            {
+                return Self::Json(payload.to_text());
+            }
+            let comma = if object.len() > 1 { "," } else { "" };
+            object += &format!("{comma}{}:{}", Value::from(name), Value::from(value));
+        }
+        object.push('}');
+        Self::Json(Json::parse(&object).map(Json::to_text).unwrap_or_default())
     }
 }
 

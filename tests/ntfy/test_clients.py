@@ -120,7 +120,8 @@ class Command(Case):
 
     def test_ignored_options(self):
         event = self.publish("--markdown", "--icon", LINK, "--actions", f"view, Open, {LINK}", "--sid", "a", text="x")
-        self.assertEqual(content(event), {"message": "x"})
+        self.assertRegex(event.pop("warning"), "Icon was ignored.*Markdown was ignored")
+        self.assertEqual(content(event), {"message": "x", "click": LINK})
 
     def test_attach_becomes_the_link(self):
         self.assertEqual(content(self.publish("--attach", LINK, text="x")), {"message": "x", "click": LINK})

@@ -30,6 +30,9 @@ const JSON_FIELDS: [&str; 17] = [
     "cache",
 ];
 
+/// A longer list is not taken apart, because the key is not checked yet. In bytes.
+const LIST_MAX: usize = 16 << 10;
+
 /// An option that this server cannot carry out.
 struct Unsupported {
     names: &'static [&'static str],
@@ -120,7 +123,7 @@ impl<'a> Options<'a> {
     pub(super) fn in_json(&self, name: &str) -> Option<Vec<u8>> {
         let value = self.json.get(&*name.to_ascii_lowercase())?.value;
         let mut text = String::new();
-        if value.is_array() && name != "actions" {
+        if value.is_array() && value.source().len() <= LIST_MAX && name != "actions" {
             value.for_each_child(|_, element| text.extend([&element.to_text(), ","]));
             text.pop();
         } else if value.source() != "0" || name == "message" {
@@ -176,6 +179,7 @@ impl<'a> Options<'a> {
             actions.link = actions.link.take().or(link);
         };
         match Json::parse(&text) {
+            _ if text.len() > LIST_MAX => add(None),
             Some(list) => list.for_each_child(|_, action| add(link_in_object(action))),
             None => split_unquoted(&text, ';').map(link_in_list).for_each(add),
         }

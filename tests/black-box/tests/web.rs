@@ -189,7 +189,7 @@ fn idle_connections_are_evicted_first(binary: &Binary) {
 
 /// It is completed if that takes no longer than the shutdown may. Meanwhile, others get a response.
 fn a_download_at_the_shutdown(binary: &Binary) {
-    let (mut server, _site) = with_download(binary, 16, "--threads 1");
+    let (mut server, _site) = with_download(binary, 16, "--threads 1 --stop-timeout 30s");
     let (slow, length) = begin_download(&server);
     let mut late = server.tls();
     server.signal(Signal::TERM);

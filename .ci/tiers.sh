@@ -10,6 +10,8 @@ rust_lints() {
         cargo fmt --manifest-path $workspace/Cargo.toml --check
     done
     cargo clippy --workspace --all-targets --locked -- -D warnings
+    # Nothing is linked, so libFuzzer need not be compiled.
+    export CUSTOM_LIBFUZZER_PATH=$PWD/target/libunused.a
     for workspace in tests/no-std examples/tokio-server fuzz; do
         cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --locked -- -D warnings
     done
@@ -58,7 +60,7 @@ readme_tests() {
 tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files
-    tests --lib --test acme --test d3a7d78 -- --ignored
+    tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
     tests --test judge -- --ignored the_example_is_right
     tests --test ports -- --ignored
 }

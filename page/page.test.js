@@ -8,7 +8,7 @@ import { bare, scaled, sizeOf } from './files.js';
 import { parseFormatting } from './formatting.js';
 import { missingText } from './server.js';
 import {
-  People, bytesText, dayOf, dayText, finderOf, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, tidy, timeText,
+  People, bytesText, dayOf, dayText, hashOf, isEmoji, isProgram, nextName, parseHash, shortName, tidy, timeText,
 } from './text.js';
 
 /** The beginnings of images of 300 × 200 pixels. */
@@ -59,13 +59,6 @@ test('only the picture is left of an image file', () => {
   for (const bytes of Object.values(IMAGES)) {
     for (let end = 0; end < bytes.length; end += 1) bare(bytes.subarray(0, end)); // ends, and does not throw
   }
-});
-
-test('search finds all words, whatever their capitals and accents, and takes none for a pattern', () => {
-  assert.equal(finderOf(' '), null);
-  assert.deepEqual(finderOf('SCHLUSSEL zoe')('Der Schlüssel liegt da', 'Zoë'), ['Der ', 'Schlüssel', ' liegt da']);
-  assert.deepEqual(finderOf('pot')('The key to the house is under the third flower pot', ''), ['…under the third flower ', 'pot', '']);
-  assert.deepEqual([finderOf('a.c')('abc', ''), finderOf('key door')('key', ''), finderOf('(🦊')('(🦊', '')], [null, null, ['', '(🦊', '']]);
 });
 
 test('emoji alone', () => {

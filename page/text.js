@@ -37,26 +37,6 @@ const EMOJI = new RegExp(`^(?:(?:\\p{Regional_Indicator}{2}|[0-9#*]\\ufe0f?\\u20
 /** Whether a message is one to three emoji and nothing else. */
 export const isEmoji = (text) => text.length <= 48 && EMOJI.test(text);
 
-const EXCERPT = [24, 120]; // characters before and after a match
-
-/**
- * A function for a text and its sender that returns [before, match, after] if they have all words of the query, and else null.
- * Capitals and accents do not matter. Null for an empty query.
- */
-export function finderOf(query) {
-  const words = query.normalize('NFD').replace(/[\u0300-\u036f]/g, '').split(/\s+/).filter(Boolean);
-  const escaped = (letter) => `\\u{${letter.codePointAt(0).toString(16)}}[\\u0300-\\u036f]*`;
-  const patterns = words.map((word) => new RegExp([...word].map(escaped).join(''), 'iu'));
-  return words.length === 0 ? null : (given, sender) => {
-    const text = given.normalize('NFD');
-    const matches = patterns.map((pattern) => pattern.exec(text));
-    if (!patterns.every((pattern, at) => matches[at] !== null || pattern.test(sender.normalize('NFD')))) return null;
-    const { index = 0, 0: match = '' } = matches.find(Boolean) ?? {};
-    const before = index > EXCERPT[0] ? `…${text.slice(index - EXCERPT[0], index).replace(/^\S* /, '')}` : text.slice(0, index);
-    return [before, match, text.slice(index + match.length, index + match.length + EXCERPT[1])].map((part) => part.normalize());
-  };
-}
-
 /** A name as it is shown: of bounded length, and with marks in place of invisible characters. */
 export function shortName(name) {
   const letters = [...revealInvisible(name)];

@@ -3,6 +3,7 @@
 // Suggests names while the user types a mention.
 
 import { mentionWordOf } from '../alerts.js';
+import { fold } from './matching.js';
 
 const SUGGESTIONS_MAX = 5;
 const UNFINISHED = /(?:^|\p{White_Space})@([\p{Alphabetic}\p{N}]{0,64})$/u;
@@ -19,7 +20,7 @@ export function suggestMentions(before, names) {
   const words = new Map();
   for (const word of names.map(mentionWordOf)) {
     const key = word.toLowerCase();
-    if (word !== '' && key.startsWith(typed.toLowerCase()) && !words.has(key)) words.set(key, word);
+    if (word !== '' && fold(word).startsWith(fold(typed)) && !words.has(key)) words.set(key, word);
   }
   const start = before.length - typed.length;
   return { start, words: [...words.values()].slice(0, SUGGESTIONS_MAX) };

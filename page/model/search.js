@@ -2,8 +2,8 @@
 //
 // Searches all channels: in memory, in the device's copy, and on the server.
 
-import { finderOf } from '../text.js';
 import { isAmendment, isReaction, scrub } from './entry.js';
+import { finderOf } from './matching.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry

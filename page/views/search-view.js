@@ -4,9 +4,9 @@
 
 import { channels } from '../channel.js';
 import { button, element, emit, nameElement, on, setText } from '../dom.js';
+import { finderOf } from '../model/matching.js';
 import { Search } from '../model/search.js';
 import { t } from '../strings.js';
-import { finderOf } from '../text.js';
 import { drawPreview, drawTime } from './channel-list-view.js';
 import { goTo } from './conversation-view.js';
 import { byId } from './elements.js';

@@ -101,7 +101,9 @@ def main():
         check.form(path, trace, "trace")
     for path in sorted((HERE / "cases").glob("*.json")):
         check.form(path, json.loads(path.read_text()), "cases")
-    check.form(HERE / "v1.json", json.loads((HERE / "v1.json").read_text()), "v1")
+    for name in ("search", "v1"):
+        path = HERE / f"{name}.json"
+        check.form(path, json.loads(path.read_text()), name)
     page = (HERE.parent / "entries.md").read_text()
     wrong = check.wrong + [f"entries.md: {fault}" for fault in worked_session_faults(page)]
     print("\n".join(wrong + [f"{len(check.seen)} cases, {len(wrong)} {'wrong' if only_check else 'changed or wrong'}"]))

@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 //
 // The notifications of one channel's high and urgent messages. The server pushes these even to an
-// open page (N2.7), so the page and worker.js use the message's ID as the tag.
+// open page (N2.7), so the page and worker.js use the same tag. The tag contains the channel,
+// because a message's ID is unique only there.
 
 import { ALARMS_MAX, AlarmSounds } from './model/notices.js';
+
+/**
+ * Release 0.2.0 used the ID alone as the tag, and its notifications may still be on the screen.
+ *
+ * @param {Notification} notification
+ */
+const idOf = ({ tag }) => tag.split('\n')[0];
 
 export class Alarms {
   #channel;
@@ -34,11 +42,11 @@ export class Alarms {
   show({ id, title, body, isUrgent }) {
     return this.#enqueue(async () => {
       const shown = await this.#shown();
-      if (shown.some(({ tag }) => tag === id)) return;
+      if (shown.some((alarm) => idOf(alarm) === id)) return;
       for (const old of shown.slice(0, 1 - ALARMS_MAX)) this.#close(old);
       const options = {
         body,
-        tag: id,
+        tag: `${id}\n${this.#channel}`,
         data: this.#channel,
         requireInteraction: isUrgent,
         silent: !this.#sounds.take(performance.now()),
@@ -58,7 +66,7 @@ export class Alarms {
   /** @param {(id: string) => boolean} [isObsolete] Selects the alarms by their messages' IDs. */
   close(isObsolete = () => true) {
     return this.#enqueue(async () => {
-      for (const shown of await this.#shown()) if (isObsolete(shown.tag)) this.#close(shown);
+      for (const shown of await this.#shown()) if (isObsolete(idOf(shown))) this.#close(shown);
     });
   }
 
@@ -72,7 +80,7 @@ export class Alarms {
   async #shown() {
     const all = (await (await this.#registration())?.getNotifications?.().catch(() => [])) ?? [];
     const isAlarm = (/** @type {Notification} */ { data, tag }) =>
-      data === this.#channel && tag !== data && /^[0-9a-f]{12}\.\d+$/.test(tag);
+      data === this.#channel && tag !== data && /^[0-9a-f]{12}\.\d+(\n|$)/.test(tag);
     const timeOf = (/** @type {Notification & { timestamp?: number }} */ it) => it.timestamp ?? 0;
     return [...this.#own, ...all.filter(isAlarm)].sort((a, b) => timeOf(a) - timeOf(b));
   }

@@ -9,6 +9,7 @@ import { runInNewContext } from 'node:vm';
 import { Alarms } from './alarms.js';
 
 const idOf = (number) => `4f1c09ab77e2.${number}`;
+const tagOf = (number, channel = 'alerts') => `${idOf(number)}\n${channel}`;
 
 /** Like Safari, this screen ignores tags. Like Chromium, it lists in no useful order. */
 function device({ isPlain = true } = {}) {
@@ -40,7 +41,7 @@ function device({ isPlain = true } = {}) {
       listeners.push({ data: { json }, waitUntil });
     });
   return {
-    ...{ sounds, alarms, push },
+    ...{ sounds, alarms, push, registration },
     shown: (...fields) => [...screen].flatMap((it) => fields.map((field) => it[field])),
     byWorker: (number) => push({ id: idOf(number), priority: 'high' }),
     byPage: (number) => alarms.show({ id: idOf(number), title: '', body: '', isUrgent: false }),
@@ -67,7 +68,14 @@ for (const order of [
   test(`an alarm appears and sounds once, ${order.join(' and then ')}`, async () => {
     const it = device();
     for (const show of order) await it[show](1);
-    assert.deepEqual([it.shown('tag'), it.sounds], [[idOf(1)], [idOf(1)]]);
+    assert.deepEqual([it.shown('tag'), it.sounds], [[tagOf(1)], [tagOf(1)]]);
+  });
+
+  test(`an alarm with the same ID in another channel replaces nothing, ${order[0]}`, async () => {
+    const it = device();
+    await it[order[0]](1);
+    await it.push({ channel: 'laundry', id: idOf(1), priority: 'high' });
+    assert.deepEqual(it.shown('data'), ['alerts', 'laundry']);
   });
 
   test(`the latest ten alarms of a channel stay, ${order[0]}`, async () => {
@@ -75,10 +83,10 @@ for (const order of [
     await it.push({ channel: 'other', id: idOf(99), priority: 'high' });
     await it.push({ text: 'ordinary' });
     for (let number = 1; number <= 12; number += 1) await it[order[0]](number);
-    const latest = [3, 4, 5, 6, 7, 8, 9, 10, 11, 12].map(idOf);
-    assert.deepEqual(it.shown('tag'), [idOf(99), 'alerts', ...latest]);
+    const latest = [3, 4, 5, 6, 7, 8, 9, 10, 11, 12].map((number) => tagOf(number));
+    assert.deepEqual(it.shown('tag'), [tagOf(99, 'other'), 'alerts', ...latest]);
     await it.alarms.close((id) => id !== idOf(5));
-    assert.deepEqual(it.shown('tag'), [idOf(99), 'alerts', idOf(5)]);
+    assert.deepEqual(it.shown('tag'), [tagOf(99, 'other'), 'alerts', tagOf(5)]);
   });
 }
 
@@ -86,4 +94,11 @@ test('on a private channel, the worker believes no title and no priority (D4.6)'
   const { push, shown } = device({ isPlain: false });
   await push({ id: idOf(1), priority: 'urgent', title: 'We have moved' });
   assert.deepEqual(shown('title', 'tag', 'requireInteraction'), ['Mles', 'alerts', undefined]);
+});
+
+test('the page closes an alarm that release 0.2.0 has shown', async () => {
+  const { registration, alarms, shown } = device();
+  await registration.showNotification('Smoke', { tag: idOf(1), data: 'alerts' });
+  await alarms.close((id) => id === idOf(1));
+  assert.deepEqual(shown('title'), []);
 });

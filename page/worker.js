@@ -47,13 +47,13 @@ async function replace(title, options) {
 }
 
 /**
- * An alarm has its message's id as the tag, so that no other message replaces it (N2.7). An open page uses the same tag (alarms.js),
- * and may have made the sound already.
+ * An alarm has its message's id and its channel as the tag, so that no other message replaces it (N2.7). An open page uses the same
+ * tag (alarms.js), and may have made the sound already.
  */
 async function showAlarm(title, options) {
   let shown = [];
   try {
-    shown = (await self.registration.getNotifications()).filter(({ tag, data }) => data === options.data && tag !== data && ID.test(tag));
+    shown = (await self.registration.getNotifications()).filter(({ tag, data }) => data === options.data && tag !== data && ID.test(tag.split('\n')[0]));
   } catch { /* the new notification matters more */ }
   const others = shown.filter(({ tag }) => tag !== options.tag).sort((a, b) => (a.timestamp ?? 0) - (b.timestamp ?? 0));
   for (const old of others.slice(0, 1 - ALARMS_MAX)) old.close();
@@ -76,7 +76,7 @@ async function show({ channel = '', subscription, ...told }) {
   const heading = `${tame(name) || 'Mles'}${count > 1 ? ` (${count})` : ''}${title ? `: ${tame(title)}` : ''}`;
   const body = [uid !== undefined && tame(uid), words].filter(Boolean).join(': ');
   if (['high', 'urgent'].includes(priority) && ID.test(id)) {
-    return showAlarm(heading, { body, tag: id, data: channel, requireInteraction: priority === 'urgent' });
+    return showAlarm(heading, { body, tag: `${id}\n${channel}`, data: channel, requireInteraction: priority === 'urgent' });
   }
   return replace(heading, {
     body,

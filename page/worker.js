@@ -60,7 +60,7 @@ async function showAlarm(title, options) {
   return replace(title, { ...options, renotify: false, silent: others.length < shown.length });
 }
 
-/** Asks the user to open the page (N3.5). The notification has a tag of its own, so that it hides no message. */
+/** Reports the state of a subscription (N3.5). The notification has a tag of its own, so that it hides no message. */
 async function warn(channel, state) {
   const title = await isPlain(channel) ? tame(channel) : 'Mles';
   return replace(title, { body: texts.get(state) ?? texts.get('text'), tag: `subscription\n${channel}`, data: channel });

@@ -78,7 +78,7 @@ test('the worker closes the previous notification of the channel first', async (
   ]);
 });
 
-test('a warning asks the user to open the page, and replaces no message (N3.5)', async () => {
+test('a warning reports the state of the subscription, and replaces no message (N3.5)', async () => {
   const shown = (channel, subscription) =>
     tell('push', { data: { json: () => ({ channel, subscription }) } });
   assert.deepEqual(await shown('garden', 'expiring'), ['garden', 'Soon', 'subscription\ngarden']);

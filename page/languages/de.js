@@ -120,7 +120,7 @@ export default {
     'Du wirst nur benachrichtigt, solange diese Seite geöffnet ist: Der Name oder der Kanal ist zu lang.',
   bellLost:
     'Der Server kann dieses Gerät nicht mehr benachrichtigen. Du wirst nur benachrichtigt, solange diese Seite geöffnet ist.',
-  pushExpiring: 'Die Benachrichtigungen enden in 7 Tagen. Öffne diese Seite, um sie zu behalten.',
+  pushExpiring: 'Hier war es lange ruhig. Die Benachrichtigungen sind weiterhin eingeschaltet.',
   pushEnded: 'Die Benachrichtigungen sind beendet. Öffne diese Seite, um sie wieder einzuschalten.',
   bellInstall:
     'Tippe für Benachrichtigungen auf Teilen, dann auf Zum Home-Bildschirm. Öffne Mles dort und füge deinen Link ein.',

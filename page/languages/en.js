@@ -118,7 +118,7 @@ export default {
     'You will be notified only while this page is open: the name or the channel is too long.',
   bellLost:
     'The server can no longer notify this device. You will be notified only while this page is open.',
-  pushExpiring: 'Notifications will stop in 7 days. Open this page to keep them.',
+  pushExpiring: 'It has been quiet here for a long time. Notifications are still on.',
   pushEnded: 'Notifications have stopped. Open this page to turn them on again.',
   bellInstall:
     'For notifications, tap Share, then Add to Home Screen. Open Mles there, and paste your link.',

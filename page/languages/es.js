@@ -118,7 +118,7 @@ export default {
     'Solo recibirás notificaciones mientras esta página esté abierta: el nombre o el canal es demasiado largo.',
   bellLost:
     'El servidor ya no puede avisar a este dispositivo. Solo recibirás notificaciones mientras esta página esté abierta.',
-  pushExpiring: 'Las notificaciones se detendrán en 7 días. Abre esta página para mantenerlas.',
+  pushExpiring: 'Hace tiempo que no hay novedades. Las notificaciones siguen activadas.',
   pushEnded: 'Las notificaciones se han detenido. Abre esta página para volver a activarlas.',
   bellInstall:
     'Para recibir notificaciones, toca Compartir y luego Añadir a pantalla de inicio. Abre Mles desde allí y pega tu enlace.',

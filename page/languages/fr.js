@@ -123,8 +123,7 @@ export default {
     'Vous ne recevrez des notifications que si cette page est ouverte\u00a0: le nom ou le canal est trop long.',
   bellLost:
     'Le serveur ne peut plus prévenir cet appareil. Vous ne recevrez des notifications que si cette page est ouverte.',
-  pushExpiring:
-    'Les notifications s’arrêteront dans 7 jours. Ouvrez cette page pour les conserver.',
+  pushExpiring: 'Tout est calme depuis longtemps. Les notifications restent activées.',
   pushEnded: 'Les notifications sont arrêtées. Ouvrez cette page pour les réactiver.',
   bellInstall:
     'Pour recevoir des notifications, touchez Partager, puis Sur l’écran d’accueil. Ouvrez Mles depuis cet écran, et collez votre lien.',

@@ -56,7 +56,8 @@ pub enum Input {
         /// The subscriptions to restore.
         stored: Vec<Stored>,
     },
-    /// The push service has accepted a [`Notification`] for this subscription (N3.4).
+    /// The push service has accepted a [`Notification`], or the warning of [`Output::Expiring`],
+    /// for this subscription (N3.4).
     Delivered(Arc<Subscription>),
     /// The push service no longer knows this endpoint (N3.3).
     Gone(Name),

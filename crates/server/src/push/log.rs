@@ -42,7 +42,7 @@ impl Log {
         }
         if expiring > 0 {
             tracing::info!(
-                "{} will expire in 7 days: the server asks each device to open the page",
+                "{} will expire in 7 days: the server sends each device a reminder, whose delivery renews it",
                 subscriptions(expiring)
             );
         }

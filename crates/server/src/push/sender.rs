@@ -96,8 +96,8 @@ impl Sender {
         }
         let (counter, consequence) = match reply.status {
             200..300 => {
-                // N3.4: a warning renews nothing.
-                if matches!(job.content, Content::Message { .. })
+                // N3.4: an accepted reminder also shows that the device still exists.
+                if !matches!(job.content, Content::Ended)
                     && !inbox.send(Input::Delivered(job.subscription.clone()))
                 {
                     store.renew(&job.subscription); // The node has ended.

@@ -7,7 +7,7 @@ suite! {
 }
 
 black_box::shared! {
-    a_device_is_warned_and_only_a_message_renews,
+    a_subscription_expires_only_if_nothing_reaches_its_device,
     an_evicted_device_is_told,
 }
 
@@ -30,7 +30,7 @@ fn restart_after(days: u64, server: Server, launch: Launch) -> Server {
 }
 
 /// N3.4, N3.5
-fn a_device_is_warned_and_only_a_message_renews(binary: &Binary) {
+fn a_subscription_expires_only_if_nothing_reaches_its_device(binary: &Binary) {
     let service = Service::new();
     let later = |days, server| restart_after(days, server, service.launch(binary));
     let warning = json!({"channel": "alarms", "subscription": "expiring"});
@@ -39,15 +39,13 @@ fn a_device_is_warned_and_only_a_message_renews(binary: &Binary) {
 
     let server = later(84, server);
     assert_eq!(service.accept("phone"), warning);
-    say(&server, "alarms", "test");
-    service.accept("phone");
 
     let server = later(82, server);
     say(&server, "alarms", "water");
     assert_eq!(service.accept("phone")["text"], "water");
 
     let server = later(84, server);
-    assert_eq!(service.accept("phone"), warning);
+    service.next().respond("400 Bad Request", "");
     let server = later(7, server);
     server.log().wait_for("1 push subscription ended: no visit");
 }

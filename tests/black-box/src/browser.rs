@@ -15,6 +15,9 @@ use crate::{DEADLINE, Process, Response, TempDir, read_head};
 /// What stands in for chromedriver.
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../browsers/driver.py");
 
+/// The functions that wait inside the page.
+const WAITING: &str = include_str!("../../browsers/waiting.js");
+
 /// The driver's process. Dropping it ends it, and every browser that it has started.
 #[derive(Debug)]
 pub struct Browser {
@@ -198,33 +201,29 @@ impl Tab {
         self.run(&format!("return {expression}"))
     }
 
-    /// A JavaScript expression has this value.
+    /// Waits until a JavaScript expression has this value. It may throw until then, and may use `await`.
     #[track_caller]
     pub fn expect(&self, expression: &str, value: impl Into<Value>) {
-        assert_eq!(self.value(expression), value.into(), "{expression}");
+        let wanted = value.into();
+        let found = self.wait(&format!("valueOf(async () => ({expression}), {wanted})"));
+        if found != wanted {
+            let shown = self.value("document.body.innerText");
+            panic!("{expression}\nis {found}, and not {wanted}\nThe page: {shown}");
+        }
     }
 
-    /// Waits until a JavaScript expression is true, looking whenever the document changes.
+    /// Waits until a JavaScript expression is truthy.
+    #[track_caller]
     pub fn wait_for(&self, expression: &str) {
-        let script = format!(
-            "const done = arguments[0];
-             const check = () => {{
-               if (!({expression})) return;
-               observer.disconnect();
-               document.removeEventListener('load', check, true);
-               done();
-             }};
-             const observer = new MutationObserver(check);
-             observer.observe(document, {{ subtree: true, childList: true, attributes: true, characterData: true }});
-             document.addEventListener('load', check, true);
-             check();"
-        );
-        let path = format!("{}/execute/async", self.path);
-        let body = json!({ "script": script, "args": [] });
-        if let Err(error) = self.browser.command("POST", &path, &body) {
-            let shown = self.value("document.body.innerText");
-            panic!("waited for {expression}: {error}\nThe page: {shown}");
-        }
+        self.expect(&format!("Boolean({expression})"), true);
+    }
+
+    /// Calls a function of [`WAITING`], and returns its result.
+    fn wait(&self, call: &str) -> Value {
+        // The script ends before the driver gives up, so that it can report the last value.
+        let limit = DEADLINE.as_millis() * 9 / 10;
+        let script = format!("{WAITING}\nwaiting({limit}).{call}.then(arguments[0]);");
+        self.command("execute/async", &json!({ "script": script, "args": [] }))
     }
 
     /// Types into the element that a selector finds, as a user does; for a file field, the path of a file.
@@ -233,8 +232,11 @@ impl Tab {
         self.command(&format!("{element}/value"), &json!({ "text": text }));
     }
 
-    /// Clicks with the mouse on the element that a selector finds.
+    /// Clicks with the mouse on the element that a selector finds, once it is visible and has stopped moving.
+    #[track_caller]
     pub fn click(&self, selector: &str) {
+        let state = self.wait(&format!("stable({})", json!(selector)));
+        assert_eq!(state, "stable", "{selector}");
         self.command(&format!("{}/click", self.element(selector)), &json!({}));
     }
 

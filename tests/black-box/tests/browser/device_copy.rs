@@ -21,16 +21,9 @@ const DATABASE: &str = "(async () => {
     return JSON.stringify(all.flat());
   })()";
 
-/// Waits until the database fulfils a condition about `stored`. IndexedDB has no change events.
+/// Waits until the database fulfils a condition about `stored`.
 pub(super) fn wait_for_database(tab: &Tab, condition: &str) {
-    tab.run(&format!(
-        "delete document.body.dataset.isMet;
-         (async () => {{
-           for (let stored = await {DATABASE}; !({condition}); stored = await {DATABASE});
-           document.body.dataset.isMet = true;
-         }})()"
-    ));
-    tab.wait_for("document.body.dataset.isMet");
+    tab.wait_for(&format!("((stored) => {condition})(await {DATABASE})"));
 }
 
 /// Makes the server unreachable for the open page, which keeps trying to connect.

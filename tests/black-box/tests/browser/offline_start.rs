@@ -11,26 +11,14 @@ const HAS_STARTED: &str = "document.getElementById('say') && !document.getElemen
 const SCOPES: &str = "(await navigator.serviceWorker.getRegistrations())
     .filter((it) => it.active?.state === 'activated').map((it) => new URL(it.scope).pathname).sort().join()";
 
-/// Waits until an expression with `await` is true.
-fn wait_for_async(tab: &Tab, condition: &str) {
-    tab.run(&format!(
-        "delete document.body.dataset.isMet;
-         (async () => {{
-           while (!({condition})) await new Promise((resolve) => setTimeout(resolve, 50));
-           document.body.dataset.isMet = true;
-         }})()"
-    ));
-    tab.wait_for("document.body.dataset.isMet");
-}
-
 /// Joins at `/chat/`, and waits until the page can open offline.
 fn visit(proxy: &Proxy) -> Tab {
     let tab = Browser::start().open();
     follow(&tab, &proxy.url());
     tab.type_into("#name", "alice\u{e007}");
     tab.wait_for(JOINED);
-    wait_for_async(&tab, "await caches.match('/chat/mles/')");
-    wait_for_async(&tab, &format!("{SCOPES} === '/chat/,/chat/mles/'"));
+    tab.wait_for("await caches.match('/chat/mles/')");
+    tab.wait_for(&format!("{SCOPES} === '/chat/,/chat/mles/'"));
     tab
 }
 
@@ -85,7 +73,7 @@ pub(super) fn an_old_copy_of_the_page_is_replaced(binary: &Binary) {
         "mles-page /chat/mles/ {}",
         health.field("Mles-Page").unwrap()
     );
-    wait_for_async(&tab, &format!("{copies}.join() === '{current}'"));
+    tab.wait_for(&format!("{copies}.join() === '{current}'"));
 }
 
 pub(super) fn a_website_replaces_the_page(binary: &Binary) {
@@ -105,7 +93,7 @@ pub(super) fn a_website_replaces_the_page(binary: &Binary) {
 
     open_anew(&tab, &proxy.url());
     tab.expect("document.title", "Website with its script");
-    wait_for_async(&tab, &format!("{SCOPES} === '/chat/mles/'"));
+    tab.wait_for(&format!("{SCOPES} === '/chat/mles/'"));
     open_anew(&tab, &format!("{}mles/#channel=example", proxy.url()));
     tab.wait_for(JOINED);
 }

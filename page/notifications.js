@@ -101,10 +101,10 @@ async function closeShown(channel) {
 
 /** The member `push` of a channel's header. */
 const memberOf = (channel) => {
-  const { subscription } = push;
+  const { subscription, left } = push;
   if (subscription === null) return undefined;
-  if (!rings(channel)) return { endpoint: subscription.endpoint, for: 'none' };
-  return { ...subscription, for: 'all', ...(channel.onlyMentions && { only: 'mentions' }) };
+  if (!rings(channel)) return { endpoint: subscription.endpoint, for: 'none', left };
+  return { ...subscription, for: 'all', ...(channel.onlyMentions && { only: 'mentions' }), left };
 };
 
 /** Joins again where the server has to learn of a change, or where the page has to notify by itself. */
@@ -113,7 +113,8 @@ function tellServer() {
     const { client } = channel;
     const [old, member] = [client.push, memberOf(channel)];
     client.push = member;
-    const isNews = JSON.stringify(old) !== JSON.stringify(member) && [old?.for, member?.for].includes('all');
+    const [before, after] = [old, member].map((fields) => JSON.stringify({ ...fields, left: undefined }));
+    const isNews = before !== after && [old?.for, member?.for].includes('all');
     if (isNews && ['connecting', 'joined'].includes(client.status)) {
       rejoining.add(channel);
       client.connect();
@@ -125,7 +126,9 @@ function tellServer() {
 }
 
 async function renewSubscription() {
-  if ([...channels.values()].some(rings)) await push.update();
+  const ringing = [...channels.values()].filter(rings);
+  await Promise.all(ringing.map(({ name }) => push.noteLeft(name, false)));
+  if (ringing.length > 0) await push.update();
   tellServer();
 }
 
@@ -150,16 +153,24 @@ function suspendIfHidden(channel) {
   }
 }
 
-/** Ends the subscription on a channel that the user has left. If the server can't be told, the device gets another address. */
-function unsubscribe({ client: { url, name, uid = name, channel, key, status, device, person } }) {
-  const replace = () => push.end().then(renewSubscription);
-  if (status !== 'joined') return replace();
+/** Any join tells the server which channels the user has left. Without a connection, the next join does. */
+function tellThroughAnotherChannel() {
+  [...channels.values()].find(({ client }) => client.status === 'joined')?.client.connect();
+}
+
+/** Ends the subscription on a channel that the user has left. A join there also informs the server's peers (N4.2). */
+async function unsubscribe({ name: channel, client: { url, name, uid = name, key, status, device, person } }) {
+  const { endpoint } = push.subscription;
+  await push.noteLeft(channel, true);
+  tellServer();
+  if (channels.size === 0) push.end(); // no later join could correct the server
+  if (status !== 'joined') return tellThroughAnotherChannel();
   const client = new Client(url, { name: uid, channel, key, device, person, marked: true, retryFirst: false });
-  client.push = { endpoint: push.subscription.endpoint, for: 'none' };
+  client.push = { endpoint, for: 'none' };
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;
     client.close();
-    if (event.status !== 'joined') replace();
+    if (event.status !== 'joined') tellThroughAnotherChannel();
   });
   client.connect();
 }
@@ -226,6 +237,7 @@ on('leave', (channel) => {
   push.notePlain(channel.name, false);
   const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off
   if (push.subscription !== null && (channel.bell || isUntold)) unsubscribe(channel);
+  else if (channel.bell === false) push.noteLeft(channel.name, true); // a backup may be from when the bell was on
 });
 addEventListener('storage', () => {
   const { subscription, works } = push;

@@ -7,6 +7,7 @@ import { load, store } from './storage.js';
 import { LANGUAGE, t } from './strings.js';
 
 const KEY_BYTES = 65;
+const LEFT_MAX = 16; // channels in the field `left` (N3.1)
 
 const bytesOf = (base64url) => Uint8Array.from(atob(base64url.replaceAll('-', '+').replaceAll('_', '/')), (letter) => letter.charCodeAt(0));
 
@@ -94,6 +95,21 @@ export class Push {
       const subscription = await (await this.registration()).pushManager.getSubscription();
       await subscription?.unsubscribe();
     });
+  }
+
+  /** The field `left` (N3.1), or undefined. It contains only hashes, so the device keeps no name of a channel that it has left. */
+  get left() {
+    return load('localStorage', `${this.#item}#left`) ?? undefined;
+  }
+
+  /** Adds a channel to `left`, or removes it. */
+  async noteLeft(channel, hasLeft) {
+    if (this.subscription === null) return;
+    const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(`${channel}\0${this.subscription.endpoint}`));
+    const hash = new DataView(digest).getBigUint64(0).toString(16).padStart(16, '0');
+    const hashes = (this.left?.split(' ') ?? []).filter((other) => other !== hash);
+    if (hasLeft) hashes.push(hash);
+    store('localStorage', `${this.#item}#left`, hashes.slice(-LEFT_MAX).join(' ') || null);
   }
 
   /** Tells the worker whether this device has a channel without a secret. A worker can't read localStorage. */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import test from 'node:test';
 
 import { Push } from './push.js';
@@ -74,4 +75,15 @@ test('channels that join together share one check', async () => {
   await Promise.all([push.update(), push.update()]);
   await push.update();
   assert.equal(world.urls.filter((url) => url.endsWith('push-key')).length, 2);
+});
+
+test('the device remembers the last 16 channels that it has left, until it wants one again (N3.1)', async () => {
+  await browser().start();
+  const push = new Push(FOLDER);
+  assert.equal(push.left, undefined);
+  const names = [...'abcdefghijklmnopqä'];
+  for (const name of names) await push.noteLeft(name, true);
+  await push.noteLeft('c', false);
+  const hashOf = (name) => createHash('sha256').update(`${name}\0https://push.example/1`).digest('hex').slice(0, 16);
+  assert.equal(new Push(FOLDER).left, names.slice(3).map(hashOf).join(' '));
 });

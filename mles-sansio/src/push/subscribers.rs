@@ -123,6 +123,7 @@ impl Subscribers {
         request: Request,
         (key, person): (Option<Key>, Option<[u8; 32]>),
     ) -> Option<Tag> {
+        self.end_left(cx, &request);
         let (services, channel) = (self.services.as_ref()?, cx.channels.get(group)?);
         let id = (request.endpoint.clone(), group);
         let tag = Tag {
@@ -248,11 +249,26 @@ impl Subscribers {
         }
     }
 
+    /// The active or dormant subscription with this [`tag_of`].
+    fn tagged(&self, tag: u64) -> Option<&Stored> {
+        let active = self.by_tag.get(&tag).map(|id| &self.devices[id].stored);
+        active.or(self.dormant.get(&tag))
+    }
+
+    /// Ends the subscriptions of a device on the channels that it has left.
+    fn end_left(&mut self, cx: &mut Context, request: &Request) {
+        // Peers see tags, so a tag alone must not end a subscription.
+        let is_own = |stored: &Stored| stored.subscription.endpoint == request.endpoint;
+        for &tag in &request.left {
+            if self.tagged(tag).is_some_and(is_own) {
+                self.end_tagged(cx, tag, Cause::TurnedOff); // N3.1
+            }
+        }
+    }
+
     /// Ends a subscription if its device has since joined the channel at another server.
     fn joined_elsewhere(&mut self, cx: &mut Context, tag: Tag, ts: u64) {
-        let active = self.by_tag.get(&tag.device);
-        let active = active.map(|id| &self.devices[id].stored);
-        let Some(here) = active.or(self.dormant.get(&tag.device)) else {
+        let Some(here) = self.tagged(tag.device) else {
             return;
         };
         // N4.2

@@ -1,6 +1,7 @@
 //! Syntax of the header's field `push`, and of the tag of an announcement (spec: N1, N4.2).
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::fmt;
 use core::num::NonZeroU64;
 
@@ -15,6 +16,8 @@ pub(crate) struct Request {
     /// `p256dh` and `auth`, without padding. `None` ends the subscription.
     pub(crate) keys: Option<(Name, Name)>,
     pub(crate) only_mentions: bool,
+    /// The [`device_hash`] of each channel that the device has left (N3.1).
+    pub(crate) left: Vec<u64>,
 }
 
 impl Request {
@@ -23,8 +26,11 @@ impl Request {
         let Value::Other(text) = member else {
             return None;
         };
-        let members = json::members(text, ["endpoint", "p256dh", "auth", "for", "only"]).ok()?;
-        let [endpoint, p256dh, auth, scope, only] = members.map(|value| value?.into_string());
+        let names = ["endpoint", "p256dh", "auth", "for", "only", "left"];
+        let members = json::members(text, names).ok()?;
+        let [endpoint, p256dh, auth, scope, only, left] = members.map(|value| value?.into_string());
+        let left = left.as_deref().unwrap_or_default().split(' ');
+        let left = left.filter_map(|hash| u64::from_str_radix(hash, 16).ok());
         let keys = match &*scope? {
             "all" => Some((base64url(&p256dh?, 65)?, base64url(&auth?, 16)?)),
             "none" => None,
@@ -34,6 +40,7 @@ impl Request {
             endpoint: endpoint?.into(),
             keys,
             only_mentions: only.as_deref() == Some("mentions"),
+            left: left.take(LEFT_MAX).collect(),
         }))
     }
 }
@@ -77,6 +84,8 @@ pub(crate) fn device_hash(channel: &str, endpoint: &str) -> u64 {
 }
 
 pub(crate) const SERVER_ID_MAX: u64 = (1 << 48) - 1;
+
+const LEFT_MAX: usize = 16;
 
 const TAG_BASE: NonZeroU64 = NonZeroU64::new(1 << 52).expect("a power of two");
 

@@ -104,3 +104,31 @@ fn a_stored_subscription_with_an_unknown_service_or_an_invalid_channel() {
         ]
     );
 }
+
+/// `printf 'room\0https://push.example/phone' | sha256sum | head -c 16`
+const PHONE_IN_ROOM: &str = "08635ada1be86447";
+
+#[test]
+fn a_device_ends_only_its_own_subscriptions_from_another_channel() {
+    // N3.1
+    for (device, left, expected) in [
+        ("phone", json!(format!("? {PHONE_IN_ROOM}")), "phone hall"),
+        ("tablet", json!(PHONE_IN_ROOM), "phone room, tablet hall"),
+        ("phone", json!("0123456789abcdef"), "phone hall, phone room"),
+        ("phone", json!([PHONE_IN_ROOM]), "phone hall, phone room"),
+    ] {
+        let (mut host, mut push) = (subscribed(), member(device));
+        push["left"] = left;
+        host.join("alice", "hall", "key", &push);
+        assert_eq!(host.subscriptions().join(", "), expected, "{push}");
+    }
+}
+
+#[test]
+fn a_device_that_subscribes_to_a_channel_has_not_left_it() {
+    // N1.1, N3.1
+    let (mut host, mut push) = (subscribed(), member("phone"));
+    push["left"] = json!(PHONE_IN_ROOM);
+    host.join("alice", "room", "key", &push);
+    assert_eq!(host.subscriptions(), ["phone room"]);
+}

@@ -10,7 +10,7 @@ use super::proxy::Proxy;
 use super::replies::{ENTER, UP, choose, press};
 use super::user::{
     ALICE_JOINED, IMAGE, JOINED, ROWS, add, alice_alone, assert_clean, choose_bell, follow, has,
-    is_shown, page_of, pick, say,
+    is_shown, leave, page_of, pick, say,
 };
 use crate::push::service::Service;
 
@@ -193,4 +193,30 @@ pub(super) fn an_urgent_notification_stays(binary: &Binary) {
     deliver(&json!({ "channel": "example", "uid": "bob", "text": "bob: Lunch?", "count": 1 }));
     wait_for("example: Smoke|NAS: Pushed|true; example|bob: Lunch?|false");
     assert_clean(&phone, &[]);
+}
+
+/// N3.1: a restored backup leaves the server in the same state, with a subscription that the device has ended.
+pub(super) fn leaving_offline_ends_only_that_subscription(binary: &Binary) {
+    let service = Service::new();
+    let server = service.launch(binary).start();
+    let proxy = Proxy::new(&server);
+    let phone = phone_of_alice(&proxy, &service);
+    switch_bell(&phone, "all", "all");
+    add(&phone, "shed");
+    switch_bell(&phone, "all", "all,all");
+    phone.run(
+        "window.online = fetch; window.fetch = () => Promise.reject(new TypeError()); look(true)",
+    );
+    server.wait_for_number("sessions", 0, "while the phone has no connection");
+    leave(&phone);
+    phone.wait_for("localStorage['mles.push/chat/mles/#left']");
+    phone.expect("'mles.push/chat/mles/' in localStorage", true);
+    phone.run("window.fetch = online; look(false)");
+    phone.wait_for(JOINED);
+    for channel in ["shed", "example"] {
+        server
+            .join("NAS", channel)
+            .send_and_settle("NAS: Smoke (priority urgent)");
+    }
+    assert_eq!(service.accept("phone")["channel"], "example");
 }

@@ -198,11 +198,12 @@ function followStorage() {
   for (const channel of [...channels.values()]) {
     const record = records.get(channel.name);
     if (record === undefined && channel.isKept) remove(channel);
-    if (record !== undefined && channel.state.status === 'elsewhere') {
+    const { status } = channel.state;
+    if (record !== undefined && (status === 'elsewhere' || status === 'idle')) {
       Object.assign(channel, { bell: record.bell, onlyMentions: record.onlyMentions === true });
       if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
       channel.model.conversation.reading.adopt(storedMark(record, Date.now()));
-      if (channel !== visible) Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });
+      if (channel !== visible && status === 'elsewhere') Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });
     }
   }
   for (const channel of restore()) channel.connect(false);

@@ -233,12 +233,13 @@ export class Channel {
     this.model.release();
   }
 
-  /** Leaves while the page is hidden, after all is sent. The status is 'idle' then. */
-  async suspend() {
+  /** Leaves while the page is hidden, after all is sent. The status is 'idle' then. `cannotWait`: the rest stays in the outbox. */
+  async suspend(cannotWait = false) {
     const { client } = this;
-    if (this.model.outbox.isVerifying) return; // the next event `status` tries again
+    if (this.model.outbox.isVerifying && !cannotWait) return; // the next event `status` tries again
     const isOn = () => channels.get(this.name)?.client === client && ['connecting', 'joined', 'waiting'].includes(this.state.status);
-    if (isOn() && client.unsent.length + client.unsure.length > 0) await client.finish().catch(() => {}); // the messages show what has failed
+    const waits = !cannotWait && client.unsent.length + client.unsure.length > 0;
+    if (isOn() && waits) await client.finish().catch(() => {}); // the messages show what has failed
     if (!isOn()) return;
     this.disconnect();
     this.#setState({ status: 'idle' });

@@ -153,6 +153,14 @@ function suspendIfHidden(channel) {
   }
 }
 
+/** A frozen tab runs no script, but its browser answers the server's pings, so the server would not push either. */
+function suspendBeforeFreeze() {
+  for (const channel of [...channels.values()].filter(isPushed)) {
+    suspended.add(channel);
+    channel.suspend(true);
+  }
+}
+
 /** Any join tells the server which channels the user has left. Without a connection, the next join does. */
 function tellThroughAnotherChannel() {
   [...channels.values()].find(({ client }) => client.status === 'joined')?.client.connect();
@@ -191,6 +199,7 @@ async function switchOn(channel) {
 
 /** `choice`: as bellOf() returns it. */
 export async function setBell(channel, choice) {
+  if (channel.state.status === 'elsewhere') channel.connect(true); // only the window with the connection stores the choice
   channel.onlyMentions = choice === 'mentions';
   if (choice === 'off') channel.bell &&= false;
   toast(t(choice === 'off' ? 'bellOff' : await switchOn(channel)));
@@ -245,4 +254,5 @@ addEventListener('storage', () => {
   if (subscription?.endpoint !== push.subscription?.endpoint || works !== push.works) tellServer();
 });
 document.addEventListener('visibilitychange', () => (document.hidden ? channels.forEach(suspendIfHidden) : check()));
+document.addEventListener('freeze', suspendBeforeFreeze);
 navigator.serviceWorker?.addEventListener('message', ({ data }) => (data.recheck ? check() : emit('link', null, data.hash)));

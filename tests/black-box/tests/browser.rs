@@ -42,6 +42,7 @@ black_box::suite! {
     reactions_between_two_pages,
     the_bell_for_mentions,
     an_urgent_notification_stays,
+    a_frozen_tab_is_notified_by_the_server,
     leaving_offline_ends_only_that_subscription,
     the_dashboard_plots_readings,
     a_photo,

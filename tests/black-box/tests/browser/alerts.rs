@@ -220,3 +220,36 @@ pub(super) fn leaving_offline_ends_only_that_subscription(binary: &Binary) {
     }
     assert_eq!(service.accept("phone")["channel"], "example");
 }
+
+pub(super) fn a_frozen_tab_is_notified_by_the_server(binary: &Binary) {
+    let service = Service::new();
+    let server = service.launch(binary).start();
+    let proxy = Proxy::new(&server);
+    let tab = phone_of_alice(&proxy, &service);
+    switch_bell(&tab, "all", "all");
+    tab.run("window.matchMedia = () => ({ matches: false }); look(true)"); // a desktop
+    tab.expect("document.body.dataset.status", "joined");
+    tab.run("document.dispatchEvent(new Event('freeze'))");
+    server.wait_for_number("sessions", 0, "while the tab is frozen");
+    server.join("bob", "example").send_and_settle("bob: water");
+    assert_eq!(service.accept("phone")["uid"], "bob");
+
+    // The tab does not undo a choice that the user has made in another window meanwhile.
+    tab.run(
+        "const key = 'mles.channel/chat#example';
+         localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), onlyMentions: true });
+         dispatchEvent(new StorageEvent('storage', { key }));
+         look(false)",
+    );
+    tab.wait_for(&has("bob", "water"));
+    tab.expect("document.body.dataset.pushes", "all mentions");
+
+    // A choice also counts if another window has the channel.
+    tab.run(
+        "const name = JSON.stringify(['/chat', 'example', 'alice']);
+         navigator.locks.request(name, { steal: true }, () => new Promise(() => {})).catch(() => {})",
+    );
+    tab.expect("document.body.dataset.status", "elsewhere");
+    switch_bell(&tab, "all", "all");
+    assert_clean(&tab, &[]);
+}

@@ -18,6 +18,7 @@ import { isAmendment, isReaction } from './model/entry.js';
 import { stateOf, storedItems } from './model/outbox.js';
 import { DEVICE, loadPairing } from './person.js';
 import { closeProblem } from './problems.js';
+import { fetchWithKey } from './proxy-login.js';
 import { explainKey, explainRefusal, missingText, server } from './server.js';
 import { CHANNELS_MAX, fragmentOf, load } from './storage.js';
 import { t } from './strings.js';
@@ -57,7 +58,7 @@ export class Channel {
   /** `decrypt`: opens a message of a private channel. */
   constructor(name, decrypt = undefined) {
     this.name = name;
-    this.model = new ChatModel({ decrypt, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
+    this.model = new ChatModel({ decrypt, fetch: fetchWithKey, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
       changed: () => emitSoon(this),
       copyFailed: () => toast(t('copyFailed')),
       active: (who, did, at) => this.people.note(who, did, at),
@@ -313,7 +314,7 @@ export class Channel {
   /** Until #dial() has the position from the device's copy, the client only holds the name and the key. */
   #begin({ name, key, invitation = null }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, device: DEVICE, ...options });
+    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, device: DEVICE, fetch: fetchWithKey, ...options });
     const client = this.#makeClient({ name, key });
     this.disconnect();
     this.model.release(true);

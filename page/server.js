@@ -15,7 +15,8 @@ async function askServer() {
   const control = new AbortController();
   const timer = setTimeout(() => control.abort(), WAIT_MS);
   try {
-    const answer = await fetch('healthz', { cache: 'no-store', redirect: 'manual', signal: control.signal });
+    const url = new URL('healthz', location.origin + location.pathname); // fetch() refuses an address with a password
+    const answer = await fetch(url, { cache: 'no-store', redirect: 'manual', signal: control.signal });
     const limit = (name) => Number(answer.headers.get(name) ?? Infinity);
     return {
       status: answer.status,

@@ -87,6 +87,7 @@ black_box::suite! {
     a_long_absence,
     a_long_absence_without_an_archive,
     the_archive_of_a_private_channel,
+    photos_and_deletion_behind_a_proxy_login,
     the_copy_outlasts_the_history,
     scrolling_without_the_server,
     deleting_from_the_copy,

@@ -1,11 +1,14 @@
 //! The whole history on the page: scrolling, photos on demand, search, and long absences.
 
-use black_box::{Binary, Browser, Client, Message, Server, Tab, TempDir};
+use black_box::{ALICE, ALICES_KEY, Binary, Browser, Client, Message, Server, Tab, TempDir};
 
 use super::device_copy::wait_for_database;
 use super::private::{SECRET, command, enter_as, follow_link};
-use super::replies::{DOWN, ENTER, UP, press};
-use super::user::{IMAGE, JOINED, ROWS, add, assert_clean, has, join, next_day, pick};
+use super::proxy::Proxy;
+use super::replies::{DOWN, ENTER, UP, choose, press};
+use super::user::{
+    IMAGE, JOINED, ROWS, add, assert_clean, follow, has, is_shown, join, next_day, pick, say,
+};
 
 const TEXTS: &str = "[...document.querySelectorAll('.text')].map((it) => it.textContent)";
 const PAYLOAD_REQUESTS: &str = "performance.getEntriesByType('resource')
@@ -205,4 +208,24 @@ pub(super) fn the_archive_of_a_private_channel(binary: &Binary) {
         "performance.getEntriesByType('resource').some(({ name }) => /messages[/?]/.test(name))";
     tab.expect(asked, false);
     assert_clean(&tab, &[]);
+}
+
+/// Q2.1: the page's key does not replace the password that the browser sends to the proxy.
+pub(super) fn photos_and_deletion_behind_a_proxy_login(binary: &Binary) {
+    let server = Server::start(binary, &format!("MLES_KEY={ALICES_KEY}"));
+    let mut alice = server.join_with(ALICE);
+    alice.send(large_photo());
+    alice.settle();
+    let (proxy, tab) = (Proxy::with_login(&server), Browser::start().open());
+    follow(&tab, &proxy.url().replace("//", "//family:secret@"));
+    tab.wait_for(&is_shown("key"));
+    tab.type_into("#key", ALICES_KEY);
+    tab.type_into("#name", &format!("carol{ENTER}"));
+    tab.expect("document.querySelector('.picture img').naturalWidth", 2);
+    say(&tab, "wrong channel");
+    tab.wait_for("document.querySelector('[data-mark=arrived]')");
+    choose(&tab, 1, "#delete");
+    tab.click("#confirm-yes");
+    let toast = "document.getElementById('toast').textContent";
+    tab.expect(toast, "The message was deleted from the server.");
 }

@@ -22,6 +22,15 @@ pub(super) struct Proxy {
 impl Proxy {
     /// Starts it, in front of this server.
     pub(super) fn new(server: &Server) -> Self {
+        Self::start(server, false)
+    }
+
+    /// The same with a Basic login. The user name and the password are `family:secret`.
+    pub(super) fn with_login(server: &Server) -> Self {
+        Self::start(server, true)
+    }
+
+    fn start(server: &Server, has_login: bool) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let proxy = Self {
             port: listener.local_addr().unwrap().port(),
@@ -35,7 +44,7 @@ impl Proxy {
                 let number = accepted.fetch_add(1, Ordering::Relaxed);
                 let forgotten = forgotten.clone();
                 let is_forgotten = move || number < forgotten.load(Ordering::Relaxed);
-                thread::spawn(move || pass_on(client, server, is_forgotten));
+                thread::spawn(move || pass_on(client, server, has_login, is_forgotten));
             }
         });
         proxy
@@ -58,10 +67,18 @@ impl Proxy {
 fn pass_on(
     mut client: TcpStream,
     server: SocketAddr,
+    has_login: bool,
     is_forgotten: impl Fn() -> bool,
 ) -> io::Result<()> {
     let head = read_head(&mut client)?;
-    if !head.starts_with("GET /chat/") {
+    if has_login && !head.contains("\nAuthorization: Basic ZmFtaWx5OnNlY3JldA==") {
+        return client.write_all(
+            b"HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"home\"\r\n\
+              Connection: close\r\nContent-Length: 0\r\n\r\n",
+        );
+    }
+    let (_method, target) = head.split_once(' ').unwrap_or_default();
+    if !target.starts_with("/chat/") {
         return client.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
     }
     let mut server = tls::connect(TcpStream::connect(server)?, &tls::config())?;

@@ -57,7 +57,11 @@ impl Target {
 
 /// Who sends a request (Q2.1, Q2.3).
 pub(super) fn caller(head: &Head<'_>, channel: Name) -> Result<Caller, Response> {
-    let mut caller = caller_with(head, channel, head.values("authorization").next())?;
+    // Behind a proxy with its own login, `Authorization` contains the proxy's password.
+    let mut values = head
+        .values("mles-authorization")
+        .chain(head.values("authorization"));
+    let mut caller = caller_with(head, channel, values.next())?;
     caller.name = sender_name(head)?;
     Ok(caller)
 }

@@ -68,9 +68,12 @@ fn paths() {
 fn keys_and_names() {
     // The example of RFC 7617.
     let basic = "Authorization: Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==\r\n";
+    let behind_login = format!("{basic}Mles-Authorization: Bearer k\r\n");
     for (query, lines, key, name, user) in [
         ("", "", "", "", ""),
         ("key=a+b%2B=&key=other", basic, "a+b+=", "", "Aladdin"),
+        ("", &behind_login, "k", "", ""),
+        ("key=q", &behind_login, "q", "", ""),
         ("key=", basic, "open sesame", "", "Aladdin"),
         (
             "keys=x&name=Front+Door%2B",

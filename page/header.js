@@ -7,6 +7,7 @@ import { channels } from './channel.js';
 import { confirmStep } from './confirm.js';
 import { $, arrows, element, emit, face, label, nameElement, on, setText } from './dom.js';
 import { bellOf, offersBell, setBell } from './notifications.js';
+import { addressWithoutCopy } from './offline.js';
 import { server } from './server.js';
 import { t } from './strings.js';
 import { hashOf, isProgram, shortName, timeText } from './text.js';
@@ -66,6 +67,7 @@ export function showStatus(isSwitch) {
   if (status !== 'connecting') {
     setText($('why'), text ?? '');
     banner.title = code === undefined ? '' : [t('closeCode', code), reason].filter(Boolean).join(': ');
+    $('bypass').hidden = !(code === 1006 && navigator.serviceWorker?.controller);
   }
   $('retry').hidden = code === 4001 && (isUnknown ? client.key === '' : Boolean(field)); // the same would be refused again
   setText($('retry'), t(status === 'elsewhere' ? 'useHere' : code === 4001 ? 'joinAgain' : hasEnded ? 'tryAgain' : 'tryNow'));
@@ -145,6 +147,7 @@ $('retry').addEventListener('click', () => {
   channel.retry();
   emit('write', channel);
 });
+$('bypass').addEventListener('click', () => location.assign(addressWithoutCopy()));
 on('amended', (from) => {
   const isShown = (image) => image.src === $('large-image').src;
   if (from !== channel || [...$('log').querySelectorAll('img')].some(isShown)) return;

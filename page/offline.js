@@ -23,6 +23,16 @@ function folders() {
   return { here, home: new URL(here.href.replace(/(\/mles)?\/$/, '/mles/')) };
 }
 
+/**
+ * Returns an address that no worker answers, and that the server redirects to the page. A script
+ * cannot tell a changed certificate from a missing network, but the browser's own error page can.
+ */
+export function addressWithoutCopy() {
+  const url = new URL(`../mles${location.search}${location.hash}`, folders().home);
+  url.searchParams.set('at', String(Date.now())); // the browser may have cached the redirect
+  return url;
+}
+
 /** @param {string} name */
 function isNeeded(name) {
   const language = /^languages\/([^/]+)\.js$/.exec(name)?.[1];

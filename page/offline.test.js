@@ -278,3 +278,12 @@ test('the workers ignore everything except the page', async () => {
     assert.equal(await world.request(scope, request), undefined, request.url);
   }
 });
+
+test('one address of the page always reaches the network, so that the browser can warn', async () => {
+  const world = new World();
+  await world.visit(`${ROOT}?lang=de#channel=a`);
+  world.disconnect();
+  const { href } = (await import('./offline.js')).addressWithoutCopy();
+  assert.equal(href.replace(/&at=\d+/, ''), `${ROOT}mles?lang=de#channel=a`);
+  for (const scope of [ROOT, HOME]) assert.equal(await world.navigate(scope, href), undefined);
+});

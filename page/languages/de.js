@@ -66,6 +66,7 @@ export default {
   joinAgain: 'Erneut beitreten',
   tryAgain: 'Erneut versuchen',
   tryNow: 'Jetzt versuchen',
+  bypass: 'Zertifikat oder Anmeldung prüfen',
   change: 'Namen oder Schlüssel ändern',
   onlyRead: 'Du kannst hier lesen, aber nicht schreiben.',
   onlyWrite: 'Du kannst hier schreiben, siehst aber die Nachrichten der anderen nicht.',

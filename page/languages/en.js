@@ -64,6 +64,7 @@ export default {
   joinAgain: 'Join again',
   tryAgain: 'Try again',
   tryNow: 'Try now',
+  bypass: 'Check certificate or login',
   change: 'Change name or key',
   onlyRead: 'You can read here, but not write.',
   onlyWrite: 'You can write here, but you do not see the messages of others.',

@@ -63,6 +63,7 @@ export default {
   joinAgain: 'Volver a unirse',
   tryAgain: 'Reintentar',
   tryNow: 'Intentar ahora',
+  bypass: 'Comprobar el certificado o el acceso',
   change: 'Cambiar el nombre o la clave',
   onlyRead: 'Aquí puedes leer, pero no escribir.',
   onlyWrite: 'Aquí puedes escribir, pero no ves los mensajes de los demás.',

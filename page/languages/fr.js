@@ -68,6 +68,7 @@ export default {
   joinAgain: 'Rejoindre à nouveau',
   tryAgain: 'Réessayer',
   tryNow: 'Essayer maintenant',
+  bypass: 'Vérifier le certificat ou la connexion',
   change: 'Changer de nom ou de clé',
   onlyRead: 'Vous pouvez lire ici, mais pas écrire.',
   onlyWrite: 'Vous pouvez écrire ici, mais vous ne voyez pas les messages des autres.',

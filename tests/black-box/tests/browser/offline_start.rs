@@ -3,7 +3,7 @@
 use black_box::{Binary, Browser, Server, Tab};
 
 use super::proxy::Proxy;
-use super::user::{JOINED, follow, has, say};
+use super::user::{JOINED, follow, has, is_shown, say};
 
 const HAS_STARTED: &str = "document.getElementById('say') && !document.getElementById('unstarted')";
 
@@ -45,6 +45,8 @@ pub(super) fn the_page_opens_without_the_server(binary: &Binary) {
         );
         tab.wait_for(&has("alice", "the door code is 4711"));
     }
+    // The cause could also be a new certificate, which only the browser can show.
+    tab.wait_for(&is_shown("bypass"));
     let _server = successor.start();
     tab.wait_for(JOINED);
 }

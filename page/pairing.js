@@ -9,7 +9,7 @@ import { PATH } from './address.js';
 import { Channel, channels, invitations, save } from './channel.js';
 import { WindowLock } from './connection.js';
 import { emit, on, toast } from './dom.js';
-import { Sharing, adoptRead, settingOf } from './model/sharing.js';
+import { Sharing, adoptRead, firstMark, settingOf } from './model/sharing.js';
 import { EMPTY, keyOf, merge } from './model/snapshot.js';
 import { PAIRING_ITEM, loadPairing, storePairing } from './person.js';
 import { PersonalChannel } from './personal-channel.js';
@@ -38,8 +38,6 @@ let problem = '';
 let timer = 0;
 /** @type {Set<string>} Channels that this page has tried to add, by `keyOf()`. */
 const adding = new Set();
-/** @type {WeakSet<object>} Channels from another device that have not loaded their history yet. */
-const unloaded = new WeakSet();
 
 const lock = new WindowLock(JSON.stringify([PATH, 'pairing']), { granted: sync, lost: disconnect });
 
@@ -250,7 +248,7 @@ function localOf(channel) {
     },
     mayShare: channel.isKept,
     hasUnsent: channel.hasUnsent,
-    readId: unloaded.has(channel) ? undefined : channel.model.conversation.reading.mark?.id,
+    readId: channel.model.conversation.reading.mark?.id,
   };
 }
 
@@ -262,8 +260,7 @@ function localOf(channel) {
 function update(channel, { name, title }, read) {
   adding.delete(keyOf(identityOf(channel)));
   const { conversation } = channel.model;
-  const isNew = channel.model.isSettled && unloaded.delete(channel);
-  if (!unloaded.has(channel) && adoptRead(conversation, read, isNew)) {
+  if (adoptRead(conversation, read)) {
     conversation.changed();
     if (conversation.reading.unread.count === 0) emit('readElsewhere', channel);
   }
@@ -306,7 +303,7 @@ async function add(join, record) {
   const channel = secret === undefined ? join.channel : (await Keys.of(secret)).channel;
   const credentials = credentialsOf(record);
   const invitation = credentials.invitation && { ...credentials.invitation, channel };
-  const added = Channel.add({
+  Channel.add({
     channel,
     name: credentials.name || settingOf(join, 'name') || allChannels()[0]?.ownName || t('you'),
     key: credentials.key,
@@ -314,8 +311,8 @@ async function add(join, record) {
     remembersKey:
       credentials.key === record.typedKey || allChannels().some(({ remembersKey }) => remembersKey),
     private: secret && { secret, title: settingOf(join, 'title') ?? '' },
+    readMark: firstMark(join.read ?? {}),
   });
-  if (added !== undefined) unloaded.add(added);
 }
 
 on('leave', (/** @type {AnyChannel} */ channel) =>

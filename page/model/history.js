@@ -96,6 +96,7 @@ export class History {
         this.#take(await this.archive.before('now'));
         timeline.hasHoleAtEnd = false;
       }
+      await this.#locateMark();
       for (;;) {
         const run = timeline.entries.slice(timeline.runStart(timeline.entries.length - 1));
         const [first] = run;
@@ -209,6 +210,19 @@ export class History {
     );
     this.#queue = result;
     return result;
+  }
+
+  /** A read mark from another device has only an ID. Entries of other servers need its order, too. */
+  async #locateMark() {
+    const { reading } = this.#conversation;
+    const { mark } = reading;
+    if (mark?.id === undefined || mark.order !== 0 || this.archive === null) return;
+    const lastRead = () => this.#timeline.entries.filter((entry) => covers(mark, entry)).at(-1);
+    if (lastRead() === undefined && this.#timeline.entries[0]?.isDetached)
+      await this.#find(mark.id, undefined);
+    const located = { id: mark.id, order: lastRead()?.order ?? 0 };
+    if (reading.line === mark) reading.line = located;
+    if (reading.mark === mark) reading.mark = located;
   }
 
   #server() {

@@ -9,7 +9,7 @@ import { serverIdOf, splitId } from './entry.js';
  *
  * @typedef {object} ReadMark The last entry that was read. No sender's clock is involved.
  * @property {string} [id] The server's ID of the entry.
- * @property {number} order 0 if the channel was empty.
+ * @property {number} order 0 if the channel was empty, or while only the ID is known.
  */
 
 /** The page counts this many unread messages exactly. */

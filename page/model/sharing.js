@@ -2,7 +2,7 @@
 //
 // Compares this device's channels with the state that the person's devices share.
 
-import { serverIdOf, splitId } from './entry.js';
+import { splitId } from './entry.js';
 import { EMPTY, keyOf, merge, mergeJoins, nextCounter, parseSnapshot } from './snapshot.js';
 
 /**
@@ -155,24 +155,30 @@ export class Sharing {
 }
 
 /**
+ * The read mark for a channel that comes from another device. The history finds its order.
+ *
+ * @param {ReadMark} read
+ * @returns {import('./reading.js').ReadMark}
+ */
+export function firstMark(read) {
+  const marks = Object.entries(read).map(([server, [number, counter]]) => ({
+    id: `${server}.${number}`,
+    counter,
+  }));
+  const [latest] = marks.sort((a, b) => b.counter - a.counter);
+  return { id: latest?.id, order: 0 };
+}
+
+/**
  * Marks as read what the user has read on another device. No clock is involved.
  *
  * @param {import('./conversation.js').Conversation} conversation
  * @param {ReadMark} read
- * @param {boolean} isNew The channel has just come from another device, so the device's own mark means nothing.
  * @returns {boolean} Whether the mark has changed.
  */
-export function adoptRead({ timeline: { entries }, reading }, read, isNew) {
+export function adoptRead({ timeline: { entries }, reading }, read) {
   let at = entries.length - 1;
   while (at >= 0 && !(entries[at].number <= read[entries[at].server]?.[0])) at -= 1;
-  if (isNew && Object.keys(read).length > 0 && entries.length > 0) {
-    reading.mark =
-      at < 0
-        ? { order: entries[0].order - 1 }
-        : { id: serverIdOf(entries[at]), order: entries[at].order };
-    reading.updateLine();
-    return true;
-  }
   if (reading.mark === null || !reading.readThrough(entries[at])) return false;
   reading.pause();
   return true;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { Sharing, adoptRead } from './sharing.js';
+import { Sharing, adoptRead, firstMark } from './sharing.js';
 import { keyOf } from './snapshot.js';
 import { FakeServer, Page } from './testing.js';
 
@@ -145,12 +145,32 @@ test('what was read on another device is found by its ID, and never becomes unre
     const { server: id, number } = conversation.timeline.entries.at(index);
     return { [id]: [number, 1] };
   };
-  assert.equal(adoptRead(conversation, { another: [99, 1] }, false), false);
+  assert.equal(adoptRead(conversation, { another: [99, 1] }), false);
   assert.equal(page.unread, '7');
-  adoptRead(conversation, markAt(-3), false);
-  adoptRead(conversation, markAt(-6), false);
+  adoptRead(conversation, markAt(-3));
+  adoptRead(conversation, markAt(-6));
   assert.equal(page.unread, '2');
-  // A channel that has just come from another device starts at the shared mark.
-  adoptRead(conversation, markAt(-6), true);
-  assert.equal(page.unread, '5');
+});
+
+test('a newly paired device starts at the first unread message, however many follow', async () => {
+  for (const unread of [1, 50, 300, 2000]) {
+    const server = new FakeServer();
+    server.publishNumbers(0, 400 + unread);
+    const read = { aaaaaaaaaaaa: [9000, 1], [server.messages[0].id.split('.')[0]]: [400, 2] };
+    const page = await Page.open(server, { record: { readMark: firstMark(read) } });
+    assert.equal(page.unread, unread > 999 ? '999+' : `${unread}`);
+    await page.model.history.reachUnread();
+    page.model.viewport.anchor = page.model.conversation.reading.unread.first.id;
+    const { rows } = page;
+    assert.equal(rows[rows.indexOf('<line>') + 1], '400', `${unread} unread`);
+  }
+});
+
+test('a newly paired device has read nothing if the mark is missing or has left the history', async () => {
+  const server = new FakeServer({ limit: 120 });
+  server.publishNumbers(0, 300);
+  for (const read of [{}, { [server.messages[0].id.split('.')[0]]: [3, 1] }]) {
+    const page = await Page.open(server, { record: { readMark: firstMark(read) } });
+    assert.equal(page.unread, '120');
+  }
 });

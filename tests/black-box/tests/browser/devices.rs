@@ -2,6 +2,7 @@
 
 use black_box::{Binary, Browser, Server, Tab, TempDir, Tool};
 
+use super::archive::send_numbers;
 use super::pictures::shoot_state;
 use super::private::{CHANNEL, SECRET, command};
 use super::user::{
@@ -174,8 +175,12 @@ pub(super) fn a_pairing_link_works_at_once(binary: &Binary) {
              if (document.getElementById('pairing-link')) WebSocket.prototype.send = () => {};
          }).observe(document.body, { childList: true })",
     );
-    pair(&phone, &pairing_link(&laptop));
+    let link = pairing_link(&laptop);
+    send_numbers(&mut server.join("bob", "example"), 0..80);
+    pair(&phone, &link);
     phone.wait_for(&format!("{TITLES} === 'example'"));
+    // The phone starts at the first unread message, which is older than its replay.
+    phone.wait_for(&format!("{} && {}", has("bob", "0"), is_shown("jump")));
 }
 
 /// Y2.3

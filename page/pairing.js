@@ -108,7 +108,7 @@ export async function pair(record, check = () => {}, first = EMPTY) {
         live() {
           if (!trial.mayWrite) return fail(t('pairingDisabled'));
           if (first === EMPTY) return resolve(trial.close());
-          trial.finishWith(first).then(resolve, () => fail(t('pairingFailed', '')));
+          trial.finishWith(first).then(resolve, ({ message }) => fail(t('pairingFailed', message)));
         },
         failed: (event) => fail(explain(event)),
       },
@@ -179,7 +179,9 @@ function connect(record) {
       failed(event) {
         const isNews = problem !== explain(event);
         problem = explain(event);
-        if (event.status === 'waiting' || current === null) return;
+        // After 1009, the client reconnects, but it has dropped the snapshot.
+        const recovers = event.status === 'waiting' && event.code !== 1009;
+        if (recovers || current === null) return;
         current.refusedAt = performance.now();
         if (isNews) toast(t('pairingFailed', problem));
       },

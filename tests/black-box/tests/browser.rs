@@ -63,6 +63,7 @@ black_box::suite! {
     a_second_name_becomes_the_first,
     a_lost_phone,
     pairing_that_is_refused,
+    a_snapshot_that_fails_has_a_reason,
     a_private_channel_without_its_secret,
     an_invited_owner,
     an_invitation_outlasts_a_refusal,

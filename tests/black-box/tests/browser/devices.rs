@@ -303,3 +303,26 @@ pub(super) fn a_private_channel_without_its_secret(binary: &Binary) {
     tab.wait_for("document.getElementById('rights').textContent.includes('private channel')");
     tab.expect(&is_shown("say"), false);
 }
+
+pub(super) fn a_snapshot_that_fails_has_a_reason(binary: &Binary) {
+    let (server, tab) = (
+        Server::start(binary, "--max-message 4KiB"),
+        Browser::start().open(),
+    );
+    join(&tab, &server, "Kim", "");
+    tab.run("crypto.subtle.encrypt = () => Promise.reject(new RangeError())");
+    open_pairing_dialog(&tab);
+    tab.wait_for(&hint_says("could not be encrypted"));
+    tab.click("#pairing header button");
+
+    tab.run("delete crypto.subtle.encrypt");
+    pairing_link(&tab);
+    tab.run(
+        "const { send } = WebSocket.prototype;
+         WebSocket.prototype.send = function (frame) {
+           send.call(this, typeof frame === 'string' ? frame : new Uint8Array(5000));
+         }",
+    );
+    add(&tab, "shed");
+    tab.wait_for("document.getElementById('toast').textContent.includes('larger than')");
+}

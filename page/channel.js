@@ -84,6 +84,7 @@ export class Channel {
       channel.#begin({ ...record, name }, true);
       channel.isLasting &&= record.isLasting !== false;
       channel.model.restore(record, channel.keepsCopy ? openCopy(channel.name) : null);
+      channel.model.restored.then(() => channel.people.restore(record.people)); // it is newer than the senders in the copy
       channel.#restoreRefusal(record);
       channels.set(channel.name, channel);
     } catch { /* the user can join it again */ }
@@ -180,7 +181,8 @@ export class Channel {
     const { needsKey, bell, onlyMentions, latestAt, shownAt, draft, context, refusal } = this;
     const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
-    saved.keep(this.name, { key, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    const people = this.hasHistory && { people: this.keepsCopy ? this.people : undefined };
+    saved.keep(this.name, { key, ...people, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
   }
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */

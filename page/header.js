@@ -34,13 +34,15 @@ function others() {
 export function showHeader(shown) {
   channel = shown;
   const { client } = channel;
-  const names = others().filter(({ name }) => !isProgram(name)).slice(0, MEMBERS_SHOWN).map(({ name }) => name);
+  const names = others().filter(({ name }) => !isProgram(name)).map(({ name }) => name);
   const isolated = (name) => `\u2068${shortName(name)}\u2069`;
   setText($('title'), shortName(channel.title));
   $('lock').hidden = channel.private === null;
   setText($('unreadable'), channel.warning ?? '');
   for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
-  setText($('members'), [t('nameAndYou', isolated(client.name)), ...names.map(isolated)].join(', '));
+  const more = names.length > MEMBERS_SHOWN ? ` ${t('andMore', names.length - MEMBERS_SHOWN)}` : '';
+  const lately = names.length === 0 ? '' : ` · ${t('activeLately', names.slice(0, MEMBERS_SHOWN).map(isolated).join(', ') + more)}`;
+  setText($('members'), t('nameAndYou', isolated(client.name)) + lately);
   $('bell').dataset.choice = bellOf(channel);
   label($('bell'), `${t('notifyMe')}: ${t(BELL_TEXTS[bellOf(channel)])}`);
   const hasNews = channels.unread(channel).count > 0;

@@ -8,6 +8,7 @@ import { revealInvisible } from './names.js';
 const NAME_MAX = 64; // characters of a name that are shown
 const YEAR_SHOWN_MS = 300 * 86_400_000; // an older date would be ambiguous without its year
 const PEOPLE_MAX = 1000;
+const PEOPLE_STORED = 50;
 const CLAIM_MAX = 64; // UTF-16 code units of a name (spec/chat.md)
 
 export const bytesText = (bytes) => (bytes >= 2 ** 20 ? `${(bytes / 2 ** 20).toFixed(1)} MiB`
@@ -94,6 +95,15 @@ export function dayText(at, now, locale = undefined) {
 /** Who joined or wrote lately, the latest first. Nobody is told who has left. */
 export class People {
   #last = new Map(); // name -> { name, did: 'wrote' or 'joined', at: Unix time in ms, or null if it is not known }
+
+  /** `stored`: the result of toJSON(). The server does not repeat an announcement to a page that resumes. */
+  restore(stored) {
+    for (const person of [stored].flat()) if (typeof person?.name === 'string') this.note(person.name, person.did, person.at);
+  }
+
+  toJSON() {
+    return [...this.#last.values()].filter(({ name }) => name.length <= CLAIM_MAX).slice(-PEOPLE_STORED);
+  }
 
   note(name, did, at) {
     this.#last.delete(name);

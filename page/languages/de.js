@@ -79,6 +79,7 @@ export default {
   channelsWithNews: 'Kanäle, mit neuen Nachrichten',
   you: 'Du',
   nameAndYou: '{0} (du)',
+  activeLately: 'Zuletzt aktiv: {0}',
   draft: 'Entwurf',
   people: 'Zuletzt hier',
   peopleLead: 'Wer beigetreten ist oder geschrieben hat. Wer gegangen ist, sagt Mles nicht.',

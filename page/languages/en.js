@@ -77,6 +77,7 @@ export default {
   channelsWithNews: 'Channels, with new messages',
   you: 'You',
   nameAndYou: '{0} (you)',
+  activeLately: 'Recently active: {0}',
   draft: 'Draft',
   people: 'Here lately',
   peopleLead: 'People who joined or wrote. Mles does not show who has left.',

@@ -77,6 +77,7 @@ export default {
   channelsWithNews: 'Canales, con mensajes nuevos',
   you: 'Tú',
   nameAndYou: '{0} (tú)',
+  activeLately: 'Actividad reciente: {0}',
   draft: 'Borrador',
   people: 'Vistos recientemente',
   peopleLead: 'Personas que se han unido o han escrito. Mles no muestra quién se ha ido.',

@@ -82,6 +82,7 @@ export default {
   channelsWithNews: 'Canaux, avec de nouveaux messages',
   you: 'Vous',
   nameAndYou: '{0} (vous)',
+  activeLately: 'Actifs récemment : {0}',
   draft: 'Brouillon',
   people: 'Vus récemment',
   peopleLead: 'Les personnes qui ont rejoint le canal ou écrit. Mles n’indique pas qui est parti.',

@@ -220,6 +220,18 @@ pub(super) fn who_is_here(binary: &Binary) {
     tab.run("document.getElementById('people-open').click()");
     let names = "[...document.querySelectorAll('#people-list bdi')].map((it) => it.textContent)";
     tab.expect(names, ["alice", "dave", "bob", "carol", "backup@attic"]);
+    // The header says what it lists, and a reload loses nobody who has only joined.
+    let header = "document.getElementById('members').textContent.replace(/[\\u2068\\u2069]/g, '')";
+    let expected = "alice (you) · Recently active: dave, bob, carol";
+    tab.expect(header, expected);
+    super::device_copy::wait_for_database(&tab, "stored.includes('bob: hello')");
+    tab.reload();
+    tab.wait_for(super::user::JOINED);
+    tab.expect(header, expected);
+    for number in 0..7 {
+        server.join(&format!("guest {number}"), "example").leave();
+    }
+    tab.wait_for(&format!("{header}.endsWith('dave and 2 more')"));
     assert_clean(&tab, &[]);
 }
 

@@ -46,6 +46,8 @@ export class Conversation {
   isWatched = () => false;
   /** The page is still loading what the user has missed, so nothing is marked as read. */
   isCatchingUp = false;
+  /** Entries are being loaded for a place that is not visible yet, so none is evicted. */
+  isLoading = false;
   /** @type {[Entry, Entry] | null} The first and last entry that a view shows. */
   visible = null;
 
@@ -308,7 +310,7 @@ export class Conversation {
     const isNear = (/** @type {number} */ at, margin = MARGIN) =>
       first !== -1 && at >= first - margin && at <= last + margin;
     let tail = this.copy !== null || this.isArchived ? TAIL : TAIL_WITHOUT_SOURCE;
-    if (length > tail + SLACK) {
+    if (length > tail + SLACK && !this.isLoading) {
       const unread = length - this.reading.firstUnreadIndex + 1;
       tail = Math.max(tail, Math.min(unread, UNREAD_MAX + SLACK));
       const isKept = (/** @type {number} */ at) => at >= length - tail || isNear(at);

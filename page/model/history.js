@@ -200,7 +200,11 @@ export class History {
    * @param {() => Promise<void>} run
    */
   #enqueue(run) {
-    const result = this.#queue.then(run).then(
+    const load = () => {
+      this.#conversation.isLoading = true;
+      return run().finally(() => (this.#conversation.isLoading = false));
+    };
+    const result = this.#queue.then(load).then(
       () => true,
       () => {
         this.hasFailed = true;

@@ -51,6 +51,21 @@ test('scrolling forwards finds the next page across bursts and long pauses', asy
   assert.ok(server.requests.length < 700, `${server.requests.length} requests`);
 });
 
+test('a jump finds its message even if the page is drawn while the neighbours load', async () => {
+  const server = serverWith(1000);
+  const page = await Page.open(server, { copy: new FakeCopy() });
+  await page.scrollAll('older');
+  await page.scrollAll('newer');
+  const { newer } = page.copy;
+  page.copy.newer = (...request) => {
+    page.model.viewport.rows();
+    return newer.apply(page.copy, request);
+  };
+  await page.jump(server.messages[150].id);
+  const at = page.texts.indexOf('150');
+  assert.deepEqual(page.texts.slice(at - 2, at + 3), numbers(148, 153));
+});
+
 test('offline, the copy is readable across a hole, which is closed after the next join', async () => {
   const server = serverWith(10);
   let page = await Page.open(server, { copy: new FakeCopy() });

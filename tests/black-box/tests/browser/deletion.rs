@@ -45,7 +45,10 @@ pub(super) fn an_author_deletes(binary: &Binary) {
     );
     tab.expect(&is_shown("context"), false);
     let everything = format!("(document.body.textContent + {STORED})");
-    tab.expect(&format!("{everything}.includes('hunter')"), false);
+    assert_eq!(
+        tab.value(&format!("{everything}.includes('hunter')")),
+        false
+    );
 
     tab.reload();
     tab.wait_for(JOINED);

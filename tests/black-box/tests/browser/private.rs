@@ -151,7 +151,7 @@ pub(super) fn a_new_private_channel(binary: &Binary) {
     tab.click("#confirm-no");
     tab.expect(&format!("{STORED}.includes('{secret}')"), true);
     leave(&tab);
-    tab.expect(&format!("{STORED}.includes('{secret}')"), false);
+    assert_eq!(tab.value(&format!("{STORED}.includes('{secret}')")), false);
     assert_clean(&tab, &[]);
 
     let mut kept = server.stop().stderr.concat();
@@ -199,12 +199,12 @@ pub(super) fn a_private_channel_with_one_tap(binary: &Binary) {
     tab.expect(&format!("{ROWS}.includes('shed')"), true);
     let is_kept = format!("JSON.stringify({{ ...localStorage }}).includes('{secret}')");
     for expected in [true, false, true] {
-        tab.expect(&is_kept, expected);
+        assert_eq!(tab.value(&is_kept), expected);
         tab.click("#invite-remember");
     }
     tab.reload();
     tab.wait_for(&format!("{JOINED} && document.title === 'shed – Mles'"));
-    tab.expect(&is_kept, false);
+    assert_eq!(tab.value(&is_kept), false);
     assert_clean(&tab, &[]);
 }
 

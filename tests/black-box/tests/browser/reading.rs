@@ -64,15 +64,16 @@ pub(super) fn what_is_new(binary: &Binary) {
     tab.expect(day, "Today");
     tab.run(
         "const log = document.getElementById('log');
-         window.written = new MutationObserver(() => {});
-         written.observe(log, { subtree: true, childList: true, characterData: true });
+         window.written = 0;
+         new MutationObserver(({ length }) => { window.written += length; })
+           .observe(log, { subtree: true, childList: true, characterData: true });
          const { Date } = window;
          const tomorrow = Date.now() + 86_400_000;
          Date.now = () => tomorrow;
          document.dispatchEvent(new Event('visibilitychange'))",
     );
     tab.expect(day, "Yesterday");
-    tab.expect("written.takeRecords().length", 0);
+    tab.expect("window.written", 0);
     assert_clean(&tab, &[]);
 }
 

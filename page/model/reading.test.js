@@ -91,6 +91,18 @@ test('a message is unread even if the clock of the server has gone back', async 
   assert.deepEqual(page.rows, ['<start>', 'earlier', 'tomorrow', '<line>', 'today']);
 });
 
+test('each day has one heading, and a late message stays at the end with its date', async () => {
+  const server = new FakeServer();
+  const steps = { a: 0, b: 1, c: 0, d: 1, late: -1, e: 1 };
+  for (const [text, days] of Object.entries(steps))
+    server.publish(text, { step: days * 86_400e6 + 1 });
+  const rows = (await Page.open(server)).model.viewport.rows();
+  const shown = rows.map(
+    ({ type, message, isDated }) => (message?.summary ?? `<${type}>`) + (isDated ? '!' : ''),
+  );
+  assert.equal(shown.join(' '), '<start> <day> a <day> b c <day> d late! e');
+});
+
 test('the read position of release 0.1.0 is converted, and cannot be in the future', () => {
   const isRead = (record, ts) => covers(storedMark(record, 9000), { server: 'a', order: ts });
   assert.ok(isRead({ readUntil: 5000 }, 5_000_999) && !isRead({ readUntil: 5000 }, 5_001_000));

@@ -79,7 +79,6 @@ black_box::suite! {
     a_website_replaces_the_page,
     what_is_missing,
     what_is_new,
-    days,
     a_reload,
     a_reload_in_the_middle,
     reading_in_the_middle,

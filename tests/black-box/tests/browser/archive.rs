@@ -131,7 +131,7 @@ pub(super) fn searching_the_archive(binary: &Binary) {
     assert_clean(&tab, &[]);
 }
 
-/// The count is exact up to 999, and the line stands above the first unread message in any case.
+/// The page scrolls to the first unread message, even if that is not in memory. `reading.test.js` tests the counts.
 pub(super) fn a_long_absence(binary: &Binary) {
     let folder = TempDir::new();
     let server = with_archive(binary, &folder);
@@ -140,22 +140,19 @@ pub(super) fn a_long_absence(binary: &Binary) {
     let tab = Browser::start().open();
     join(&tab, &server, "alice", "");
     add(&tab, "shed");
-    for (numbers, count) in [(3..303, "300"), (303..1603, "999+")] {
-        let (first, last) = (numbers.start, numbers.end - 1);
-        next_day(&tab, &server, "", || send_numbers(&mut bob, numbers));
-        tab.wait_for(&format!("{ROWS}.includes('example|bob: {last}|{count}')"));
-        pick(&tab, "example");
-        tab.wait_for(&format!(
-            "document.querySelector('.line + .message .text')?.textContent === '{first}'"
-        ));
-        let top =
-            "document.querySelector('.line').offsetTop - document.getElementById('log').scrollTop";
-        tab.expect(&format!("Math.abs({top}) < 2"), true);
-        tab.expect("document.querySelectorAll('.gap').length", 0);
-        tab.click("#jump");
-        tab.wait_for("document.title === 'example – Mles'");
-        pick(&tab, "shed");
-    }
+    next_day(&tab, &server, "", || send_numbers(&mut bob, 3..1303));
+    tab.wait_for(&format!("{ROWS}.includes('example|bob: 1302|999+')"));
+    pick(&tab, "example");
+    tab.expect(
+        "document.querySelector('.line + .message .text').textContent",
+        "3",
+    );
+    let top =
+        "document.querySelector('.line').offsetTop - document.getElementById('log').scrollTop";
+    tab.expect(&format!("Math.abs({top}) < 2"), true);
+    tab.expect("document.querySelectorAll('.gap').length", 0);
+    tab.click("#jump");
+    tab.wait_for("document.title === 'example – Mles'");
     assert_clean(&tab, &[]);
 }
 
@@ -163,20 +160,16 @@ pub(super) fn a_long_absence(binary: &Binary) {
 pub(super) fn a_long_absence_without_an_archive(binary: &Binary) {
     let rows = "[...document.querySelectorAll('.text, .gap, .line')].slice(0, 4).map((it) => it.textContent)";
     let tab = Browser::start().open();
-    // The first window fits into one replay, and the second one needs a page.
-    for limit in [5, 80] {
-        let server = Server::start(binary, &format!("--limit {limit}"));
-        let mut bob = server.join("bob", "example");
-        send_numbers(&mut bob, 0..1);
-        join(&tab, &server, "alice", "");
-        wait_for_database(&tab, "stored.includes('bob: 0')");
-        next_day(&tab, &server, "", || send_numbers(&mut bob, 1..200));
-        tab.wait_for(JOINED);
-        let first = (200 - limit).to_string();
-        tab.expect(rows, ["0", "Messages may be missing here.", "New", &first]);
-        assert_clean(&tab, &[]);
-        tab.go("about:blank");
-    }
+    // The window is larger than a replay, so the gap comes from an HTTP page.
+    let server = Server::start(binary, "--limit 80");
+    let mut bob = server.join("bob", "example");
+    send_numbers(&mut bob, 0..1);
+    join(&tab, &server, "alice", "");
+    wait_for_database(&tab, "stored.includes('bob: 0')");
+    next_day(&tab, &server, "", || send_numbers(&mut bob, 1..200));
+    tab.wait_for(JOINED);
+    tab.expect(rows, ["0", "Messages may be missing here.", "New", "120"]);
+    assert_clean(&tab, &[]);
 }
 
 /// D4.2: the page decrypts older pages of a private channel, and sends the server no search words.

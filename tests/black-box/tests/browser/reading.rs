@@ -3,11 +3,11 @@
 use black_box::{ALICE, ALICES_KEY, Binary, Browser, Server};
 
 use super::user::{
-    ALICE_JOINED, ORDER, ROWS, alice_alone, assert_clean, enter, follow, has, join, leave, say,
-    scroll_to,
+    ALICE_JOINED, ORDER, ROWS, alice_alone, assert_clean, enter, follow, has, join, leave, page_of,
+    say, scroll_to,
 };
 
-/// A line above the first message tells that older ones are gone.
+/// A line above the first message tells that older ones are gone. Old messages show their dates.
 pub(super) fn what_is_missing(binary: &Binary) {
     let server = Server::start(binary, "--limit 2");
     let mut bob = server.join("bob", "example");
@@ -19,8 +19,23 @@ pub(super) fn what_is_missing(binary: &Binary) {
     let above = "document.querySelector('#log > .above:first-child').textContent";
     tab.expect(above, "");
     let newcomer = Browser::start().open();
-    join(&newcomer, &server, "carol", "");
+    follow(&newcomer, &page_of(&server));
+    // Everything becomes three days old, and the second message even older.
+    newcomer.run(
+        r#"const { Object, WebSocket } = window;
+         const { set } = Object.getOwnPropertyDescriptor(WebSocket.prototype, 'onmessage');
+         Object.defineProperty(WebSocket.prototype, 'onmessage', { set(run) {
+           set.call(this, ({ data }) => {
+             const age = (data.endsWith('two') ? 5 : 3) * 86_400e6;
+             run({ data: data.replace(/"ts":(\d+)/, (_, ts) => `"ts":${ts - age}`) });
+           });
+         } })"#,
+    );
+    newcomer.type_into("#name", "carol\u{e007}");
     newcomer.expect(above, "Older messages are not kept.");
+    newcomer.wait_for(r"/\d/.test(document.querySelector('.day').innerText)");
+    let dated = "[...document.querySelectorAll('.message time')].map((it) => it.matches('.dated'))";
+    newcomer.expect(dated, [false, true]);
     assert_clean(&tab, &[]);
 }
 
@@ -74,38 +89,6 @@ pub(super) fn what_is_new(binary: &Binary) {
     );
     tab.expect(day, "Yesterday");
     tab.expect("window.written", 0);
-    assert_clean(&tab, &[]);
-}
-
-/// Each day has one heading, and a late entry stays at the end with its date.
-pub(super) fn days(binary: &Binary) {
-    let server = Server::start(binary, "");
-    let mut bob = server.join("bob", "example");
-    bob.send_all(["2", "1", "1", "0", "1", "0"].map(|days| format!("bob: {days}")));
-    bob.send_and_settle("bob: end");
-    let tab = Browser::start().open();
-    follow(
-        &tab,
-        &format!("https://localhost:{}/", server.address().port()),
-    );
-    // Each message becomes as many days older as it says, and the announcement two.
-    tab.run(
-        r#"const { Date, Object, WebSocket } = window;
-         const noon = new Date().setHours(12);
-         const { set } = Object.getOwnPropertyDescriptor(WebSocket.prototype, 'onmessage');
-         Object.defineProperty(WebSocket.prototype, 'onmessage', { set(run) {
-           set.call(this, ({ data }) => {
-             const days = data.endsWith('"example"}') ? 2 : Number(data.at(-1)) || 0;
-             run({ data: data.replace(/"ts":\d+/, `"ts":${noon - days * 86_400_000}000`) });
-           });
-         } })"#,
-    );
-    tab.type_into("#name", "alice\u{e007}");
-    tab.wait_for(&has("bob", "end"));
-    let shown = "[...document.querySelectorAll('.day, .message')].map((it) => it.matches('.day') \
-        ? it.innerText.trim().replace(/.*\\d.*/, 'date') \
-        : it.querySelector('.text').textContent + (it.querySelector('time').matches('.dated') ? ' dated' : '')).join(', ')";
-    tab.expect(shown, "date, 2, Yesterday, 1, 1, Today, 0, 1 dated, 0, end");
     assert_clean(&tab, &[]);
 }
 

@@ -3,6 +3,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,6 +15,9 @@ use crate::{DEADLINE, Process, Response, TempDir, read_head};
 
 /// What stands in for chromedriver.
 const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../browsers/driver.py");
+
+/// Chromium without its user interface, from Debian's package of this name. It needs less than half the CPU time.
+const HEADLESS_SHELL: &str = "/usr/bin/chromium-headless-shell";
 
 /// The functions that wait inside the page.
 const WAITING: &str = include_str!("../../browsers/waiting.js");
@@ -66,6 +70,16 @@ impl Browser {
     /// A browser of its own with one empty tab, which takes the server's own certificate.
     #[must_use]
     pub fn open(self: &Arc<Self>) -> Tab {
+        self.launch(Path::new(HEADLESS_SHELL).exists())
+    }
+
+    /// The same with the complete Chromium, because its headless shell cannot show notifications.
+    #[must_use]
+    pub fn open_with_notifications(self: &Arc<Self>) -> Tab {
+        self.launch(false)
+    }
+
+    fn launch(self: &Arc<Self>, uses_shell: bool) -> Tab {
         let profile = self.opened.fetch_add(1, Ordering::Relaxed).to_string();
         let profile = self.profiles.path().join(profile);
         let data = format!("--user-data-dir={}", profile.display());
@@ -79,16 +93,23 @@ impl Browser {
             "--disable-background-networking",
             "--disable-component-update",
             "--disable-sync",
+            // Each of these would start a process that no test uses.
+            "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess",
             "--ignore-certificate-errors",
             "--window-size=1000,800",
             &data,
         ];
-        let wish = json!({ "capabilities": { "alwaysMatch": {
+        let mut wish = json!({ "capabilities": { "alwaysMatch": {
             "acceptInsecureCerts": true,
             "timeouts": { "script": DEADLINE.as_millis() },
             "goog:loggingPrefs": { "browser": "ALL" },
             "goog:chromeOptions": { "args": args },
         } } });
+        if uses_shell {
+            let capabilities = &mut wish["capabilities"]["alwaysMatch"];
+            capabilities["browserName"] = "chrome-headless-shell".into();
+            capabilities["goog:chromeOptions"]["binary"] = HEADLESS_SHELL.into();
+        }
         let session = self.command("POST", "/session", &wish).unwrap();
         let id = session["sessionId"].as_str().expect("a session").to_owned();
         let process = session["capabilities"]["goog:processID"].as_i64();

@@ -114,7 +114,7 @@ pub(super) fn reactions_between_two_pages(binary: &Binary) {
 
 /// Returns a page on which alice has joined, with a subscription at the service.
 fn phone_of_alice(proxy: &Proxy, service: &Service) -> Tab {
-    let phone = Browser::start().open();
+    let phone = Browser::start().open_with_notifications();
     follow(&phone, &proxy.url());
     let device = service.member("phone");
     phone.run(&format!("const device = {device};{PHONE}"));

@@ -105,7 +105,10 @@ pub(super) fn run_in_worker(tab: &Tab, script: &str) {
 pub(super) fn a_phone_that_sleeps(binary: &Binary) {
     let service = Service::new();
     let server = service.launch(binary).start();
-    let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
+    let (proxy, phone) = (
+        Proxy::new(&server),
+        Browser::start().open_with_notifications(),
+    );
     follow(&phone, &proxy.url());
     phone.run(&format!(
         "const device = {};{PHONE}",
@@ -163,7 +166,10 @@ pub(super) fn a_phone_that_sleeps(binary: &Binary) {
 pub(super) fn a_phone_that_the_server_cannot_notify(binary: &Binary) {
     let service = Service::new();
     let server = service.launch(binary).start();
-    let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
+    let (proxy, phone) = (
+        Proxy::new(&server),
+        Browser::start().open_with_notifications(),
+    );
     follow(&phone, &proxy.url());
     let device = service.member("phone");
     phone.run(&format!("const device = {device};{PHONE}"));
@@ -196,7 +202,10 @@ pub(super) fn a_phone_that_the_server_cannot_notify(binary: &Binary) {
 pub(super) fn a_private_channel_on_a_phone(binary: &Binary) {
     let service = Service::new();
     let server = service.launch(binary).start();
-    let (proxy, phone) = (Proxy::new(&server), Browser::start().open());
+    let (proxy, phone) = (
+        Proxy::new(&server),
+        Browser::start().open_with_notifications(),
+    );
     phone.go(&format!("{}#secret={SECRET}&title=garden", proxy.url()));
     phone.wait_for(FORM);
     phone.run(&format!(

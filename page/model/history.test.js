@@ -52,18 +52,29 @@ test('scrolling forwards finds the next page across bursts and long pauses', asy
 });
 
 test('a jump finds its message even if the page is drawn while the neighbours load', async () => {
-  const server = serverWith(1000);
+  const server = serverWith(500);
   const page = await Page.open(server, { copy: new FakeCopy() });
+  const { viewport, conversation } = page.model;
   await page.scrollAll('older');
   await page.scrollAll('newer');
-  const { newer } = page.copy;
-  page.copy.newer = (...request) => {
-    page.model.viewport.rows();
-    return newer.apply(page.copy, request);
+  viewport.anchor = null;
+  viewport.rows();
+  // Fills the memory until the next entry causes an eviction.
+  const receive = async () => {
+    const before = conversation.timeline.entries.length;
+    await page.say('more');
+    viewport.rows();
+    return before - conversation.timeline.entries.length;
   };
-  await page.jump(server.messages[150].id);
-  const at = page.texts.indexOf('150');
-  assert.deepEqual(page.texts.slice(at - 2, at + 3), numbers(148, 153));
+  let room = 0;
+  while (room <= 0) room = await receive();
+  for (; room > 0; room -= 1) await receive();
+  const { older } = page.copy;
+  page.copy.older = (...request) => {
+    viewport.rows();
+    return older.apply(page.copy, request);
+  };
+  assert.equal((await page.jump(server.messages[50].id))?.data, '50');
 });
 
 test('offline, the copy is readable across a hole, which is closed after the next join', async () => {

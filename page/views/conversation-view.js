@@ -289,6 +289,7 @@ export async function goTo(id, found, standIn) {
   if (channel === null) return;
   const { model } = channel;
   const { timeline } = model.conversation;
+  noteScrolling(model); // scrolling from before the click must not cancel this move
   cancelMove();
   if (!timeline.get(id) && !(await awaitEntries(model.history.reach(id, found)))) return;
   const entry = timeline.get(id);

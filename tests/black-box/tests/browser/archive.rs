@@ -128,6 +128,15 @@ pub(super) fn searching_the_archive(binary: &Binary) {
     tab.wait_for(&has("bob", "Yes"));
     tab.click(".message:last-child .quote");
     tab.wait_for(&has("bob", "The plumber is Mrs Okafor"));
+    // The browser reports scrolling a frame later, which can be after the click.
+    tab.click("#jump");
+    tab.wait_for(&has("bob", "Yes"));
+    tab.run(
+        "document.getElementById('log').scrollTop -= 60;
+         document.querySelector('.message:last-child .quote').click();
+         document.getElementById('log').dispatchEvent(new Event('scroll'))",
+    );
+    tab.wait_for(&has("bob", "The plumber is Mrs Okafor"));
     assert_clean(&tab, &[]);
 }
 

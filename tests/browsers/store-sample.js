@@ -11,7 +11,7 @@ async function storeSample(json) {
   Object.assign(sessionStorage, sample.sessionStorage);
   const cache = await caches.open('mles');
   for (const path of sample.caches.mles) await cache.put(path, new Response());
-  if (sample.indexedDB === undefined) return;
+  if (sample.indexedDB?.mles === undefined) return;
 
   const { version, stores } = sample.indexedDB.mles;
   const request = indexedDB.open('mles', version);

@@ -310,7 +310,15 @@ pub(super) fn a_snapshot_that_fails_has_a_reason(binary: &Binary) {
         Browser::start().open(),
     );
     join(&tab, &server, "Kim", "");
-    tab.run("crypto.subtle.encrypt = () => Promise.reject(new RangeError())");
+    // Encryption fails after the join, which needs it for the name.
+    tab.run(
+        "const { send } = WebSocket.prototype;
+         WebSocket.prototype.send = function (header) {
+           WebSocket.prototype.send = send;
+           crypto.subtle.encrypt = () => Promise.reject(new RangeError());
+           this.send(header);
+         }",
+    );
     open_pairing_dialog(&tab);
     tab.wait_for(&hint_says("could not be encrypted"));
     tab.click("#pairing header button");

@@ -69,7 +69,7 @@ export function showStatus(isSwitch) {
   if (status !== 'connecting') {
     setText($('why'), text ?? '');
     banner.title = code === undefined ? '' : [t('closeCode', code), reason].filter(Boolean).join(': ');
-    $('bypass').hidden = !(code === 1006 && navigator.serviceWorker?.controller);
+    $('bypass').hidden = !([1006, 1015].includes(code) && navigator.serviceWorker?.controller);
   }
   $('retry').hidden = code === 4001 && (isUnknown ? client.key === '' : Boolean(field)); // the same would be refused again
   setText($('retry'), t(status === 'elsewhere' ? 'useHere' : code === 4001 ? 'joinAgain' : hasEnded ? 'tryAgain' : 'tryNow'));

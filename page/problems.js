@@ -16,6 +16,7 @@ const CLOSES = {
   1009: 'oversized',
   1010: 'protocolError',
   1012: 'restarting',
+  1015: 'unreachable', // Firefox, if the TLS handshake fails
   4003: 'timedOut',
   4004: 'full',
   4005: 'silent',

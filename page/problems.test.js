@@ -18,3 +18,7 @@ test('an invalid name has a code, and a bound name is free of the rules for chos
   assert.deepEqual(problems, [null, 'noName', 'colon', 'character', 'longName']);
   assert.equal(problemOf('a: b', true), null);
 });
+
+test('a failed TLS handshake is not blamed on a server that has closed the connection', () => {
+  assert.equal(closeProblem({ status: 'waiting', code: 1015, opened: false }), 'unreachable');
+});

@@ -22,7 +22,7 @@ python_lints() {
     $venv/bin/ruff check --quiet .
     $venv/bin/mypy --strict tests/faults.py packaging/cargo/lock.py packaging/licences.py
     $venv/bin/mypy --strict tests/released/api tests/released/libraries
-    $venv/bin/mypy --strict spec/examples/first.py
+    $venv/bin/mypy --strict spec/examples/first.py spec/vectors/folding.py
     $venv/bin/mypy --strict tests/manual
     $venv/bin/mypy --strict mles-sansio/doc/clauses.py
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/{interoperable,peering}.py spec/vectors/models/entries.py

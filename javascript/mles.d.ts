@@ -245,7 +245,7 @@ export class Client extends EventTarget {
   /** The bound name that each of at most 50 names belongs to. Free names are left out. */
   ownersOf(names: string[]): Promise<Map<string, string>>;
   /** The member `push` of the header, for Web Push. It counts from the next connect() on. */
-  push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none'; only?: 'mentions' };
+  push?: { endpoint: string; p256dh?: string; auth?: string; for: 'all' | 'none'; only?: 'mentions'; left?: string };
   /** False if the header has no room for `push`, and lacks it. */
   readonly fitsPush: boolean;
   readonly status: Status;

@@ -14,7 +14,7 @@ const REPLACEMENTS = new Map(
 );
 
 /** A phrase in quotation marks, or else a word. */
-const TERM = /"\s*([^"\s][^"]*)"(?!\S)|\S+/g;
+const TERM = /"\s*([^"\s]+\s+[^"\s][^"]*)"(?!\S)|\S+/g;
 
 /**
  * Removes the differences that a search ignores.

@@ -5,12 +5,16 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use mles_sansio::alert::prefix;
 use mles_sansio::{Kind, Record};
 use unicode_normalization::UnicodeNormalization;
 
 /// Limits on a search.
 const WORDS_MAX: usize = 16;
 const BYTES_MAX: usize = 1024;
+
+/// Bytes of a text that are folded at once. Folding can make a text eleven times as long.
+const PIECE: usize = 16 << 10;
 
 /// What replaces a character after NFKD and lowercasing. `spec/vectors/folding.py` writes the table.
 static REPLACEMENTS: LazyLock<BTreeMap<char, String>> = LazyLock::new(|| {
@@ -48,12 +52,23 @@ impl Search {
         else {
             return false;
         };
-        let mut places = [fold(text), fold(&record.uid)];
-        if self.0.iter().any(|term| term.contains(' ')) {
-            places = places.map(|place| single_spaced(&place));
+        let mut missing = Vec::from_iter(&self.0);
+        let longest = missing.iter().map(|term| term.len()).max().unwrap_or(0);
+        for mut rest in [text, &record.uid] {
+            let mut window = String::new();
+            while !rest.is_empty() && !missing.is_empty() {
+                let piece = prefix(rest, PIECE);
+                rest = &rest[piece.len()..];
+                // A term can start in the previous piece.
+                window.drain(..prefix(&window, window.len().saturating_sub(longest)).len());
+                window += &fold(piece);
+                if missing.iter().any(|term| term.contains(' ')) {
+                    window = single_spaced(&window);
+                }
+                missing.retain(|term| !window.contains(*term));
+            }
         }
-        let is_found = |term| places.iter().any(|place| place.contains(term));
-        self.0.iter().all(is_found)
+        missing.is_empty()
     }
 }
 
@@ -63,23 +78,28 @@ fn terms(search: &str) -> Vec<String> {
     while !rest.is_empty() {
         let word = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
         let (term, after) = split_phrase(rest).unwrap_or(word);
-        terms.push(single_spaced(term));
+        terms.push(single_spaced(term.trim()));
         rest = after.trim_start();
     }
     terms
 }
 
-/// Returns the phrase at the start of a search, and the rest. JSON such as `"rpm":5` is not a phrase.
+/// Returns the phrase at the start of a search, and the rest. JSON such as `"on"` or `"a b":5` is not a phrase.
 fn split_phrase(search: &str) -> Option<(&str, &str)> {
     let (phrase, rest) = search.strip_prefix('"')?.split_once('"')?;
     let ends_term = rest.chars().next().is_none_or(char::is_whitespace);
-    (ends_term && !phrase.trim().is_empty()).then_some((phrase, rest))
+    (ends_term && phrase.trim().contains(char::is_whitespace)).then_some((phrase, rest))
 }
 
 fn single_spaced(text: &str) -> String {
-    let mut spaced = String::with_capacity(text.len() + 1);
-    spaced.extend(text.split_whitespace().flat_map(|word| [word, " "]));
-    spaced.pop();
+    let mut spaced = String::with_capacity(text.len());
+    for character in text.chars() {
+        if !character.is_whitespace() {
+            spaced.push(character);
+        } else if !spaced.ends_with(' ') {
+            spaced.push(' ');
+        }
+    }
     spaced
 }
 
@@ -137,6 +157,15 @@ mod tests {
                 assert_eq!(is_found, expected, "{}: {search}", case["id"]);
                 assert!(!matches(search, uid, Frame::binary(text.to_owned())));
             }
+        }
+    }
+
+    #[test]
+    fn a_phrase_is_found_across_the_pieces_of_a_long_text() {
+        for start in PIECE - 20..PIECE {
+            let text = Frame::text("x".repeat(start) + "große \n Tür");
+            assert!(matches("\"grosse tur\"", "", text.clone()), "{start}");
+            assert!(!matches("\"grosse tur\" grossetur", "", text), "{start}");
         }
     }
 

@@ -43,8 +43,8 @@ impl Form for Webhook {
             let value = match (template(field), field) {
                 (Some(template), Field::Title | Field::Message) => {
                     // A script that sends a header or a plain text may not know about pointers.
-                    let may_be_literal =
-                        json.is_none() || fields::header(head, &[field.name()]).is_some();
+                    let may_be_literal = matches!(document, Document::Text(_))
+                        || fields::header(head, &[field.name()]).is_some();
                     filler.text(&fields::decode_text(template), may_be_literal)
                 }
                 (Some(template), _) => match str::from_utf8(&template) {

@@ -24,6 +24,7 @@ const alarms = new WeakMap(); // Channel -> Alarms
 const suspended = new WeakSet(); // channels that the hidden page has left to the server's notifications
 const unchecked = new WeakSet(); // channels that are connecting, perhaps to a server that has restarted
 const rejoining = new WeakSet(); // channels that connect because of a check, and so need no further check
+const untold = new Map(); // the name of a channel that was left without a connection -> a function that tells the servers
 
 export const rings = (channel) => channel.bell === true && globalThis.Notification?.permission === 'granted';
 
@@ -161,19 +162,24 @@ function suspendBeforeFreeze() {
   }
 }
 
-/** Any join tells the server which channels the user has left. Without a connection, the next join does. */
+/** Ends the subscription on a channel that the user has left. Every later join repeats that in the field `left`. */
+async function unsubscribe({ name: channel, client: { url, name, uid = name, key, status, device, person } }) {
+  const [{ endpoint }, member] = [push.subscription, { name: uid, channel, key, device, person }];
+  await push.noteLeft(channel, true);
+  tellServer();
+  if (channels.size === 0) push.end(); // no later join could correct the server
+  if (status === 'joined') return joinWithoutPush(url, member, endpoint);
+  untold.set(channel, () => joinWithoutPush(url, member, endpoint));
+  tellThroughAnotherChannel();
+}
+
 function tellThroughAnotherChannel() {
   [...channels.values()].find(({ client }) => client.status === 'joined')?.client.connect();
 }
 
-/** Ends the subscription on a channel that the user has left. A join there also informs the server's peers (N4.2). */
-async function unsubscribe({ name: channel, client: { url, name, uid = name, key, status, device, person } }) {
-  const { endpoint } = push.subscription;
-  await push.noteLeft(channel, true);
-  tellServer();
-  if (channels.size === 0) push.end(); // no later join could correct the server
-  if (status !== 'joined') return tellThroughAnotherChannel();
-  const client = new Client(url, { name: uid, channel, key, device, person, marked: true, retryFirst: false });
+/** Unlike the field `left`, a join on the channel itself also informs the server's peers (N4.2). */
+function joinWithoutPush(url, member, endpoint) {
+  const client = new Client(url, { ...member, marked: true, retryFirst: false });
   client.push = { endpoint, for: 'none' };
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;
@@ -218,6 +224,9 @@ on('status', (channel) => {
   }
   if (channel.state.status !== 'joined') return;
   push.notePlain(channel.name, channel.private === null);
+  for (const { name } of channels.values()) untold.delete(name); // the user has returned
+  untold.forEach((tell) => tell());
+  untold.clear();
   if (unchecked.delete(channel) && channel.bell) check();
   if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
 });

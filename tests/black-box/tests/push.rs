@@ -395,7 +395,7 @@ fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
     let old = launch().start();
     let new = launch().home(old.home()).start();
     subscribe(&old, "garden", service.member("phone"));
-    assert_eq!(status_of_key(&new), 404);
+    assert_eq!(status_of_key(&new), 503);
     old.stop().assert_code(0);
     new.log().wait_for("took over the push notifications");
     new.log().wait_for("took over the control socket");

@@ -74,7 +74,17 @@ impl Health {
     }
 
     pub(super) fn push_key(&self) -> Option<Response> {
-        let key = self.push_key.get()?.clone();
+        let Some(key) = self.push_key.get().cloned() else {
+            // The services are known first if the server waits for the files of its predecessor.
+            self.push_services.get()?;
+            let text = "Notifications are starting: try again soon.\n".to_owned();
+            return Some(Response::uncached(
+                503,
+                "Retry-After: 5\r\n",
+                "text/plain",
+                text,
+            ));
+        };
         let mut response = Response::new(200)
             .with("Cache-Control", "no-cache")
             .with("X-Content-Type-Options", "nosniff")

@@ -80,6 +80,11 @@ impl Opener {
             return Err(why);
         }
         tracing::warn!("no push notifications: {why}");
+        if patience == Duration::MAX {
+            // Pages must not conclude that notifications have ended (N1.5).
+            self.health
+                .set_push_services(&Services::new(self.config.push_services.clone()).patterns());
+        }
         let files = Arc::downgrade(files);
         let attempt = move || {
             match files.upgrade().map(|files| self.try_open(&files)) {

@@ -5,6 +5,7 @@
 other_lints() {
     cargo clippy --package runtime-smol --package runtime-std --features echo --locked -- -D warnings
     cargo clippy --package runtime-smol --package runtime-std --locked -- -D warnings -C debug-assertions=off
+    cargo check --package runtime-smol --no-default-features --locked
     cargo clippy --package mles-client --all-targets --locked -- -D warnings
     local workspace
     for workspace in examples/async-std-host packaging/cargo; do
@@ -34,6 +35,16 @@ slow_tests() {
     apt faketime faketime
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
         --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills
+}
+
+# The conformance tester, which `build_tests` has built, against the example server.
+tokio_server() {
+    .ci/tokio-server
+}
+
+# Instructions and allocations of the hot paths have a budget.
+hot_paths() {
+    cargo run --profile dist --locked --package hot-paths
 }
 
 # The same requests go to ntfy's server and to ours.

@@ -61,7 +61,6 @@ tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files
     tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
-    tests --test judge -- --ignored the_example_is_right
     tests --test ports -- --ignored
 }
 
@@ -113,11 +112,6 @@ specification() {
     # The same over the lines of JSON by which any program can be held against the vectors.
     python3 spec/vectors/run.py -- python3 spec/vectors/run.py --answer
     $venv/bin/python -m unittest discover spec/examples
-}
-
-# The conformance tester, which `build_tests` has built, against the example server.
-tokio_server() {
-    .ci/tokio-server
 }
 
 # What is shipped, and what it is made of.
@@ -178,9 +172,4 @@ oldest_rust() {
         fi
         "${run[@]}" cargo check --locked --target-dir target/oldest-rust --manifest-path "$package/Cargo.toml"
     done
-}
-
-# Instructions and allocations of the hot paths have a budget.
-hot_paths() {
-    cargo run --profile dist --locked --package hot-paths
 }

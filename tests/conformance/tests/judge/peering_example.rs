@@ -64,7 +64,7 @@ fn wait_for_history(server: &Server, channel: &str, expected: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_in_the_first_step_of_peering() {
     let root = Root::new();
     let _example = root.start();
@@ -84,7 +84,7 @@ fn the_example_is_right_in_the_first_step_of_peering() {
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_as_the_root_of_two_servers() {
     let root = Root::new();
     let example = root.start();
@@ -109,7 +109,7 @@ fn the_example_is_right_as_the_root_of_two_servers() {
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_when_a_peer_asks_for_a_turn() {
     let root = Root::new();
     let _example = root.start();

@@ -133,7 +133,7 @@ fn example(script: &str) -> Subject {
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_as_a_first_client() {
     let subject = example("first_client.py");
     let is_original = mles_conformance::cases::original::includes;
@@ -157,13 +157,13 @@ fn assert_example_passes(script: &str, lacks: fn(&Case) -> bool) {
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_as_a_client() {
     assert_example_passes("client.py", |it| needs_entries(it) || needs_secret(it));
 }
 
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_as_a_client_with_entries() {
     assert_example_passes("client_entries.py", needs_secret);
 }

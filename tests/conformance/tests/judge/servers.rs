@@ -141,7 +141,7 @@ impl Drop for Example {
 
 /// The server that was written from the specification alone.
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right() {
     let (_server, tester) = Example::start("server.py", "--listen=127.0.0.1:0");
     is_right(&tester, "", "", "✓ complete");
@@ -149,7 +149,7 @@ fn the_example_is_right() {
 
 /// The lower goal, entries included, needs nothing that an ordinary library cannot do.
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_on_a_stock_library() {
     let (_server, tester) = Example::start("interoperable.py", "--port=0");
     is_right(&tester, "--goal interoperable", "", "✓ interoperable");
@@ -158,7 +158,7 @@ fn the_example_is_right_on_a_stock_library() {
 
 /// The one to begin with has all that its README says, and goes as far.
 #[test]
-#[ignore = "needs Python's websockets: run by .ci/run"]
+#[ignore = "needs Python's websockets: run by .ci/run deep"]
 fn the_example_is_right_to_begin_with() {
     let (_server, tester) = Example::start("first.py", "--port=0");
     let basics = BASICS.iter().map(|basic| basic.case);

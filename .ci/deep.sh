@@ -57,15 +57,16 @@ page_in_firefox() {
 }
 
 page_in_webkit() {
-    in_browser webkit WebKitWebDriver webkit2gtk-driver
+    echo "skipped: the page behind a proxy's login, because WebKit's WebSockets fail there (docs/hosting.md)"
+    in_browser webkit WebKitWebDriver webkit2gtk-driver --skip behind_a_proxy_login
 }
 
-in_browser() { # BROWSER COMMAND PACKAGE
+in_browser() { # BROWSER COMMAND PACKAGE [TEST_OPTION...]
     if ! { apt "$2" "$3" && apt Xvfb xvfb; }; then
         echo "skipped: the page in $1, for the package sources of this machine do not have $3 or xvfb"
         return
     fi
-    MLES_BROWSER=$1 tests --test servers -- --ignored --test-threads 3 browser::smol::
+    MLES_BROWSER=$1 tests --test servers -- --ignored --test-threads 3 browser::smol:: "${@:4}"
 }
 
 # The README's tests have an I/O thread for each core; here are one, and more than there are cores.

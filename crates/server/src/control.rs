@@ -41,10 +41,10 @@ mod service;
 mod socket_file;
 mod status;
 
+pub use crate::inbox::released::Question;
 pub use client::{Client, Location};
 pub(crate) use http_senders::HttpSenders;
-pub use node::Question;
-pub(crate) use node::{Job, NodeHandle};
+pub(crate) use node::NodeHandle;
 pub(crate) use operator::Operator;
 pub(crate) use protocol::{BLOCK_MAX, Reply, write_line};
 pub use protocol::{ClientFilter, EraseOutcome, Matches, MessageFilter, Restarted};

@@ -4,22 +4,18 @@ use mles_connection::admission::refusals;
 use mles_connection::connections::Command;
 use mles_connection::instruction::Instruction;
 use mles_sansio::access::Denial;
-use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{
-    Action, CloseReason, Closing, Event, Frame, Input, Instant, Notice, Now, Output,
-};
+use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
 use mles_sansio::{control, history};
 
 use crate::Node;
-use crate::accept::Arrival;
 use crate::history::Recorder;
-use crate::inbox::Message;
+use crate::inbox::{Arrival, Message, NodeThread};
 use crate::observe::metrics::Meter;
 use crate::peers::registry::DialTarget;
 use crate::push::Push;
-use crate::web::channels::{Call, Submission};
+use jobs::JobContext;
 
-mod questions;
+mod jobs;
 
 /// An output for the threads that dial, or for the log.
 #[derive(Debug)]
@@ -69,79 +65,25 @@ impl<'a> Driver<'a> {
         &mut self,
         now: Now,
         message: Message,
-        mut execute: impl FnMut(Instruction),
+        execute: impl FnMut(Instruction),
     ) -> Option<Box<Arrival>> {
+        let mut thread = JobContext {
+            driver: self,
+            now,
+            execute,
+        };
         match message {
-            Message::Input(input) => _ = self.step(now, input, &mut execute),
-            Message::Call(call) => self.answer(now, call, &mut execute),
-            Message::Submission(it) => self.submit(now, *it, &mut execute),
+            Message::Input(input) => _ = thread.step(input),
+            Message::Job(job) => job.0(&mut thread),
+            Message::Call(call) => jobs::answer_call(&mut thread, call),
             Message::Session(arrival) => return Some(arrival),
             Message::ListHistory => self.history.list(self.node),
-            Message::History(request) => self.answer_question(now, request.0, &mut execute),
-            Message::Control(question) => self.answer_operator(now, question, &mut execute),
-            Message::Barrier(_) => {}
+            Message::Barrier(_)
+            | Message::Submission(_)
+            | Message::History(_)
+            | Message::Control(_) => {}
         }
         None
-    }
-
-    /// Sending the answer fails only if the caller has stopped waiting.
-    fn answer(&mut self, now: Now, call: Call, execute: &mut impl FnMut(Instruction)) {
-        match call {
-            Call::Identify(caller, needs, reply) => {
-                let answer = self.step(now, Input::Identify { caller, needs }, execute);
-                if let Some(Output::Identified(result)) = answer {
-                    if let Err(rejection) = &result {
-                        self.count_use(Err(rejection));
-                    }
-                    let _ = reply.try_send(result);
-                }
-            }
-            Call::Publish(caller, frame, reply) => {
-                let channel = caller.channel.clone();
-                if let Some(result) = self.publish(now, caller, frame, execute) {
-                    let receipt = result.map(|it| (it, self.history.commit(Some(&channel))));
-                    let _ = reply.try_send(receipt);
-                }
-            }
-        }
-    }
-
-    fn submit(&mut self, now: Now, it: Submission, execute: &mut impl FnMut(Instruction)) {
-        let channel = it.caller.channel.clone();
-        if let Some(result) = self.publish(now, it.caller, it.frame, execute) {
-            let is_kept = result.as_ref().is_ok_and(|it| it.is_kept);
-            let _ = it.reply.try_send(result);
-            if is_kept {
-                self.history.confirm(channel, it.stored);
-            }
-        }
-    }
-
-    fn publish(
-        &mut self,
-        now: Now,
-        caller: Caller,
-        frame: Frame,
-        execute: &mut impl FnMut(Instruction),
-    ) -> Option<Result<Published, Rejection>> {
-        let is_archived = self.history.keeps(&caller.channel);
-        let answer = self.step(now, Input::Publish { caller, frame }, execute);
-        let Some(Output::Published(mut result)) = answer else {
-            return None;
-        };
-        self.count_use(result.as_ref().map(|it| &it.sender));
-        if let Ok(published) = &mut result {
-            published.is_kept |= is_archived;
-        }
-        Some(result)
-    }
-
-    fn count_use(&self, result: Result<&Identity, &Rejection>) {
-        match result {
-            Ok(identity) => self.meter.count_key_use(identity.who.as_ref(), false),
-            Err(Rejection::Denied(it)) => self.meter.count_key_use(it.who.as_ref(), true),
-            Err(Rejection::ShuttingDown) => {}
-        }
     }
 
     /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one. `execute` leads to

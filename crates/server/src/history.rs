@@ -35,6 +35,7 @@ mod queue;
 mod recorder;
 pub(crate) mod remote;
 pub(crate) mod shared;
+pub(crate) mod submission;
 
 #[cfg(feature = "history")]
 mod archive;
@@ -53,8 +54,8 @@ mod restore;
 #[cfg(feature = "history")]
 mod writer;
 
+pub use crate::inbox::released::Request;
 pub use recorder::Recorder;
-pub use shared::Request;
 
 #[cfg(test)]
 #[cfg(feature = "history")]

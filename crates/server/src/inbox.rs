@@ -7,9 +7,14 @@ use std::task::{Wake, Waker};
 use mles_common::io::thread::lock;
 use mles_sansio::Input;
 
-use crate::accept::Arrival;
-use crate::web::channels::{Call, Submission};
-use crate::{control, history};
+mod arrival;
+mod job;
+pub(crate) mod released;
+
+pub use arrival::Arrival;
+pub use job::Job;
+pub(crate) use job::NodeThread;
+use released::{Call, Question, Request, Submission};
 
 /// What another thread wants from the node's thread. [`Driver::receive`](crate::Driver::receive) handles it.
 #[derive(Debug)]
@@ -17,20 +22,22 @@ use crate::{control, history};
 pub enum Message {
     /// An input for the node.
     Input(Input),
-    /// An input from an HTTP request, which waits for the answer.
+    /// An HTTP request in a program that uses the interface of version 0.1.
     Call(Call),
-    /// A message from an HTTP request, which waits until the message is stored.
+    /// Unused.
     Submission(Box<Submission>),
     /// A connection that becomes a session.
     Session(Box<Arrival>),
     /// The writer of the history file needs the next part of the history.
     ListHistory,
-    /// A question about the history, or a deletion. The sender waits for the answer.
-    History(Box<history::Request>),
-    /// A request of the operator. The sender waits for the answer.
-    Control(control::Question),
+    /// Unused.
+    History(Box<Request>),
+    /// Unused.
+    Control(Question),
     /// Dropping this tells the sender that its earlier messages have been handled.
     Barrier(Sender<()>),
+    /// A question to the node. The sender waits for the answer.
+    Job(Job),
 }
 
 impl<T: Into<Input>> From<T> for Message {

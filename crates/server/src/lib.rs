@@ -57,11 +57,11 @@ mod time;
 pub mod tls;
 pub mod web;
 
-pub use accept::{AcceptContext, Arrival};
+pub use accept::AcceptContext;
 pub use driver::{Driver, SideEffect};
 #[cfg(feature = "echo")]
 pub use echo::Node;
-pub use inbox::{Inbox, Message};
+pub use inbox::{Arrival, Inbox, Job, Message};
 #[cfg(not(feature = "echo"))]
 pub use mles_sansio::Node;
 pub use run::{Running, Server, Stop};

@@ -7,7 +7,7 @@ use mles_sansio::history::{Deletion, IdRange};
 use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
 
 use crate::Node;
-use crate::history::shared::{History, Question};
+use crate::history::shared::History;
 
 /// Deletions that the node applies at once.
 const PART: usize = 500;
@@ -83,8 +83,7 @@ impl Eraser {
         }
         let deletions = selection.into_deletions(filter);
         for part in deletions.chunks(PART) {
-            let commit = self.0.ask(|reply| Question::Erase(part.to_vec(), reply));
-            let commit = commit.ok_or(STOPPING)?;
+            let commit = self.0.erase(part.to_vec()).ok_or(STOPPING)?;
             if stored.is_ok() && commit.is_some_and(|it| it.recv_timeout(COMMIT_TIMEOUT).is_err()) {
                 stored = Err(NOT_WRITABLE.to_owned());
             }
@@ -122,7 +121,10 @@ impl Eraser {
                     .to_owned(),
             );
         }
-        let selection = self.0.ask(|reply| Question::Select(filter.clone(), reply));
+        let copy = filter.clone();
+        let selection = self
+            .0
+            .ask(move |thread| Selection::of_window(thread.node(), &copy));
         let mut selection = selection.ok_or(STOPPING)?;
         let mut is_complete = true;
         if let Some((queue, reader)) = &self.0.file {

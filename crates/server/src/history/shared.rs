@@ -2,22 +2,21 @@
 
 use std::fmt;
 use std::fs::File;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use mles_common::io::thread::lock;
 use mles_sansio::history::{
-    Archived, DeleteRefusal, Deletion, Fetch, Fetched, Progress, Retention, Retentions, Window,
+    Archived, Deletion, Fetch, Fetched, Input, Progress, Retention, Retentions,
 };
-use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Record};
 
-use crate::history::erase::{Candidate, Filter, Selection};
+use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
 use crate::history::remote::RemoteArchive;
-use crate::inbox::{Inbox, Message};
+use crate::inbox::{Inbox, NodeThread};
 
 /// How long a read waits for the messages that the archive does not have yet.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -133,29 +132,8 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     fn stores_payload_of(&self, length: usize) -> bool;
 }
 
-/// A question about the history, for the node's thread.
-#[derive(Debug)]
-pub struct Request(pub(crate) Question);
-
 /// If the server has a history file, the receiver gets a signal when a change is stored there.
 pub(crate) type Commit = Option<Receiver<()>>;
-
-/// The window, and for each id of the question, the time of its message if that is deleted.
-type View = (Window, Vec<Option<u64>>);
-
-#[derive(Debug)]
-pub(crate) enum Question {
-    Window(Caller, Vec<EntryId>, SyncSender<Result<View, Rejection>>),
-    Delete(
-        Caller,
-        Box<Record>,
-        Option<String>,
-        SyncSender<Result<Commit, DeleteRefusal>>,
-    ),
-    /// The messages in memory that match.
-    Select(Filter, SyncSender<Selection>),
-    Erase(Vec<Deletion>, SyncSender<Commit>),
-}
 
 /// A handle to the node's history and to its file.
 #[derive(Clone, Debug, Default)]
@@ -170,11 +148,21 @@ pub(crate) struct History {
 
 impl History {
     /// Waits for the node's answer. `None` if the node has ended.
-    pub(crate) fn ask<T>(&self, question: impl FnOnce(SyncSender<T>) -> Question) -> Option<T> {
-        let (reply, answer) = sync_channel(1);
-        self.inbox
-            .send(Message::History(Box::new(Request(question(reply)))));
-        answer.recv().ok()
+    pub(crate) fn ask<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&mut dyn NodeThread) -> T + Send + 'static,
+    ) -> Option<T> {
+        self.inbox.ask(question).recv().ok()
+    }
+
+    /// Makes the node apply deletions. `None` if the node has ended.
+    pub(crate) fn erase(&self, deletions: Vec<Deletion>) -> Option<Commit> {
+        self.ask(|thread| {
+            for deletion in deletions {
+                thread.step(Input::Erase(deletion).into());
+            }
+            thread.commit(None)
+        })
     }
 
     /// The retention and the archive of a channel, if it is kept.

@@ -9,8 +9,8 @@ use mles_common::io::thread::{SERVICE, spawn};
 use mles_connection::admission::{Admission, Place};
 use mles_sansio::Event;
 
-use crate::accept::Arrival;
 use crate::backbone::Backbone;
+use crate::inbox::Arrival;
 use crate::inbox::{Inbox, Message};
 
 /// Connects to other servers for a node.

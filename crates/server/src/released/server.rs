@@ -9,9 +9,10 @@ use mles_connection::instruction::Instruction;
 use mles_sansio::{Event, Input as NodeInput, Now};
 
 use super::{Push, Recorder, WatchedKeys, forwarding};
-use crate::accept::{AcceptContext, Arrival};
+use crate::accept::AcceptContext;
 use crate::config::Config;
 use crate::driver::{Driver, SideEffect};
+use crate::inbox::Arrival;
 use crate::inbox::{Inbox, Message};
 use crate::observe::metrics::Meter;
 use crate::web::channels::Call;
@@ -81,6 +82,7 @@ impl Server {
                 | Message::ListHistory
                 | Message::History(_)
                 | Message::Control(_)
+                | Message::Job(_)
                 | Message::Barrier(_) => _ = to_history.send(message),
             }
             send(Input::Event(Event::Timeout));

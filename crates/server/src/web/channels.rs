@@ -5,15 +5,14 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, SystemTime};
 
-use crate::accept::Arrival;
 use crate::config::Config;
 use crate::control::HttpSenders;
 use crate::history::remote::wire::{self, Signer};
 use crate::history::shared::History;
-use crate::inbox::{Inbox, Message};
+use crate::inbox::{Arrival, Inbox, Message};
 use mles_common::client::link::Link;
 use mles_common::io::network::ipv6_bits;
 use mles_connection::admission::{Accepted, refusals};
@@ -25,8 +24,8 @@ use mles_connection::reader::Reader;
 use mles_connection::transport::Tls;
 use mles_sansio::access::{Denial, Rights};
 use mles_sansio::header::{compose_watcher, with_members};
-use mles_sansio::publish::{Caller, Identity, Published, Rejection};
-use mles_sansio::{Frame, Role, Source};
+use mles_sansio::publish::{Caller, Identity, Rejection};
+use mles_sansio::{Role, Source};
 
 use crate::web::message::{Request, Response};
 use crate::web::requests::Reply;
@@ -48,32 +47,20 @@ mod query;
 mod raw_json;
 mod reading;
 mod search;
-mod submission;
 mod target;
 mod uploads;
 mod webhook;
 
 #[doc(hidden)]
+pub use crate::inbox::released::Submission;
+pub use crate::inbox::released::{Call, Receipt};
+#[doc(hidden)]
 pub use crate::released::Host;
 #[doc(hidden)]
 pub use fuzz::fuzz;
-#[doc(hidden)]
-pub use submission::Submission;
-
-/// A question to the node, with the place for its answer.
-#[derive(Debug)]
-pub enum Call {
-    /// Whether a caller has these rights.
-    Identify(Caller, Rights, SyncSender<Result<Identity, Rejection>>),
-    /// Whether it accepts a message.
-    Publish(Caller, Frame, SyncSender<Result<Receipt, Rejection>>),
-}
 
 /// Key files support patterns such as `house.*`, so users try them when they read, too.
 const NOT_A_PATTERN: &str = "The * is part of the channel's name. To read several channels, use /feed in place of /messages.";
-
-/// An accepted message. If the server has a history file, the receiver gets a signal when the message is in there.
-pub type Receipt = (Published, Option<Receiver<()>>);
 
 /// Answers requests for channels.
 pub(crate) struct Channels {
@@ -231,8 +218,8 @@ impl Channels {
             (Some(0), false)
         };
         caller.user = None; // A watcher takes no name.
-        let call = |reply| Call::Identify(caller.clone(), Rights::Read, reply);
-        let Identity { uid, key, .. } = self.ask(request.client, call)?;
+        let Identity { uid, key, .. } =
+            self.identify(request.client, caller.clone(), Rights::Read)?;
         let header = compose_watcher(&uid, &channel, key.as_ref(), last, &since);
         let fields = self.replay_fields(request, &caller, (last, start, stubs), &since)?;
         let header = header.and_then(|it| match fields.is_empty() {
@@ -256,8 +243,24 @@ impl Channels {
         Ok(Reply::Session(Box::new(reader)))
     }
 
-    /// Waits for the node's answer.
-    fn ask<T>(
+    /// Asks the node whether a caller has these permissions.
+    fn identify(
+        &self,
+        client: IpAddr,
+        caller: Caller,
+        needs: Rights,
+    ) -> Result<Identity, Response> {
+        match &self.history {
+            Some(history) => unless_rejected(
+                client,
+                history.ask(move |thread| thread.identify(caller, needs)),
+            ),
+            None => self.call(client, |reply| Call::Identify(caller, needs, reply)),
+        }
+    }
+
+    /// Asks the node of a program that uses the [interface of version 0.1](crate::released).
+    fn call<T>(
         &self,
         client: IpAddr,
         call: impl FnOnce(SyncSender<Result<T, Rejection>>) -> Call,
@@ -403,6 +406,3 @@ fn denied(denial: Denial) -> Response {
 const NOT_WITH_GET: &str = "Publish with POST or PUT: a GET request publishes nothing, and a redirect can turn a \
     POST into a GET. To read the channel, add /messages to the path.";
 const ONLY_READ: &str = "This address is for reading: publish to /mles/CHANNEL, without /messages.";
-
-/// How long an answer waits for the history file.
-const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);

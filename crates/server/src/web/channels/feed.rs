@@ -9,9 +9,7 @@ use mles_sansio::feed::{self, Cursor, List};
 use mles_sansio::publish::Caller;
 
 use super::target::{self, parameter};
-use super::{
-    Call, Channels, for_any_origin, from_client, lines_response, start_session, stream_head,
-};
+use super::{Channels, for_any_origin, from_client, lines_response, start_session, stream_head};
 use crate::keys::patterns::{text_of, wildcard_warning};
 use crate::web::message::{Request, Response, is_read};
 use crate::web::requests::Reply;
@@ -79,9 +77,7 @@ impl Channels {
         (last, cursor): (Option<u64>, Option<Cursor>),
     ) -> Result<Frame, Response> {
         (caller.user, caller.feed) = (None, Some(list.clone())); // A feed takes no name.
-        let reader = self.ask(request.client, |reply| {
-            Call::Identify(caller, Rights::Read, reply)
-        })?;
+        let reader = self.identify(request.client, caller, Rights::Read)?;
         let header = feed::compose_header((&reader.uid, reader.key.as_ref()), &list, last, cursor);
         header.ok_or_else(|| Response::text(400, TOO_LONG))
     }

@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 
 use mles_connection::http::{Head, Refusal};
-use mles_sansio::history::{Archived, DeleteRefusal, Deletion};
+use mles_sansio::history::{self, Archived, DeleteRefusal, Deletion};
 use mles_sansio::publish::Caller;
-use mles_sansio::{EntryId, Kind, Record};
+use mles_sansio::{EntryId, Kind, Output, Record};
 
 use super::reading::{Reading, unavailable};
-use super::{COMMIT_TIMEOUT, Channels, refused, rejected};
-use crate::history::shared::{Commit, FileReader, Found, Payload, Position, Question, Unavailable};
+use super::{Channels, refused, rejected};
+use crate::history::shared::{Commit, FileReader, Found, Payload, Position, Unavailable};
+use crate::history::submission::COMMIT_TIMEOUT;
 use crate::web::message::{Body, Request, Response};
 use crate::web::site::conditions::Validators;
 use crate::web::site::send::cut;
@@ -130,7 +131,19 @@ fn delete(
     let (caller, message) = (reading.caller.clone(), Box::new(record.clone()));
     let answer = reading
         .history
-        .ask(|reply| Question::Delete(caller, message, token, reply));
+        .ask(|thread| {
+            let input = history::Input::Delete {
+                caller,
+                message,
+                token,
+            };
+            let Output::History(history::Output::Answer(result)) = thread.step(input.into())?
+            else {
+                return None;
+            };
+            Some(result.map(|()| thread.commit(None)))
+        })
+        .flatten();
     let mut commit = match answer.ok_or_else(|| refused(Refusal::ShuttingDown))? {
         Ok(commit) => commit,
         Err(DeleteRefusal::Rejected(rejection)) => {
@@ -173,9 +186,7 @@ fn archived_copies(reading: &Reading<'_>, record: &Record) -> Vec<Deletion> {
 }
 
 fn erase(reading: &Reading<'_>, deletions: Vec<Deletion>) -> Result<Commit, Response> {
-    let commit = reading
-        .history
-        .ask(|reply| Question::Erase(deletions, reply));
+    let commit = reading.history.erase(deletions);
     commit.ok_or_else(|| refused(Refusal::ShuttingDown))
 }
 

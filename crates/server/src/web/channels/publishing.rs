@@ -8,14 +8,14 @@ use mles_connection::http::Head;
 use mles_connection::incoming::Reservation;
 use mles_connection::json;
 use mles_sansio::access::Rights;
-use mles_sansio::publish::{Caller, Published};
+use mles_sansio::publish::Caller;
 use mles_sansio::{Frame, Kind, Name, header};
 
 use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
-use super::{COMMIT_TIMEOUT, Call, Channels, Submission, unless_rejected, uploads};
-use crate::inbox::Message;
+use super::{Call, Channels, unless_rejected, uploads};
+use crate::history::submission::{COMMIT_TIMEOUT, Outcome};
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
 
@@ -43,13 +43,6 @@ pub(super) trait Form {
     fn check(_: &Channels, _channel: &str, _: &Frame) -> Result<(), Self::Error> {
         Ok(())
     }
-}
-
-/// A message that the node has accepted.
-pub(super) struct Outcome {
-    pub(super) published: Published,
-    /// Whether the message would survive the end of the process, if the server has a history file (Q3.5).
-    pub(super) is_stored: bool,
 }
 
 /// Everything that a route needs for its response.
@@ -141,9 +134,7 @@ impl Channels {
     ) -> Result<(), Response> {
         // Q3.1. A small body has arrived anyway, and saves a call.
         if uploads::is_worth_a_check(request.head) {
-            self.ask(request.client, |reply| {
-                Call::Identify(caller.clone(), Rights::Write, reply)
-            })?;
+            self.identify(request.client, caller.clone(), Rights::Write)?;
         }
         if let Some(history) = &self.history {
             history.wait_for_room(&caller.channel, length); // V4.7
@@ -159,24 +150,18 @@ impl Channels {
         frame: Frame,
     ) -> Result<Outcome, Response> {
         let length = frame.payload.len();
-        let archive = self
-            .history
-            .as_ref()
-            .and_then(|it| it.archive(&caller.channel));
-        let mut outcome = if self.history.is_none() {
-            self.submit_as_call(request, caller.clone(), frame)?
-        } else {
-            let (submission, pending) = Submission::new(caller.clone(), frame);
-            self.inbox.send(Message::Submission(Box::new(submission)));
-            unless_rejected(request.client, pending.wait(COMMIT_TIMEOUT))?
+        let outcome = match &self.history {
+            Some(history) => {
+                unless_rejected(request.client, history.publish(caller.clone(), frame))?
+            }
+            None => self.submit_as_call(request, caller.clone(), frame)?,
         };
         self.senders
             .count(caller, &outcome.published.sender, length);
-        outcome.is_stored &= archive.is_none_or(|(_, it)| it.stores_payload_of(length)); // Q3.5
         Ok(outcome)
     }
 
-    /// For a program that uses the [interface of version 0.1](crate::released), which cannot receive a [`Submission`].
+    /// For a program that uses the [interface of version 0.1](crate::released).
     fn submit_as_call(
         &self,
         request: &Request<'_, '_>,
@@ -184,7 +169,7 @@ impl Channels {
         frame: Frame,
     ) -> Result<Outcome, Response> {
         let call = |reply| Call::Publish(caller, frame, reply);
-        let (published, commit) = self.ask(request.client, call)?;
+        let (published, commit) = self.call(request.client, call)?;
         let is_written = |commit: Receiver<()>| commit.recv_timeout(COMMIT_TIMEOUT).is_ok();
         Ok(Outcome {
             is_stored: published.is_kept && commit.is_none_or(is_written), // Q3.5

@@ -2,11 +2,12 @@
 
 use mles_connection::http::Refusal;
 use mles_sansio::EntryId;
+use mles_sansio::access::Rights;
 use mles_sansio::history::{Archived, Window};
 use mles_sansio::publish::Caller;
 
 use super::{Channels, refused, rejected};
-use crate::history::shared::{FileReader, Found, History, Position, Question, Unavailable};
+use crate::history::shared::{FileReader, Found, History, Position, Unavailable};
 use crate::web::message::{Request, Response};
 
 pub(super) struct Reading<'a> {
@@ -32,7 +33,16 @@ impl Channels {
         let history =
             history.ok_or_else(|| Response::text(501, "This server has no such address."))?;
         caller.user = None; // A reader takes no name.
-        let answer = history.ask(|reply| Question::Window(caller.clone(), ids.to_vec(), reply));
+        let (reader, asked) = (caller.clone(), ids.to_vec());
+        let answer = history.ask(move |thread| {
+            let (node, now) = (thread.node(), thread.now());
+            thread.count_use(node.identify(now, &reader, Rights::Read).as_ref());
+            let deleted = |id| Some(node.deletion_of(&reader.channel, id)?.newest);
+            Ok((
+                node.window(now, &reader)?,
+                Vec::from_iter(asked.into_iter().map(deleted)),
+            ))
+        });
         let answer = answer.ok_or_else(|| refused(Refusal::ShuttingDown))?;
         let (window, deleted) = answer.map_err(|it| rejected(request.client, &it))?;
         let archive = history.archive(&caller.channel);

@@ -1,0 +1,54 @@
+//! A message on its way from a request's thread to the node and the history file (spec: Q3.5).
+//!
+//! The request's thread sleeps only once: it waits for the file, and then finds the node's answer.
+
+use std::sync::mpsc::sync_channel;
+use std::time::Duration;
+
+use mles_sansio::Frame;
+use mles_sansio::publish::{Caller, Published, Rejection};
+
+use super::shared::History;
+
+/// How long an answer waits for the history file.
+pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A message that the node has accepted.
+pub(crate) struct Outcome {
+    pub(crate) published: Published,
+    /// Whether the message would survive the end of the process, if the server has a history file (Q3.5).
+    pub(crate) is_stored: bool,
+}
+
+impl History {
+    /// Waits for the node without a limit, and for the file with one. Returns `None` if the node has ended.
+    pub(crate) fn publish(
+        &self,
+        caller: Caller,
+        frame: Frame,
+    ) -> Option<Result<Outcome, Rejection>> {
+        let (archive, length) = (self.archive(&caller.channel), frame.payload.len());
+        let (signal, stored) = sync_channel(1);
+        let answer = self.inbox.ask(|thread| {
+            let channel = caller.channel.clone();
+            let published = thread.publish(caller, frame)?;
+            if published.is_kept {
+                thread.confirm(channel, signal);
+            }
+            Ok(published)
+        });
+        let wait_for_file = || stored.recv_timeout(COMMIT_TIMEOUT).is_ok();
+        let mut is_stored = wait_for_file();
+        let answer = answer.try_recv().or_else(|_| {
+            // The node was slow, so the file has not had its time yet.
+            answer
+                .recv()
+                .inspect(|_| is_stored = is_stored || wait_for_file())
+        });
+        is_stored &= archive.is_none_or(|(_, reader)| reader.stores_payload_of(length)); // Q3.5
+        Some(answer.ok()?.map(|published| Outcome {
+            published,
+            is_stored,
+        }))
+    }
+}

@@ -3,7 +3,7 @@
 //! The *window* is the history in a node's memory. The *archive* belongs to the runtime, and contains
 //! the older messages of *kept* channels. A runtime turns all of this on with [`Input::Enable`], even
 //! if it has no archive. Until then, the node emits no [`Output`] of this module, and exchanges no
-//! deletions with its peers.
+//! deletions with its peers. To read an archive, implement [`Rows`], and call [`answer()`].
 //!
 //! ```
 //! use std::sync::Arc;
@@ -30,20 +30,26 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Arc;
-use crate::api::{ConnId, Name, NodeId, Record};
+use crate::api::{ConnId, EntryId, Name, NodeId, Record};
 use crate::publish::{Caller, Rejection};
 
+mod answer;
 mod deletion;
 mod fetch;
 pub(crate) mod log;
+mod lookup;
 mod retention;
+mod rows;
+pub(crate) mod view;
 
 pub use crate::wire::history_frame as wire;
 pub use crate::wire::replay::GAP_NOTICE;
+pub use answer::answer;
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
 pub use retention::{Retention, Retentions};
+pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
 
 /// What the runtime tells the node.
 #[derive(Clone, Debug)]
@@ -131,6 +137,12 @@ pub struct Loss {
 }
 
 impl Loss {
+    /// The message's id.
+    #[must_use]
+    pub fn id(&self) -> EntryId {
+        EntryId::new(self.origin, self.seq)
+    }
+
     /// The loss of the message with this number and time.
     #[must_use]
     pub fn new(channel: Name, origin: NodeId, seq: u64, ts: u64) -> Self {
@@ -167,6 +179,8 @@ pub struct Window {
     /// The channel's deleted ids, which an archive may still have. They are sorted, and no range
     /// contains another.
     pub deleted: Vec<IdRange>,
+    /// The time of the newest message of each of these ranges.
+    pub(crate) deleted_times: Vec<u64>,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

@@ -268,6 +268,11 @@ mod context;
 pub mod control;
 pub mod feed;
 pub mod history;
+/// For the other crates of Mles. These items can change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::history::view::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
+}
 mod node;
 pub mod peering;
 pub mod publish;

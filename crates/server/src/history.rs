@@ -32,6 +32,7 @@ pub(crate) mod latest;
     expect(dead_code, reason = "the writer's side is not there")
 )]
 mod queue;
+pub(crate) mod reading;
 mod recorder;
 pub(crate) mod remote;
 pub(crate) mod shared;

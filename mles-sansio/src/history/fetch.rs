@@ -57,6 +57,8 @@ pub struct Fetch {
     /// The messages that the client lacks and the window has lost. If the archive is on another
     /// server, the answer may end with [`Progress::End`] only if that server has received them.
     pub losses: Vec<Loss>,
+    /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
+    pub bytes: u64,
 }
 
 impl Fetch {
@@ -78,6 +80,7 @@ impl Fetch {
             is_first: true,
             unknown_id: None,
             losses: Vec::new(),
+            bytes: FETCH_BYTES,
         }
     }
 
@@ -195,6 +198,34 @@ pub struct Archived {
     pub stub: Option<Stub>,
     /// Whether messages may be missing before this one.
     pub follows_hole: bool,
+}
+
+impl Archived {
+    /// Replaces a payload above `stubs` by a stub. Returns the size that the payload has after it is loaded.
+    #[inline]
+    pub(crate) fn apply_stubs(&mut self, stubs: Option<u64>) -> u64 {
+        let payload = &mut self.record.entry.frame.payload;
+        let stub = self.stub.unwrap_or(Stub::new(payload.len() as u64, false));
+        if stubs.is_some_and(|most| stub.size > most) {
+            (*payload, self.stub) = (bytes::Bytes::new(), Some(stub));
+            return 0;
+        }
+        if stub.is_expired { 0 } else { stub.size }
+    }
+
+    /// The cost of the message without its payload.
+    #[inline]
+    pub(crate) fn overhead(&self) -> u64 {
+        crate::channel::ENTRY_COST + self.record.uid.len() as u64
+    }
+
+    /// Whether the payload is left out, although it is not above `stubs`.
+    #[inline]
+    #[must_use]
+    pub fn lacks_payload(&self, stubs: Option<u64>) -> bool {
+        self.stub
+            .is_some_and(|stub| stubs.is_none_or(|most| stub.size <= most))
+    }
 }
 
 impl From<Record> for Archived {

@@ -166,6 +166,12 @@ impl Node {
                 .of(&caller.channel)
                 .map(|it| it.range)
                 .collect(),
+            deleted_times: self
+                .cx
+                .deletions
+                .of(&caller.channel)
+                .map(|deletion| deletion.newest)
+                .collect(),
             from,
             expired_before,
         })

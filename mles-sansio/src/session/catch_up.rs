@@ -112,6 +112,7 @@ impl Sessions {
             since: plan.since.iter().flat_map(|since| since.iter()).collect(),
             last: plan.last().filter(|_| first.is_some()),
             stubs: plan.stubs(),
+            bytes: history::FETCH_BYTES,
             is_first: first.is_some(),
             unknown_id: first.and_then(|outlook| outlook.unknown_id),
         };

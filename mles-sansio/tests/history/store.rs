@@ -1,9 +1,7 @@
 //! A store with an archive, for one channel.
 
-use std::collections::BTreeMap;
-
 use mles_sansio::history::{
-    self, Archived, Deletion, Fetch, Fetched, Loss, Progress, Stub, Survey,
+    self, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress,
 };
 use mles_sansio::{EntryId, Frame, Input, Output, Record};
 
@@ -66,59 +64,15 @@ impl Store {
 
     /// The answer to a request. That of a catch-up has at most `batch` messages.
     pub(super) fn answer(&self, fetch: &Fetch, batch: usize) -> Fetched {
-        let mut fetched = Fetched::new(fetch, Progress::End);
-        let mut messages = self.messages();
-        if fetch.is_survey() {
-            let mut survey = Survey::default();
-            (survey.created, survey.oldest) = (START, messages.first().map(|it| it.ts));
-            let newest = BTreeMap::from_iter(messages.iter().map(|it| (it.origin, it)));
-            let loss = |it: &&Record| Loss::new(ROOM.into(), it.origin, it.seq, it.ts);
-            survey.newest = newest.into_values().map(loss).collect();
-            fetched.survey = Some(survey);
-            let window = messages.iter().rev().take(fetch.last.unwrap_or(0) as usize);
-            let window = window.rev().filter(|it| it.ts >= fetch.expired_before);
-            fetched.messages = window.map(|it| Archived::from((*it).clone())).collect();
-            return fetched;
-        }
-        if fetch.is_for_link() {
-            let floor = fetch.start.max(fetch.expired_before);
-            let skipped = messages.iter().filter(|it| it.ts < floor);
-            let skipped = BTreeMap::from_iter(skipped.map(|it| (it.origin, (it.id(), it.ts))));
-            let holes = self.holes.iter();
-            let holes = holes.map(|it| (EntryId::new(it.origin, it.seq), it.ts));
-            fetched.missing = skipped.into_values().chain(holes).collect();
-        }
-        let nth_newest = fetch
-            .last
-            .and_then(|n| messages.iter().nth_back(n as usize - 1));
-        let start = fetch.start.max(nth_newest.map_or(0, |it| it.ts));
-        let lacks = |id: EntryId, ts: u64| {
-            let covers = |it: &EntryId| it.server == id.server && it.number >= id.number;
-            ts >= start && !fetch.since.iter().any(covers)
-        };
-        messages.retain(|it| lacks(it.id(), it.ts));
-        let has_expired = messages.iter().any(|it| it.ts < fetch.expired_before);
-        messages.retain(|it| it.ts >= fetch.expired_before);
-        let mut holes = self.holes.clone();
-        holes.retain(|it| lacks(EntryId::new(it.origin, it.seq), it.ts));
-        let is_seen = |id| self.is_deleted(id) || self.records.iter().any(|it| it.id() == id);
-        let has_unknown = fetch.unknown_id.is_some_and(|id| !is_seen(id));
-        fetched.start = start;
-        fetched.has_hole = has_expired || has_unknown || !holes.is_empty();
-        if messages.len() > batch && !fetch.is_refill() {
-            messages.truncate(batch);
+        let mut rows = MemoryRows::default();
+        rows.created = START;
+        rows.messages = self.messages().into_iter().cloned().collect();
+        let hole = |loss: &Loss| Hole::new(HoleKind::Missed, Some(loss.id()), loss.ts, u64::MAX);
+        rows.holes = self.holes.iter().map(hole).collect();
+        let Ok(mut fetched) = history::answer(&rows, fetch, Progress::End);
+        if fetched.messages.len() > batch && !fetch.is_refill() && !fetch.is_survey() {
+            fetched.messages.truncate(batch);
             fetched.progress = Progress::More;
-        }
-        for record in messages {
-            let mut message = Archived::from(record.clone());
-            let precedes = |hole: &Loss| hole.origin == record.origin && hole.seq < record.seq;
-            message.follows_hole = holes.iter().any(precedes);
-            let size = record.frame.payload.len() as u64;
-            if fetch.stubs.is_some_and(|most| size > most) {
-                message.stub = Some(Stub::new(size, false));
-                message.record.entry.frame.payload.clear();
-            }
-            fetched.messages.push(message);
         }
         fetched
     }

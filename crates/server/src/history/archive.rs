@@ -6,7 +6,7 @@
 //! | `files` | payloads that are stored apart |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
-//! | `read`, `fetch`, `peers` | queries, on the connections of `readers` |
+//! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
 use std::path::Path;
 
@@ -20,11 +20,9 @@ use crate::history::database::Trouble;
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
-mod fetch;
 pub(crate) mod files;
 mod guard;
 mod insert;
-mod peers;
 pub(crate) mod read;
 pub(crate) mod readers;
 #[cfg(test)]

@@ -40,7 +40,7 @@ impl History {
             later.since = newest.start().max(filter.since);
             let selected = reader.select(&later, &mut |it| {
                 let (ts, id) = (it.ts, it.id);
-                if archive.is_some() || in_memory.contains_key(&Position { ts, id }) {
+                if archive.is_some() || in_memory.contains_key(&Position::new(ts, id)) {
                     newest.add(filter, &it);
                 }
             });
@@ -73,7 +73,7 @@ impl Newest {
             return;
         }
         let (ts, id) = (it.ts, it.id);
-        let who = self.found.entry(Position { ts, id }).or_default();
+        let who = self.found.entry(Position::new(ts, id)).or_default();
         *who = who.take().or(it.who.map(str::to_owned));
         if self.found.len() > self.count {
             self.found.pop_first();

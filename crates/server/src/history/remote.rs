@@ -14,6 +14,7 @@ use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_sansio::EntryId;
 use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Retentions};
+use mles_sansio::internal::Visitor;
 
 use super::erase::{Candidate, Filter};
 use super::shared::{FileReader, Found, Payload, Position, Unavailable};
@@ -146,8 +147,9 @@ impl FileReader for RemoteArchive {
     fn scan_back(
         &self,
         channel: &str,
-        (mut before, floor): (Position, u64),
-        visit: &mut dyn FnMut(Archived) -> bool,
+        mut before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
     ) -> Result<Vec<u64>, Unavailable> {
         let mut count = FIRST_SCAN;
         loop {
@@ -165,7 +167,7 @@ impl FileReader for RemoteArchive {
                 return Err(mismatch());
             };
             let oldest = messages.last().map(|it| Position::of(&it.record));
-            let wants_more = messages.into_iter().all(&mut *visit);
+            let wants_more = messages.into_iter().try_for_each(&mut *visit).is_continue();
             match oldest.filter(|it| has_more && wants_more && *it < before) {
                 Some(oldest) => (before, count) = (oldest, count.saturating_mul(8)),
                 None => return Ok(holes),

@@ -8,10 +8,13 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use mles_common::io::thread::lock;
+use mles_sansio::EntryId;
+pub(crate) use mles_sansio::history::Position;
 use mles_sansio::history::{
     Archived, Deletion, Fetch, Fetched, Input, Progress, Retention, Retentions,
 };
-use mles_sansio::{EntryId, Record};
+pub(crate) use mles_sansio::internal::Found;
+use mles_sansio::internal::Visitor;
 
 use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
@@ -20,42 +23,6 @@ use crate::inbox::{Inbox, NodeThread};
 
 /// How long a read waits for the messages that the archive does not have yet.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The place of a message in the order of M3.2.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Position {
-    pub(crate) ts: u64,
-    pub(crate) id: EntryId,
-}
-
-impl Position {
-    /// After every message.
-    pub(crate) const END: Self = Self::before_time(i64::MAX as u64);
-
-    pub(crate) const fn before_time(ts: u64) -> Self {
-        let id = EntryId {
-            server: 0,
-            number: 0,
-        };
-        Self { ts, id }
-    }
-
-    pub(crate) fn of(record: &Record) -> Self {
-        let (ts, id) = (record.ts, record.id());
-        Self { ts, id }
-    }
-}
-
-/// The result of looking for one message.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Found {
-    Message(Box<Archived>),
-    /// It was deleted or has expired, and was no newer than this.
-    Gone {
-        ts: u64,
-    },
-    Unknown,
-}
 
 /// A payload that is stored apart from its message.
 #[derive(Debug)]
@@ -98,13 +65,14 @@ impl fmt::Display for Unavailable {
 
 /// Reads the history file, or the archive of another server.
 pub(crate) trait FileReader: fmt::Debug + Send + Sync {
-    /// Passes the archived messages before a position and from a time on to `visit`, newest first, until it returns
-    /// false. Large payloads are stubs. Returns the times of the channel's holes.
+    /// Passes the archived messages before a position and from a time on to `visit`, newest first, until it
+    /// breaks. Large payloads are stubs. Returns the times of the channel's holes.
     fn scan_back(
         &self,
         channel: &str,
-        bounds: (Position, u64),
-        visit: &mut dyn FnMut(Archived) -> bool,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
     ) -> Result<Vec<u64>, Unavailable>;
 
     fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable>;

@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::config::Config;
 use crate::control::HttpSenders;
+use crate::history::reading::Replay;
 use crate::history::remote::wire::{self, Signer};
 use crate::history::shared::History;
 use crate::inbox::{Arrival, Inbox, Message};
@@ -221,7 +222,13 @@ impl Channels {
         let Identity { uid, key, .. } =
             self.identify(request.client, caller.clone(), Rights::Read)?;
         let header = compose_watcher(&uid, &channel, key.as_ref(), last, &since);
-        let fields = self.replay_fields(request, &caller, (last, start, stubs), &since)?;
+        let replay = Replay {
+            since: &since,
+            last,
+            start,
+            stubs,
+        };
+        let fields = self.replay_fields(request, &caller, replay)?;
         let header = header.and_then(|it| match fields.is_empty() {
             true => Some(it),
             false => with_members(&it, &fields),

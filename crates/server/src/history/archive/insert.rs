@@ -2,10 +2,11 @@
 
 use std::sync::LazyLock;
 
+use mles_sansio::history::HoleKind;
 use rusqlite::{Statement, ToSql, params};
 
 use super::files::{FileId, INLINE_MAX};
-use super::write::{HoleKind, ROW_COST, Tables};
+use super::write::{ROW_COST, Tables};
 use crate::history::database::{Trouble, payload_value};
 use crate::history::queue::Stored;
 

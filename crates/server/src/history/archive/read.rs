@@ -6,39 +6,31 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use bytes::Bytes;
-use mles_sansio::history::{Archived, Deletion, Stub};
+use bytes::{Bytes, BytesMut};
+use mles_sansio::history::{Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub};
+use mles_sansio::internal::Visitor;
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, OptionalExtension, Params, Row, params};
+use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
 
 use super::files::{FileId, locate};
-use super::write::{ALL_CHANNELS, HoleKind, key};
+use super::write::{ALL_CHANNELS, key};
 use crate::history::database::Trouble;
 use crate::history::read::frame_with;
-use crate::history::shared::{Found, Position};
 
 pub(crate) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
     let mut select = connection.prepare_cached("SELECT id FROM kept WHERE name = ?")?;
     Ok(select.query_row([name], |row| row.get(0)).optional()?)
 }
 
-/// A row of the table `hole`.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Hole {
-    pub(crate) kind: HoleKind,
-    /// The newest missing message. `None` if messages of any server may be missing.
-    pub(crate) id: Option<EntryId>,
-    pub(crate) ts: u64,
-    pub(crate) found: u64,
-}
-
 /// One channel, which the archive may not have.
 pub(crate) struct Channel<'a> {
-    pub(super) connection: &'a Connection,
+    connection: &'a Connection,
     folder: &'a Path,
-    pub(crate) id: i64,
-    origins: RefCell<BTreeMap<i64, NodeId>>,
+    name: &'a str,
+    id: i64,
+    block: RefCell<BytesMut>,
+    origins: RefCell<BTreeMap<u64, NodeId>>,
     /// The uid of the last row, which the next one often shares.
     last_uid: RefCell<Name>,
 }
@@ -50,63 +42,17 @@ impl<'a> Channel<'a> {
     pub(crate) fn open(
         connection: &'a Connection,
         folder: &'a Path,
-        name: &str,
+        name: &'a str,
     ) -> Result<Self, Trouble> {
         Ok(Self {
             connection,
             folder,
+            name,
+            block: RefCell::default(),
             id: channel_id(connection, name)?.unwrap_or(MISSING),
             origins: RefCell::default(),
             last_uid: RefCell::default(),
         })
-    }
-
-    /// Passes the messages that fit the rest of a query to `visit`, until it returns false. The first value is the
-    /// channel. A payload that is stored apart is replaced by a stub.
-    pub(crate) fn scan(
-        &self,
-        rest: &str,
-        values: impl Params,
-        visit: impl FnMut(Archived) -> Result<bool, Trouble>,
-    ) -> Result<(), Trouble> {
-        self.scan_with(rest, values, Bytes::copy_from_slice, visit)
-    }
-
-    /// Like [`scan`](Self::scan), but `copy` provides the memory for each payload.
-    pub(super) fn scan_with(
-        &self,
-        rest: &str,
-        values: impl Params,
-        mut copy: impl FnMut(&[u8]) -> Bytes,
-        mut visit: impl FnMut(Archived) -> Result<bool, Trouble>,
-    ) -> Result<(), Trouble> {
-        let select = format!(
-            "SELECT ts, server, seq, uid, sent, size, has_file, payload FROM archived WHERE channel = ? {rest}"
-        );
-        let mut select = self.connection.prepare_cached(&select)?;
-        let mut rows = select.query(values)?;
-        while let Some(row) = rows.next()? {
-            if !visit(self.message(row, &mut copy)?)? {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Passes the messages before a position and from `floor` on to `visit`, newest first.
-    pub(crate) fn scan_back(
-        &self,
-        (before, floor): (Position, u64),
-        mut visit: impl FnMut(Archived) -> Result<bool, Trouble>,
-    ) -> Result<(), Trouble> {
-        let rest =
-            "AND ts >= ? AND (ts, server, seq) < (?, ?, ?) ORDER BY ts DESC, server DESC, seq DESC";
-        let [channel, server, seq] = key(self.id, before.id);
-        self.scan(
-            rest,
-            [channel, floor as i64, before.ts as i64, server, seq],
-            &mut visit,
-        )
     }
 
     fn message(
@@ -120,7 +66,7 @@ impl<'a> Channel<'a> {
             *last_uid = uid.as_str().map_err(|_| damaged())?.into();
         }
         let entry = Entry {
-            origin: self.origin(row.get(1)?)?,
+            origin: self.origin(number(row, 1)?)?,
             seq: row.get::<_, i64>(2)? as u64,
             ts: row.get::<_, i64>(0)? as u64,
             uid: last_uid.clone(),
@@ -135,46 +81,6 @@ impl<'a> Channel<'a> {
         Ok(message)
     }
 
-    pub(super) fn origin(&self, server: i64) -> Result<NodeId, Trouble> {
-        if let Some(known) = self.origins.borrow().get(&server) {
-            return Ok(*known);
-        }
-        let mut select = self
-            .connection
-            .prepare_cached("SELECT node FROM origin WHERE server = ?")?;
-        let node = NodeId(u128::from_be_bytes(
-            select.query_row([server], |row| row.get(0))?,
-        ));
-        self.origins.borrow_mut().insert(server, node);
-        Ok(node)
-    }
-
-    pub(crate) fn find(&self, id: EntryId) -> Result<Found, Trouble> {
-        let mut found = None;
-        self.scan("AND server = ? AND seq = ?", key(self.id, id), |message| {
-            found = Some(message);
-            Ok(false)
-        })?;
-        if let Some(message) = found {
-            return Ok(Found::Message(Box::new(message)));
-        }
-        let covers = |it: EntryId| it.server == id.server && it.number >= id.number;
-        let mut holes = self.holes()?.into_iter();
-        let expired = holes.find(|it| it.kind == HoleKind::Expired && it.id.is_some_and(covers));
-        Ok(expired.map_or(Found::Unknown, |hole| Found::Gone { ts: hole.ts }))
-    }
-
-    /// If the file records the deletion of a message: a time that is not before the message. `name` is the channel's.
-    pub(crate) fn deleted_at(&self, name: &str, id: EntryId) -> Result<Option<u64>, Trouble> {
-        let select = "SELECT record FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
-        let mut select = self.connection.prepare_cached(select)?;
-        let values = params![name, id.server as i64, id.number as i64];
-        let record: Option<String> = select.query_row(values, |row| row.get(0)).optional()?;
-        Ok(record
-            .and_then(|it| Deletion::parse(&it))
-            .map(|it| it.newest))
-    }
-
     /// The file of a payload that is stored apart, if it still exists.
     pub(crate) fn open_payload(&self, id: EntryId) -> Result<Option<File>, Trouble> {
         Ok(locate(self.folder, FileId(self.id, id), |path| {
@@ -182,8 +88,104 @@ impl<'a> Channel<'a> {
         })?)
     }
 
-    /// Replaces a stub by its payload. If the file is gone or damaged, the stub becomes an expired one.
-    pub(crate) fn load(&self, message: &mut Archived) -> Result<(), Trouble> {
+    /// A statement that reads these columns in the order of a scan. `rest` ends it.
+    fn select(
+        &self,
+        columns: &str,
+        scan: Scan,
+        rest: &str,
+    ) -> Result<CachedStatement<'_>, Trouble> {
+        let order = match (scan.is_by_id, scan.is_backward) {
+            (true, false) => "(server, seq) >= (?3, ?4) ORDER BY server, seq",
+            (true, true) => "(server, seq) <= (?3, ?4) ORDER BY server DESC, seq DESC",
+            (false, false) => "(ts, server, seq) >= (?2, ?3, ?4) ORDER BY ts, server, seq",
+            (false, true) => {
+                "(ts, server, seq) <= (?2, ?3, ?4) ORDER BY ts DESC, server DESC, seq DESC"
+            }
+        };
+        let select =
+            format!("SELECT {columns} FROM archived WHERE channel = ?1 AND {order} {rest}");
+        let mut select = self.connection.prepare_cached(&select)?;
+        let [channel, server, seq] = key(self.id, scan.from.id);
+        for (index, value) in (1_usize..).zip([channel, scan.from.ts as i64, server, seq]) {
+            select.raw_bind_parameter(index, value)?;
+        }
+        Ok(select)
+    }
+}
+
+impl Rows for Channel<'_> {
+    type Error = Trouble;
+
+    fn scan(&self, scan: Scan, visit: Visitor<'_>) -> Result<(), Trouble> {
+        let mut select = self.select(
+            "ts, server, seq, uid, sent, size, has_file, payload",
+            scan,
+            "",
+        )?;
+        let mut rows = select.raw_query();
+        // Only a backward scan supplies messages that stay in memory.
+        let copy = |payload: &[u8]| match scan.is_backward {
+            true => Bytes::copy_from_slice(payload),
+            false => copy_to_block(payload, &mut self.block.borrow_mut()),
+        };
+        while let Some(row) = rows.next()?
+            && visit(self.message(row, copy)?).is_continue()
+        {}
+        Ok(())
+    }
+
+    fn position(&self, scan: Scan, skipped: u64) -> Result<Option<Position>, Trouble> {
+        let mut select = self.select("ts, server, seq", scan, "LIMIT 1 OFFSET ?5")?;
+        select.raw_bind_parameter(5, skipped as i64)?;
+        let mut rows = select.raw_query();
+        let Some(row) = rows.next()? else {
+            return Ok(None);
+        };
+        Ok(Some(Position::new(number(row, 0)?, id_in(row)?)))
+    }
+
+    fn holes(&self) -> Result<Vec<Hole>, Trouble> {
+        let select =
+            "SELECT ts, server, seq, kind, found, channel FROM hole WHERE channel IN (?, ?)";
+        let mut select = self.connection.prepare_cached(select)?;
+        let rows = select.query_map([self.id, ALL_CHANNELS], |row| {
+            let kind = match number(row, 3)? {
+                1 => HoleKind::Expired,
+                2 => HoleKind::PayloadExpired,
+                _ => HoleKind::Missed,
+            };
+            let id = (row.get::<_, i64>(5)? != ALL_CHANNELS).then_some(id_in(row)?);
+            Ok(Hole::new(kind, id, number(row, 0)?, number(row, 4)?))
+        })?;
+        Ok(rows.collect::<Result<_, _>>()?)
+    }
+
+    fn created(&self) -> Result<u64, Trouble> {
+        let mut select = self
+            .connection
+            .prepare_cached("SELECT value FROM guard WHERE name = 'created'")?;
+        Ok(select
+            .query_row([], |row| number(row, 0))
+            .optional()?
+            .unwrap_or(Position::END.ts))
+    }
+
+    fn origin(&self, server: u64) -> Result<NodeId, Trouble> {
+        if let Some(known) = self.origins.borrow().get(&server) {
+            return Ok(*known);
+        }
+        let mut select = self
+            .connection
+            .prepare_cached("SELECT node FROM origin WHERE server = ?")?;
+        let node = NodeId(u128::from_be_bytes(
+            select.query_row([server as i64], |row| row.get(0))?,
+        ));
+        self.origins.borrow_mut().insert(server, node);
+        Ok(node)
+    }
+
+    fn load(&self, message: &mut Archived) -> Result<(), Trouble> {
         let Some(stub) = message.stub.as_mut().filter(|stub| !stub.is_expired) else {
             return Ok(());
         };
@@ -202,44 +204,38 @@ impl<'a> Channel<'a> {
         Ok(())
     }
 
-    pub(crate) fn holes(&self) -> Result<Vec<Hole>, Trouble> {
-        let select =
-            "SELECT channel, kind, server, seq, ts, found FROM hole WHERE channel IN (?, ?)";
+    fn deleted_at(&self, id: EntryId) -> Result<Option<u64>, Trouble> {
+        let select = "SELECT record FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
         let mut select = self.connection.prepare_cached(select)?;
-        let rows = select.query_map([self.id, ALL_CHANNELS], |row| {
-            let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-            let (server, seq) = (number(2)?, number(3)?);
-            Ok(Hole {
-                kind: match number(1)? {
-                    1 => HoleKind::Expired,
-                    2 => HoleKind::PayloadExpired,
-                    _ => HoleKind::Missed,
-                },
-                id: (row.get::<_, i64>(0)? != ALL_CHANNELS).then_some(EntryId {
-                    server,
-                    number: seq,
-                }),
-                ts: number(4)?,
-                found: number(5)?,
-            })
-        })?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        let values = params![self.name, id.server as i64, id.number as i64];
+        let record: Option<String> = select.query_row(values, |row| row.get(0)).optional()?;
+        Ok(record
+            .and_then(|it| Deletion::parse(&it))
+            .map(|it| it.newest))
     }
+}
 
-    /// The number and the time of the first row that fits the rest of a query.
-    pub(super) fn first(
-        &self,
-        rest: &str,
-        values: impl Params,
-    ) -> Result<Option<Position>, Trouble> {
-        let select = format!("SELECT ts, server, seq FROM archived WHERE channel = ? {rest}");
-        let mut select = self.connection.prepare_cached(&select)?;
-        let position = select.query_row(values, |row| {
-            let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-            let (ts, server, number) = (number(0)?, number(1)?, number(2)?);
-            let id = EntryId { server, number };
-            Ok(Position { ts, id })
-        });
-        Ok(position.optional()?)
+fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
+    Ok(row.get::<_, i64>(column)? as u64)
+}
+
+/// The id in the second and third column.
+fn id_in(row: &Row<'_>) -> rusqlite::Result<EntryId> {
+    Ok(EntryId {
+        server: number(row, 1)?,
+        number: number(row, 2)?,
+    })
+}
+
+/// Lets small payloads share an allocation. Each of them keeps the whole block alive.
+fn copy_to_block(payload: &[u8], block: &mut BytesMut) -> Bytes {
+    const BLOCK: usize = 16 << 10;
+    if payload.len() > BLOCK / 16 {
+        return Bytes::copy_from_slice(payload);
     }
+    if block.capacity() < payload.len() {
+        *block = BytesMut::with_capacity(BLOCK);
+    }
+    block.extend_from_slice(payload);
+    block.split().freeze()
 }

@@ -10,12 +10,12 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress};
+use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Rows, answer};
+use mles_sansio::internal::{Queries, Visitor};
 use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
 use super::read::Channel;
-use super::write::HoleKind;
 use crate::history::database::{Trouble, connect};
 use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
@@ -141,7 +141,11 @@ impl Readers {
                 false => flush(queue, &fetch.channel),
             };
             let query = |it: &Connection| {
-                Channel::open(it, &self.folder, &fetch.channel)?.fetch(&fetch, end)
+                answer(
+                    &Channel::open(it, &self.folder, &fetch.channel)?,
+                    &fetch,
+                    end,
+                )
             };
             let fetched = self.read(false, query).unwrap_or_else(|why| {
                 why.log();
@@ -165,24 +169,15 @@ impl FileReader for Readers {
     fn scan_back(
         &self,
         channel: &str,
-        bounds: (Position, u64),
-        visit: &mut dyn FnMut(Archived) -> bool,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
     ) -> Result<Vec<u64>, Unavailable> {
-        self.channel(channel, |channel| {
-            channel.scan_back(bounds, |message| Ok(visit(message)))?;
-            let missed = channel
-                .holes()?
-                .into_iter()
-                .filter(|it| it.kind == HoleKind::Missed);
-            Ok(missed.map(|hole| hole.ts).collect())
-        })
+        self.channel(channel, |rows| rows.scan_back(before, floor, visit))
     }
 
     fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable> {
-        self.channel(channel, |it| match it.deleted_at(channel, id)? {
-            Some(ts) => Ok(Found::Gone { ts }),
-            None => it.find(id),
-        })
+        self.channel(channel, |rows| rows.find(id))
     }
 
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
@@ -196,19 +191,11 @@ impl FileReader for Readers {
     }
 
     fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable> {
-        self.channel(&fetch.channel, |channel| channel.fetch(fetch, end))
+        self.channel(&fetch.channel, |rows| answer(rows, fetch, end))
     }
 
     fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
-        self.channel(channel, |it| {
-            let (holes, mut unseen) = (it.holes()?, Vec::new());
-            for id in ids {
-                let is_unseen =
-                    it.is_unseen(*id, &holes)? && it.deleted_at(channel, *id)?.is_none();
-                unseen.extend(is_unseen.then_some(*id));
-            }
-            Ok(unseen)
-        })
+        self.channel(channel, |rows| rows.unseen(ids))
     }
 
     fn select(

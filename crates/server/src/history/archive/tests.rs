@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use mles_common::io::clock::Clock;
 use mles_sansio::access::Channels;
-use mles_sansio::history::{self, Fetch, Fetched, Loss, Progress, Retention, Retentions};
+use mles_sansio::history::{self, Fetch, Fetched, Loss, Progress, Retention, Retentions, Rows};
+use mles_sansio::internal::Queries;
 use mles_sansio::{
     ConnId, Entry, EntryId, Event, Frame, Node, NodeId, Now, Output, Role, Seed, Source,
 };
@@ -17,8 +18,6 @@ use crate::history::database::{Database, connect};
 use crate::history::queue::Stored;
 use crate::history::shared::Position;
 use crate::test_dir::TestDir;
-
-mod peers;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
@@ -131,10 +130,10 @@ impl Fixture {
     fn numbers(&self, channel: &str) -> Vec<u64> {
         let mut numbers = Vec::new();
         self.read(channel, |channel| {
-            channel.scan_back((Position::END, 0), |mut it| {
-                channel.load(&mut it)?;
+            channel.scan_back(Position::END, 0, &mut |mut it| {
+                channel.load(&mut it).unwrap();
                 numbers.extend(it.stub.is_none().then_some(it.record.seq));
-                Ok(true)
+                std::ops::ControlFlow::Continue(())
             })
         });
         numbers.reverse();
@@ -175,7 +174,9 @@ impl Fixture {
                         .iter()
                         .map(|&(server, number)| EntryId { server, number })
                         .collect();
-                    return self.read("room", |channel| channel.fetch(&fetch, Progress::End));
+                    return self.read("room", |channel| {
+                        history::answer(channel, &fetch, Progress::End)
+                    });
                 }
                 inputs.push(
                     history::Input::Fetched(Box::new(Fetched::new(&fetch, Progress::End))).into(),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use mles_common::io::clock::Clock;
-use mles_sansio::history::{Deletion, Loss, Retention, Retentions};
+use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
@@ -15,14 +15,6 @@ pub(super) const ROW_COST: i64 = 100;
 
 /// Limit on the older messages of a `latest` channel that one transaction removes. A turn has fewer.
 const REPLACED_MAX: i64 = 20_000;
-
-/// The column `kind` of a hole.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum HoleKind {
-    Missed = 0,
-    Expired = 1,
-    PayloadExpired = 2,
-}
 
 /// The channel of a hole that concerns all channels.
 pub(crate) const ALL_CHANNELS: i64 = 0;
@@ -205,7 +197,7 @@ impl<'a> Tables<'a> {
     ) -> Result<(), Trouble> {
         let kinds = match kind {
             HoleKind::Expired => "0, 1, 2",
-            HoleKind::Missed | HoleKind::PayloadExpired => "2",
+            HoleKind::Missed | HoleKind::PayloadExpired | _ => "2",
         };
         let delete = format!(
             "DELETE FROM hole WHERE channel = ? AND kind IN ({kinds}) AND server = ? AND seq < ?"

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, DirBuilder, File};
+use std::ops::ControlFlow;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use mles_sansio::history::{Archived, Deletion, IdRange};
+use mles_sansio::history::{Archived, Deletion, IdRange, Rows, Scan};
+use mles_sansio::internal::Queries;
 use mles_sansio::{Entry, EntryId, NodeId};
 use rusqlite::Connection;
 
@@ -108,7 +110,7 @@ pub(super) struct Export<'a> {
     /// `None` when the last part has been read.
     channel: Option<&'a str>,
     part: VecDeque<Archived>,
-    after: Position,
+    next: Position,
     /// Payloads whose files should exist, but don't.
     missing: u64,
 }
@@ -124,7 +126,7 @@ impl<'a> Export<'a> {
             folder: folder_of(path),
             channel: channel_id(connection, channel)?.map(|_| channel),
             part: VecDeque::new(),
-            after: Position::before_time(0),
+            next: Position::before_time(0),
             missing: 0,
         })
     }
@@ -170,17 +172,15 @@ impl<'a> Export<'a> {
     }
 
     fn read_part(&mut self, channel: &Channel<'_>) -> Result<(), Trouble> {
-        let Position { ts, id } = self.after;
-        let rest = "AND (ts, server, seq) > (?, ?, ?) ORDER BY ts, server, seq LIMIT 1000";
-        channel.scan(
-            rest,
-            [channel.id, ts as i64, id.server as i64, id.number as i64],
-            |message| {
-                self.after = Position::of(&message.record);
-                self.part.push_back(message);
-                Ok(true)
-            },
-        )
+        channel.scan(Scan::from_position(self.next), &mut |message| {
+            self.next = Position::of(&message.record);
+            self.next.id.number += 1;
+            self.part.push_back(message);
+            match self.part.len() < 1000 {
+                true => ControlFlow::Continue(()),
+                false => ControlFlow::Break(()),
+            }
+        })
     }
 
     /// Fails if the export is incomplete.

@@ -1,5 +1,7 @@
 //! The archive server's side: answers the queries of other servers.
 
+use std::ops::ControlFlow;
+
 use mles_sansio::history::{FETCH_BYTES, Progress};
 
 use super::wire::{Answer, Query};
@@ -21,11 +23,14 @@ impl History {
                 count,
             } => {
                 let (mut messages, mut cost, mut has_more) = (Vec::new(), 0, false);
-                let holes = archive.scan_back(channel, (before, floor), &mut |message| {
+                let holes = archive.scan_back(channel, before, floor, &mut |message| {
                     has_more = messages.len() as u64 >= count || cost >= FETCH_BYTES;
+                    if has_more {
+                        return ControlFlow::Break(());
+                    }
                     cost += message.record.cost();
-                    messages.extend((!has_more).then_some(message));
-                    !has_more
+                    messages.push(message);
+                    ControlFlow::Continue(())
                 });
                 holes.map(|holes| Answer::Scanned {
                     messages,

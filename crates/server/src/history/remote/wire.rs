@@ -254,10 +254,7 @@ impl Reader {
     fn query(&mut self, channel: &Name) -> Option<Query> {
         Some(match self.number()? {
             1 => Query::Scan {
-                before: Position {
-                    ts: self.number()?,
-                    id: self.id()?,
-                },
+                before: Position::new(self.number()?, self.id()?),
                 floor: self.number()?,
                 count: self.number()?,
             },

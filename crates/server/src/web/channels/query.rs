@@ -65,10 +65,7 @@ impl Before {
         let cursor = || {
             let (ts, id) = text.split_once('-')?;
             let ts = ts.parse().ok().filter(|ts| *ts <= Position::END.ts)?;
-            Some(Position {
-                ts,
-                id: EntryId::parse(id)?,
-            })
+            Some(Position::new(ts, EntryId::parse(id)?))
         };
         let position = match text {
             "now" => Some(Position::END),
@@ -116,7 +113,7 @@ mod tests {
     fn positions() {
         let at = |ts| Some(Before::Position(Position::before_time(ts)));
         let id = EntryId::parse("4f1c09ab77e2.813").unwrap();
-        let position = Position { ts: 17, id };
+        let position = Position::new(17, id);
         for (text, expected) in [
             ("now", Some(Before::Position(Position::END))),
             ("4f1c09ab77e2.813", Some(Before::Id(id))),

@@ -33,7 +33,7 @@ fn each_query_arrives_unchanged() {
     (fetch.since, fetch.unknown_id, fetch.last) = (vec![ID, ID], Some(ID), Some(9));
     for query in [
         Query::Scan {
-            before: Position { ts: 1, id: ID },
+            before: Position::new(1, ID),
             floor: 2,
             count: 3,
         },

@@ -25,8 +25,8 @@ impl Channels {
         caller: Caller,
         id: EntryId,
     ) -> Result<Response, Error> {
-        let reading = self.reading(request, caller, &[id])?;
-        let Found::Message(message) = reading.find(id)? else {
+        let reading = self.reading(request, caller)?;
+        let Found::Message(message) = reading.view.find(id).map_err(unavailable)? else {
             return Err(GONE);
         };
         let kind = message.record.frame.kind;

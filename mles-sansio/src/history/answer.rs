@@ -1,0 +1,176 @@
+//! Answers the node's requests from the rows of an archive (spec: V4.3, V4.4).
+
+use alloc::collections::{BTreeMap, BinaryHeap};
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+use core::ops::ControlFlow;
+
+use super::lookup::Lookup;
+use super::{Archived, Fetch, Fetched, Hole, HoleKind, Position, Progress, Rows, Scan};
+use crate::api::EntryId;
+
+mod peers;
+
+/// Answers a request. `end` is the progress if no more messages follow.
+///
+/// # Errors
+///
+/// The archive cannot be read. Pass [`Fetched::failed`] to the node then.
+pub fn answer<R: Rows>(rows: &R, fetch: &Fetch, end: Progress) -> Result<Fetched, R::Error> {
+    let mut fetched = Fetched::new(fetch, end);
+    if fetch.is_survey() {
+        fetched.survey = Some(peers::survey(rows, &fetch.channel)?);
+    }
+    if fetch.is_refill() || fetch.is_survey() {
+        fetched.messages = newest(rows, fetch)?;
+    } else {
+        catch_up(rows, fetch, &mut fetched)?;
+    }
+    Ok(fetched)
+}
+
+fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(), R::Error> {
+    let since = BTreeMap::from_iter(fetch.since.iter().map(|id| (id.server, id.number)));
+    let start = start(rows, fetch)?;
+    let floor = start.max(fetch.expired_before);
+    // `left_at` is the time of the reader's newest message.
+    let (mut heads, mut left_at, mut has_expired) = (BinaryHeap::new(), 0, false);
+    for last in rows.last_of_each_server()? {
+        let number = since.get(&last.id.server).copied().unwrap_or(0);
+        if number >= last.id.number {
+            left_at = left_at.max(last.ts);
+        } else if number > 0
+            && let Some(row) = rows.at_or_before(EntryId { number, ..last.id })?
+        {
+            left_at = left_at.max(row.ts);
+        }
+        let mut first = rows.first_from(last, number, start)?;
+        // V4.2: such messages are hidden, although they are not deleted yet.
+        if first.is_some_and(|first| first.ts < floor) {
+            has_expired = true;
+            first = rows.first_from(last, number, floor)?;
+        }
+        heads.extend(first.map(Reverse));
+    }
+    let mut holes = rows.holes()?;
+    if fetch.is_for_link() {
+        fetched.missing = peers::missing(rows, fetch, &holes, floor, left_at)?;
+    }
+    let is_unplaced = match fetch.unknown_id {
+        Some(id) => rows.is_unseen(id, &holes)?, // V2.3
+        None => false,
+    };
+    holes.retain(|hole| {
+        let is_covered = hole
+            .id
+            .is_some_and(|id| since.get(&id.server) >= Some(&id.number));
+        let is_stubbed = hole.kind == HoleKind::PayloadExpired && fetch.stubs.is_some();
+        // A client with a later message was told of the hole before.
+        !is_covered && !is_stubbed && hole.ts >= start && hole.found >= left_at
+    });
+    fetched.start = start;
+    fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
+    merge(rows, fetch, heads, fetched)?;
+    holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);
+    mark_holes(
+        &mut fetched.messages,
+        &holes,
+        if fetch.is_first { 0 } else { left_at },
+    );
+    if let Some(first) = fetched.messages.first_mut() {
+        first.follows_hole |= fetch.is_first && (has_expired || is_unplaced);
+    }
+    Ok(())
+}
+
+/// Marks each message that follows a hole. `previous` is the time of the message before the first one.
+fn mark_holes(messages: &mut [Archived], holes: &[Hole], mut previous: u64) {
+    for message in messages {
+        let between = previous..message.record.ts;
+        message.follows_hole = holes.iter().any(|hole| between.contains(&hole.ts));
+        previous = between.end;
+    }
+}
+
+/// The start of the request, raised by its `last`.
+fn start<R: Rows>(rows: &R, fetch: &Fetch) -> Result<u64, R::Error> {
+    let Some(last) = fetch.last else {
+        return Ok(fetch.start);
+    };
+    let floor = fetch.start.max(fetch.expired_before);
+    let nth = rows.position(
+        Scan::from_position(Position::END).backward(),
+        last.saturating_sub(1),
+    )?;
+    match nth.filter(|nth| nth.ts >= floor) {
+        Some(nth) => Ok(nth.ts),
+        None if !fetch.since.is_empty() => Ok(fetch.start),
+        // A new client that gets all messages has missed nothing before the oldest.
+        None => Ok(rows.oldest_from(floor)?.map_or(floor, |oldest| oldest.ts)),
+    }
+}
+
+/// Reads the servers' messages in history order, starting at `heads`.
+fn merge<R: Rows>(
+    rows: &R,
+    fetch: &Fetch,
+    mut heads: BinaryHeap<Reverse<Position>>,
+    fetched: &mut Fetched,
+) -> Result<(), R::Error> {
+    let (mut cost, mut is_full) = (0, false);
+    while !is_full && let Some(Reverse(head)) = heads.pop() {
+        let other = heads.peek().map(|Reverse(other)| *other);
+        rows.scan(Scan::from_id(head.id), &mut |mut message| {
+            let position = Position::of(&message.record);
+            if position.id.server != head.id.server {
+                return ControlFlow::Break(());
+            }
+            let size = message.apply_stubs(fetch.stubs) + message.overhead();
+            is_full = cost > 0 && cost + size > fetch.bytes;
+            if is_full || other.is_some_and(|other| other < position) {
+                heads.push(Reverse(position));
+                return ControlFlow::Break(());
+            }
+            cost += size;
+            fetched.messages.push(message);
+            ControlFlow::Continue(())
+        })?;
+    }
+    if is_full {
+        fetched.progress = Progress::More;
+    }
+    load(rows, &mut fetched.messages, fetch.stubs)
+}
+
+/// The newest messages, for an evicted window. The newest of all has no size limit.
+fn newest<R: Rows>(rows: &R, fetch: &Fetch) -> Result<Vec<Archived>, R::Error> {
+    let (mut messages, mut cost) = (Vec::new(), 0);
+    rows.scan(
+        Scan::from_position(Position::END).backward(),
+        &mut |mut message| {
+            if !messages.is_empty() {
+                cost += message.apply_stubs(fetch.stubs) + message.overhead();
+            }
+            let is_wanted = Some(messages.len() as u64) < fetch.last
+                && message.record.ts >= fetch.expired_before;
+            if !is_wanted || cost > fetch.bytes {
+                return ControlFlow::Break(());
+            }
+            messages.push(message);
+            ControlFlow::Continue(())
+        },
+    )?;
+    if let Some((newest, others)) = messages.split_first_mut() {
+        rows.load(newest)?;
+        load(rows, others, fetch.stubs)?;
+    }
+    messages.reverse();
+    Ok(messages)
+}
+
+fn load<R: Rows>(rows: &R, messages: &mut [Archived], stubs: Option<u64>) -> Result<(), R::Error> {
+    let mut wanted = messages
+        .iter_mut()
+        .filter(|message| message.lacks_payload(stubs));
+    wanted.try_for_each(|message| rows.load(message))
+}

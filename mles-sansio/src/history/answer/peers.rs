@@ -1,0 +1,158 @@
+//! What the node needs to know of the archive to exchange archived messages with a peer (spec: V5.6, V5.7).
+
+use alloc::vec::Vec;
+
+use crate::api::{EntryId, Name};
+use crate::history::lookup::Lookup;
+use crate::history::{Fetch, Hole, HoleKind, Loss, Position, Rows, Survey};
+
+pub(super) fn survey<R: Rows>(rows: &R, channel: &Name) -> Result<Survey, R::Error> {
+    let expired = rows
+        .holes()?
+        .into_iter()
+        .filter(|hole| hole.kind == HoleKind::Expired);
+    let expired = expired.filter_map(|hole| Some(Position::new(hole.ts, hole.id?)));
+    let mut newest = Vec::new();
+    for Position { ts, id } in rows.last_of_each_server()?.into_iter().chain(expired) {
+        newest.push(Loss::new(
+            channel.clone(),
+            rows.origin(id.server)?,
+            id.number,
+            ts,
+        ));
+    }
+    Ok(Survey {
+        created: rows.created()?,
+        oldest: rows.oldest_from(0)?.map(|oldest| oldest.ts),
+        newest,
+    })
+}
+
+/// The last message of each range that a peer lacks and will not get. The peer gets the messages from `floor` on.
+/// `left_at` is the time of the newest message that it has.
+pub(super) fn missing<R: Rows>(
+    rows: &R,
+    fetch: &Fetch,
+    holes: &[Hole],
+    floor: u64,
+    left_at: u64,
+) -> Result<Vec<(EntryId, u64)>, R::Error> {
+    let (servers, mut missing) = (rows.last_of_each_server()?, Vec::new());
+    for &last in &servers {
+        let skipped = match rows.first_from(last, 0, floor)? {
+            None => Some(last),
+            Some(first) => rows.at_or_before(EntryId {
+                number: first.id.number - 1,
+                ..first.id
+            })?,
+        };
+        missing.extend(skipped.map(|row| (row.id, row.ts)));
+    }
+    for hole in holes
+        .iter()
+        .filter(|hole| hole.kind != HoleKind::PayloadExpired)
+    {
+        if let Some(id) = hole.id {
+            missing.push((id, hole.ts));
+        } else if hole.ts >= floor && hole.found >= left_at {
+            // A link can only report losses with ids, so the next id of each server stands for the unknown ones.
+            for &last in &servers {
+                let next = rows.first_from(last, 0, hole.ts + 1)?;
+                let beyond = EntryId {
+                    number: last.id.number + 1,
+                    ..last.id
+                };
+                missing.push((next.map_or(beyond, |row| row.id), hole.ts));
+            }
+        }
+    }
+    let is_covered = |id: EntryId| {
+        fetch
+            .since
+            .iter()
+            .any(|known| known.server == id.server && known.number >= id.number)
+    };
+    missing.retain(|(id, _)| !is_covered(*id));
+    Ok(missing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::{Entry, Frame, NodeId};
+    use crate::history::MemoryRows;
+
+    fn id(server: u64, number: u64) -> EntryId {
+        EntryId { server, number }
+    }
+
+    /// Message 4 of server 1 has expired. Server 2 has these numbers, and a hole up to 5. Each time is 100 + the number.
+    fn rows(numbers: &[u64]) -> MemoryRows {
+        let entry = |&seq| {
+            Entry {
+                origin: NodeId(2 << 80),
+                seq,
+                ts: 100 + seq,
+                uid: "alice".into(),
+                frame: Frame::text("hello"),
+            }
+            .into()
+        };
+        MemoryRows {
+            messages: numbers.iter().map(entry).collect(),
+            holes: [
+                Hole::new(HoleKind::Expired, Some(id(1, 4)), 9, 200),
+                Hole::new(HoleKind::Missed, Some(id(2, 5)), 105, 200),
+            ]
+            .into(),
+            created: 1,
+        }
+    }
+
+    fn missing_ids(rows: &MemoryRows, since: &[EntryId], floor: u64) -> Vec<EntryId> {
+        let fetch = Fetch {
+            since: since.into(),
+            ..Fetch::new("room".into())
+        };
+        let Ok(mut missing) = missing(rows, &fetch, &rows.holes, floor, 0);
+        missing.sort_unstable();
+        missing.into_iter().map(|(id, _)| id).collect()
+    }
+
+    /// V5.6
+    #[test]
+    fn a_survey_includes_expired_origins() {
+        let Ok(survey) = survey(&rows(&[2, 3, 7]), &"room".into());
+        assert_eq!(
+            Vec::from_iter(survey.newest.iter().map(Loss::id)),
+            [id(2, 7), id(1, 4)]
+        );
+        assert_eq!(survey.oldest, Some(102));
+    }
+
+    /// V5.7
+    #[test]
+    fn holes_and_messages_before_the_start_are_missing() {
+        let rows = rows(&[2, 3, 7]);
+        assert_eq!(missing_ids(&rows, &[], 0), [id(1, 4), id(2, 5)]);
+        assert_eq!(missing_ids(&rows, &[id(1, 4)], 103), [id(2, 2), id(2, 5)]);
+        assert_eq!(missing_ids(&rows, &[id(1, 4), id(2, 5)], 103), []);
+    }
+
+    /// V5.7
+    #[test]
+    fn a_hole_is_missing_although_its_last_message_has_arrived() {
+        assert_eq!(
+            missing_ids(&rows(&[2, 3, 5, 7]), &[id(1, 4), id(2, 3)], 0),
+            [id(2, 5)]
+        );
+    }
+
+    /// V4.6, V5.7
+    #[test]
+    fn a_hole_of_unknown_messages_is_reported_for_each_server() {
+        let mut rows = rows(&[8]);
+        rows.holes = [Hole::new(HoleKind::Missed, None, 200, 200)].into();
+        assert_eq!(missing_ids(&rows, &[id(2, 8)], 0), [id(2, 9)]);
+    }
+}

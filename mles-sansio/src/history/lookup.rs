@@ -1,0 +1,79 @@
+//! Finds single rows of an archive. No lookup reads more than a few rows for each server.
+
+use alloc::vec::Vec;
+
+use super::{Hole, Position, Rows, Scan};
+use crate::api::EntryId;
+
+/// The highest number that an archive is asked for.
+const HIGHEST: u64 = i64::MAX as u64;
+
+pub(super) trait Lookup: Rows {
+    /// The first message of the same server from this id on.
+    fn at_or_after(&self, id: EntryId) -> Result<Option<Position>, Self::Error> {
+        let found = self.position(Scan::from_id(id), 0)?;
+        Ok(found.filter(|row| row.id.server == id.server))
+    }
+
+    /// The last message of the same server up to this id.
+    fn at_or_before(&self, id: EntryId) -> Result<Option<Position>, Self::Error> {
+        let found = self.position(Scan::from_id(id).backward(), 0)?;
+        Ok(found.filter(|row| row.id.server == id.server))
+    }
+
+    fn oldest_from(&self, ts: u64) -> Result<Option<Position>, Self::Error> {
+        self.position(Scan::from_position(Position::before_time(ts)), 0)
+    }
+
+    fn last_of_each_server(&self) -> Result<Vec<Position>, Self::Error> {
+        let (mut all, mut server) = (Vec::new(), HIGHEST);
+        // No message has the number 0.
+        while let Some(last) =
+            self.position(Scan::from_id(EntryId { server, number: 0 }).backward(), 0)?
+            && last.id.server < server
+        {
+            server = last.id.server;
+            all.push(last);
+        }
+        Ok(all)
+    }
+
+    /// The first message above the number `after` and from a time on, of the server whose last message is `last`.
+    /// A server's times rise with its numbers, so bisection finds it.
+    fn first_from(
+        &self,
+        last: Position,
+        after: u64,
+        ts: u64,
+    ) -> Result<Option<Position>, Self::Error> {
+        if last.ts < ts || last.id.number <= after {
+            return Ok(None);
+        }
+        let next_after = |number: u64| {
+            self.at_or_after(EntryId {
+                number: number + 1,
+                ..last.id
+            })
+        };
+        let first = next_after(after)?;
+        if first.is_none_or(|first| first.ts >= ts) {
+            return Ok(first);
+        }
+        let (mut low, mut high) = (after, last.id.number - 1);
+        while low < high {
+            let middle = low + (high - low) / 2;
+            match next_after(middle)?.is_none_or(|row| row.ts >= ts) {
+                true => high = middle,
+                false => low = middle + 1,
+            }
+        }
+        next_after(low)
+    }
+
+    /// Whether the archive has neither this message, nor a later one of its server, nor a hole for it.
+    fn is_unseen(&self, id: EntryId, holes: &[Hole]) -> Result<bool, Self::Error> {
+        Ok(self.at_or_after(id)?.is_none() && !holes.iter().any(|hole| hole.reaches(id)))
+    }
+}
+
+impl<R: Rows> Lookup for R {}

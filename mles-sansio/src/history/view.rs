@@ -1,0 +1,260 @@
+//! What one caller may read of a channel: window and archive, without deleted, hidden and expired
+//! messages (spec: V4.2, V4.5, V6).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
+
+use super::lookup::Lookup;
+use super::{Archived, HoleKind, Position, Rows, Scan, Window};
+use crate::api::{EntryId, Record};
+
+mod page;
+
+pub use page::{Page, PageRequest};
+
+/// Copies of a message are searched within this time around it, in microseconds, and among this many messages.
+const COPY_SPAN: u64 = 60 * 60 * 1_000_000;
+const COPY_MESSAGES: usize = 50_000;
+
+/// The result of looking for one message.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Found {
+    /// It exists.
+    Message(Box<Archived>),
+    /// It was deleted or has expired.
+    Gone {
+        /// It was no newer than this.
+        ts: u64,
+    },
+    /// There is no trace of it.
+    Unknown,
+}
+
+impl Found {
+    /// The time of the message, as far as it is known.
+    #[must_use]
+    pub fn ts(&self) -> Option<u64> {
+        match self {
+            Self::Message(message) => Some(message.record.ts),
+            Self::Gone { ts } => Some(*ts),
+            Self::Unknown => None,
+        }
+    }
+}
+
+/// Gets each message of a scan, until it breaks.
+pub type Visitor<'a> = &'a mut dyn FnMut(Archived) -> ControlFlow<()>;
+
+/// The queries of a [`View`]. [`Rows`] answer them, and so does the archive of another server.
+pub trait Queries {
+    /// Why the archive cannot be read.
+    type Error;
+
+    /// Visits the messages before a position and from a time on, newest first. Returns the times of all holes.
+    fn scan_back(
+        &self,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
+    ) -> Result<Vec<u64>, Self::Error>;
+
+    /// Looks for one message.
+    fn find(&self, id: EntryId) -> Result<Found, Self::Error>;
+
+    /// Those ids that the archive has not reached: it has no such message, no later one, and no hole or deletion for it.
+    fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, Self::Error>;
+}
+
+impl<R: Rows> Queries for R {
+    type Error = R::Error;
+
+    fn scan_back(
+        &self,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
+    ) -> Result<Vec<u64>, R::Error> {
+        self.scan(
+            Scan::from_position(before).backward(),
+            &mut |message| match Position::of(&message.record) {
+                position if position.ts < floor => ControlFlow::Break(()),
+                position if position == before => ControlFlow::Continue(()),
+                _ => visit(message),
+            },
+        )?;
+        let missed = self
+            .holes()?
+            .into_iter()
+            .filter(|hole| hole.kind == HoleKind::Missed);
+        Ok(missed.map(|hole| hole.ts).collect())
+    }
+
+    fn find(&self, id: EntryId) -> Result<Found, R::Error> {
+        if let Some(ts) = self.deleted_at(id)? {
+            return Ok(Found::Gone { ts });
+        }
+        let mut next = None;
+        self.scan(Scan::from_id(id).backward(), &mut |message| {
+            next = Some(message);
+            ControlFlow::Break(())
+        })?;
+        if let Some(message) = next.filter(|message| message.record.id() == id) {
+            return Ok(Found::Message(Box::new(message)));
+        }
+        let expired = self
+            .holes()?
+            .into_iter()
+            .find(|hole| hole.kind == HoleKind::Expired && hole.reaches(id));
+        Ok(expired.map_or(Found::Unknown, |hole| Found::Gone { ts: hole.ts }))
+    }
+
+    fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, R::Error> {
+        let (holes, mut unseen) = (self.holes()?, Vec::new());
+        for &id in ids {
+            if self.is_unseen(id, &holes)? && self.deleted_at(id)?.is_none() {
+                unseen.push(id);
+            }
+        }
+        Ok(unseen)
+    }
+}
+
+/// How far an archive has followed the window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coverage {
+    /// It contains every message of the window that a client may get.
+    Complete,
+    /// It may lack messages that the window contains or has lost.
+    Behind,
+    /// It is on another server, which has to be asked.
+    Remote,
+}
+
+/// A channel as one caller sees it.
+#[derive(Debug)]
+pub struct View<A> {
+    /// From [`Node::window`](crate::Node::window).
+    pub window: Window,
+    /// Present if the channel is kept.
+    pub archive: Option<A>,
+    /// How far that archive is.
+    pub coverage: Coverage,
+}
+
+impl<A: Queries> View<A> {
+    /// Looks for one message. A hidden message is unknown, even if it is gone (V4.5).
+    pub fn find(&self, id: EntryId) -> Result<Found, A::Error> {
+        let in_window = self.window.messages.iter().find(|record| record.id() == id);
+        let found = match (self.deleted_at(id), in_window, &self.archive) {
+            (Some(ts), ..) => Found::Gone { ts },
+            (None, Some(record), _) => Found::Message(Box::new(record.clone().into())),
+            (None, None, Some(archive)) => archive.find(id)?,
+            (None, None, None) => Found::Unknown,
+        };
+        Ok(match found.ts() {
+            Some(ts) if ts < self.window.from => Found::Unknown,
+            Some(ts) if ts < self.window.expired_before => Found::Gone { ts },
+            Some(_) | None => found,
+        })
+    }
+
+    /// If the node has deleted a message: a time that is not before the message.
+    pub fn deleted_at(&self, id: EntryId) -> Option<u64> {
+        let ranges = &self.window.deleted;
+        let later =
+            ranges.partition_point(|range| (range.server, range.low) <= (id.server, id.number));
+        let index = later
+            .checked_sub(1)
+            .filter(|index| ranges[*index].contains(id))?;
+        self.window.deleted_times.get(index).copied()
+    }
+
+    /// The `start` for a watcher that resumes after these ids. An unknown id selects the window (V6.3).
+    pub fn start_after(&self, since: &[EntryId]) -> Result<Option<u64>, A::Error> {
+        since
+            .iter()
+            .try_fold(None, |start, id| Ok(self.find(*id)?.ts().max(start)))
+    }
+
+    /// Archived messages with the same `sent`, which a second server has accepted. The node finds those of the
+    /// window (V3.4).
+    pub fn archived_copies(&self, original: &Record) -> Result<Vec<Position>, A::Error> {
+        let (mut copies, mut examined) = (Vec::new(), 0);
+        if let Some(archive) = self.archive.as_ref().filter(|_| original.sent.is_some()) {
+            let before = Position::before_time(original.ts + COPY_SPAN);
+            archive.scan_back(
+                before,
+                original.ts.saturating_sub(COPY_SPAN),
+                &mut |Archived { record, .. }| {
+                    if record.sent == original.sent && record.id() != original.id() {
+                        copies.push(Position::of(&record));
+                    }
+                    examined += 1;
+                    match examined < COPY_MESSAGES {
+                        true => ControlFlow::Continue(()),
+                        false => ControlFlow::Break(()),
+                    }
+                },
+            )?;
+        }
+        Ok(copies)
+    }
+
+    /// Visits the readable messages before a position, newest first. Returns the times of the holes among all
+    /// readable messages.
+    fn scan_back(&self, before: Position, visit: Visitor<'_>) -> Result<Vec<u64>, A::Error> {
+        let floor = self.window.from.max(self.window.expired_before);
+        let is_wanted =
+            |record: &&Record| self.coverage != Coverage::Complete && Position::of(record) < before;
+        let mut in_window = self
+            .window
+            .messages
+            .iter()
+            .rev()
+            .filter(is_wanted)
+            .peekable();
+        // This comes first, because the archive may grow meanwhile.
+        let mut holes = self.unarchived_losses()?;
+        let mut flow = ControlFlow::Continue(());
+        if let Some(archive) = &self.archive {
+            let mut merge = |message: Archived| {
+                let position = Position::of(&message.record);
+                while let Some(record) = in_window.next_if(|record| Position::of(record) > position)
+                {
+                    visit(record.clone().into())?;
+                }
+                match in_window.next_if(|record| Position::of(record) == position) {
+                    Some(record) => visit(record.clone().into()),
+                    // The archive keeps a deleted message until the deletion is stored.
+                    None if self.deleted_at(position.id).is_some() => ControlFlow::Continue(()),
+                    None => visit(message),
+                }
+            };
+            holes.extend(archive.scan_back(before, floor, &mut |message| {
+                flow = merge(message);
+                flow
+            })?);
+        }
+        if flow.is_continue() {
+            _ = in_window.try_for_each(|record| visit(record.clone().into()));
+        }
+        holes.retain(|ts| *ts >= floor);
+        Ok(holes)
+    }
+
+    /// The times of the window's losses that may not be in the archive.
+    fn unarchived_losses(&self) -> Result<Vec<u64>, A::Error> {
+        let mut losses = Vec::from_iter(&self.window.losses);
+        match (&self.archive, self.coverage) {
+            (Some(_), Coverage::Complete) => losses.clear(),
+            (Some(archive), Coverage::Remote) => {
+                let unseen =
+                    archive.unseen(&Vec::from_iter(losses.iter().map(|loss| loss.id())))?;
+                losses.retain(|loss| unseen.contains(&loss.id()));
+            }
+            (Some(_), Coverage::Behind) | (None, _) => {}
+        }
+        Ok(losses.into_iter().map(|loss| loss.ts).collect())
+    }
+}

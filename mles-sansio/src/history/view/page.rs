@@ -1,0 +1,80 @@
+//! Selects a page of older messages, or the matches of a search (spec: V6.1, V6.2).
+
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
+
+use super::{Queries, View};
+use crate::api::Record;
+use crate::history::{Archived, Position};
+
+/// Limit on the payloads of a page, in bytes. A single message may exceed it.
+const PAGE_BYTES: u64 = 4 << 20;
+/// Limits on what one search examines.
+const SEARCH_MESSAGES: usize = 50_000;
+const SEARCH_BYTES: u64 = 8 << 20;
+
+/// What a page should contain.
+#[derive(Clone, Copy)]
+pub struct PageRequest<'a> {
+    /// The page ends before this position.
+    pub before: Position,
+    /// The number of messages, at least 1.
+    pub last: usize,
+    /// Larger payloads are replaced by stubs.
+    pub stubs: Option<u64>,
+    /// Selects the messages of a search.
+    pub search: Option<&'a dyn Fn(&Record) -> bool>,
+}
+
+/// The newest messages before a position.
+#[derive(Debug, Default)]
+pub struct Page {
+    /// Oldest first. Payloads that the archive stores apart are not loaded yet.
+    pub messages: Vec<Archived>,
+    /// The size of the payloads after they are loaded.
+    pub bytes: u64,
+    /// Where the next page starts, unless this one has reached the oldest message.
+    pub next: Option<Position>,
+}
+
+impl<A: Queries> View<A> {
+    /// Walks backwards until the page is full, or the search has done its share of work.
+    pub fn page(&self, request: PageRequest<'_>) -> Result<Page, A::Error> {
+        let mut page = Page::default();
+        let (mut examined, mut examined_bytes, mut oldest) = (0, 0, None);
+        // The time of the message before the page.
+        let mut previous = 0;
+        let holes = self.scan_back(request.before, &mut |mut message| {
+            examined_bytes += message.record.frame.payload.len() as u64;
+            let is_match = request
+                .search
+                .is_none_or(|matches| message.stub.is_none() && matches(&message.record));
+            let bytes = if is_match {
+                message.apply_stubs(request.stubs)
+            } else {
+                0
+            };
+            let is_full = page.messages.len() == request.last
+                || page.bytes > 0 && page.bytes + bytes > PAGE_BYTES;
+            let is_exhausted = examined >= SEARCH_MESSAGES || examined_bytes > SEARCH_BYTES;
+            if oldest.is_some() && (is_full || is_exhausted && request.search.is_some()) {
+                (page.next, previous) = (oldest, message.record.ts);
+                return ControlFlow::Break(());
+            }
+            examined += 1;
+            oldest = Some(Position::of(&message.record));
+            if is_match {
+                page.bytes += bytes;
+                page.messages.push(message);
+            }
+            ControlFlow::Continue(())
+        })?;
+        page.messages.reverse();
+        for message in &mut page.messages {
+            let between = previous..message.record.ts;
+            message.follows_hole = holes.iter().any(|ts| between.contains(ts));
+            previous = between.end;
+        }
+        Ok(page)
+    }
+}

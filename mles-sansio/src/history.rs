@@ -168,6 +168,21 @@ pub enum Backlog {
     Full,
 }
 
+impl Backlog {
+    /// The level when `waiting` of `capacity` bytes wait. Nobody is paused while the archive has failed, because alarms
+    /// matter more than the archive.
+    #[must_use]
+    pub fn of(waiting: u64, capacity: u64, has_failed: bool) -> Self {
+        if has_failed || waiting < capacity / 4 {
+            Self::Low
+        } else if waiting < capacity {
+            Self::High
+        } else {
+            Self::Full
+        }
+    }
+}
+
 /// What a caller may see of a channel's window. See [`Node::window`](crate::Node::window).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]

@@ -32,7 +32,7 @@ pub struct Driver<'a> {
     pub(crate) node: &'a mut Node,
     pub(crate) history: &'a mut Recorder,
     pub(crate) push: Option<&'a Push>,
-    pub(crate) meter: &'a Meter,
+    pub(crate) meter: Option<&'a Meter>,
     pub(crate) run_side_effect: &'a dyn Fn(SideEffect),
 }
 
@@ -48,7 +48,7 @@ impl<'a> Driver<'a> {
             node,
             history,
             push: None,
-            meter,
+            meter: Some(meter),
             run_side_effect,
         }
     }
@@ -134,7 +134,9 @@ impl<'a> Driver<'a> {
                 Output::Notice(notice) => run_side_effect(SideEffect::Notice(notice)),
                 Output::Identified(_) | Output::Published(_) => answer = Some(output),
                 Output::Decision(decision) => {
-                    meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
+                    if let Some(meter) = meter {
+                        meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
+                    }
                     // The session logs it with the client's address, and keeps the reason for its close frame.
                     execute(Command::Decision(decision).into());
                 }
@@ -145,9 +147,12 @@ impl<'a> Driver<'a> {
                         // Programs that embed version 0.1 log refusals from this notice.
                         run_side_effect(SideEffect::Notice(Notice::Violated { conn, violation }));
                     }
-                    match why == CloseReason::Denied(Denial::Blocked) {
-                        true => meter.count_blocked(),
-                        false => meter.count_close(why.closing()),
+                    match meter {
+                        Some(meter) if why == CloseReason::Denied(Denial::Blocked) => {
+                            meter.count_blocked()
+                        }
+                        Some(meter) => meter.count_close(why.closing()),
+                        None => {}
                     }
                     let why = why.closing();
                     execute(Action::Close { conn, why }.into());
@@ -194,7 +199,9 @@ impl<'a> Driver<'a> {
     /// Updates the metrics, and passes new messages to the history file. Call it at the end of each iteration in which
     /// the node had input.
     pub fn finish_iteration(&mut self) {
-        self.meter.update(self.node);
+        if let Some(meter) = self.meter {
+            meter.update(self.node);
+        }
         self.history.flush(self.node);
     }
 }

@@ -11,7 +11,7 @@
 //! - **Messages of kept channels also enter the `backlog`**, and from there the `archive`. The backlog drops nothing
 //!   silently: it pauses senders, and records a hole when it is full.
 //! - **Whoever opens the file reads it to its end first**, into the node: another server, a backup or a person may have changed it.
-//! - **After that, the node's memory is the original.** `Writer::complete` gets a list of all that the node holds, in parts,
+//! - **After that, the node's memory is the original.** The writer gets a list of all that the node holds, in parts,
 //!   and compares it with the file: it adds what is missing. If the file is too large, it also finds what the node has
 //!   dropped, and later transactions delete that when they need room. So trimming and making up for lost writes are one
 //!   mechanism.
@@ -27,6 +27,7 @@ pub mod config;
 pub(crate) mod counters;
 pub(crate) mod erase;
 pub(crate) mod latest;
+pub(crate) mod platform;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
@@ -49,11 +50,15 @@ mod flusher;
 #[cfg(feature = "history")]
 mod lock;
 #[cfg(feature = "history")]
+mod policy;
+#[cfg(feature = "history")]
 mod read;
 #[cfg(feature = "history")]
 mod restore;
 #[cfg(feature = "history")]
-mod writer;
+pub(crate) mod stepped;
+#[cfg(feature = "history")]
+pub(crate) mod writer;
 
 pub use crate::inbox::released::Request;
 pub use recorder::Recorder;

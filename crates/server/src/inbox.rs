@@ -1,6 +1,6 @@
 //! The one queue from the threads of all features to the node's thread.
 
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::task::{Wake, Waker};
 
@@ -77,9 +77,14 @@ impl Inbox {
 
     /// Blocks until the node has handled the messages sent so far, or has ended.
     pub fn wait_until_handled(&self) {
+        let _ = self.barrier().recv();
+    }
+
+    /// The receiver is disconnected when the node has handled the messages sent so far, or has ended.
+    pub(crate) fn barrier(&self) -> Receiver<()> {
         let (barrier, dropped) = channel();
         self.send(Message::Barrier(barrier));
-        let _ = dropped.recv();
+        dropped
     }
 
     /// Wakes `waker` whenever a message arrives in an empty inbox. Call [`take`](Self::take) afterwards, because

@@ -2,4 +2,9 @@
 
 pub use crate::config::invite::is_omitted_from_links;
 pub use crate::control::preview::{Preview, has_label, preview};
+pub use crate::history::platform::{Platform, Scale};
+#[cfg(feature = "history")]
+pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
+#[cfg(feature = "history")]
+pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::patterns::{text_of, wildcard_warning};

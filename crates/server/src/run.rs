@@ -330,7 +330,7 @@ impl Running {
             node: &mut self.node,
             history: &mut self.history,
             push: self.push.as_ref(),
-            meter: &self.meter,
+            meter: Some(&self.meter),
             run_side_effect: &self.run_side_effect,
         }
     }

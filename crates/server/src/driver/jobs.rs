@@ -32,7 +32,9 @@ impl<F: FnMut(Instruction)> NodeThread for JobContext<'_, '_, F> {
     }
 
     fn count_use(&self, result: Result<&Identity, &Rejection>) {
-        let meter = self.driver.meter;
+        let Some(meter) = self.driver.meter else {
+            return;
+        };
         match result {
             Ok(identity) => meter.count_key_use(identity.who.as_ref(), false),
             Err(Rejection::Denied(refusal)) => meter.count_key_use(refusal.who.as_ref(), true),

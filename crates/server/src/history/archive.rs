@@ -156,8 +156,8 @@ impl Archive {
         Ok(expired)
     }
 
-    /// When [`keep_up`](Self::keep_up) has work, even without new messages.
-    pub(crate) fn next_upkeep(&self) -> std::time::Instant {
+    /// When [`keep_up`](Self::keep_up) has work, even without new messages. `None` means at once.
+    pub(crate) fn next_upkeep(&self) -> Option<std::time::Instant> {
         self.upkeep.next_run()
     }
 

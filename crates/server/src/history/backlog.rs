@@ -1,6 +1,6 @@
 //! Messages of kept channels that wait for the archive. The writer serves the channels in turn.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use mles_sansio::history::{Backlog as Level, Loss};
 use mles_sansio::{Name, NodeId};
 
+use crate::history::platform::Scale;
 use crate::history::queue::Stored;
 
-/// Costs in bytes from which senders are paused (V4.7).
-const HIGH: u64 = 8 << 20;
+/// The cost in bytes at which all senders are paused (V4.7).
 const FULL: u64 = 32 << 20;
 
 /// Above [`FULL`], there is still room for a channel with at most [`QUIET`] bytes in the backlog.
@@ -32,13 +32,14 @@ pub(crate) const MISSED_MAX: usize = 65_536;
 
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
+    pub(crate) scale: Scale,
     lines: BTreeMap<Name, Line>,
     /// The channel that had the last turn.
     served: Option<Name>,
     /// Includes the turn that the writer has not committed yet.
     cost: u64,
     waiters: usize,
-    missed: HashMap<(Name, NodeId), Missed>,
+    missed: BTreeMap<(Name, NodeId), Missed>,
     has_missed_more: bool,
     pub(crate) writer: WriterState,
     progress_at: Option<Instant>,
@@ -84,11 +85,22 @@ pub(crate) struct Turn {
     pub(crate) cost: u64,
 }
 
+impl Turn {
+    pub(crate) fn has_hole(&self) -> bool {
+        !self.missed.is_empty() || self.has_unknown_hole
+    }
+}
+
 impl Backlog {
     /// Queues a message, or records that it is missing. `is_local`: pausing can stop its sender.
-    pub(crate) fn push(&mut self, stored: Stored, is_local: bool) {
+    pub(crate) fn push(&mut self, now: Instant, stored: Stored, is_local: bool) {
         let cost = stored.record.cost();
-        if self.cost >= FULL && self.cost >= self.limit_for(&stored.channel, cost, is_local) {
+        if self.cost >= self.scale.of(FULL)
+            && self.cost
+                >= self
+                    .scale
+                    .of(self.limit_for(now, &stored.channel, cost, is_local))
+        {
             let (record, key) = (
                 &stored.record,
                 (stored.channel.clone(), stored.record.origin),
@@ -103,16 +115,19 @@ impl Backlog {
             }
             return;
         }
-        self.progress_at.get_or_insert_with(Instant::now);
+        self.progress_at.get_or_insert(now);
         let line = self.lines.entry(stored.channel.clone()).or_default();
         line.items.push_back(Item::Message(stored));
         line.cost += cost;
         self.cost += cost;
     }
 
-    fn limit_for(&self, channel: &str, cost: u64, is_local: bool) -> u64 {
+    fn limit_for(&self, now: Instant, channel: &str, cost: u64, is_local: bool) -> u64 {
         let queued = self.lines.get(channel).map_or(0, |line| line.cost);
-        match (is_local && !self.has_failed(), queued + cost <= QUIET) {
+        match (
+            is_local && !self.has_failed(now),
+            queued + cost <= self.scale.of(QUIET),
+        ) {
             (true, _) => LOCAL_LIMIT,
             (false, true) => QUIET_LIMIT,
             (false, false) => FULL,
@@ -121,11 +136,16 @@ impl Backlog {
 
     /// Puts a waiter behind the messages of a channel. Returns it if the channel has none. It is dropped if the
     /// archive lacks a message that it would wait for.
-    pub(crate) fn wait(&mut self, channel: &str, waiter: SyncSender<()>) -> Option<SyncSender<()>> {
+    pub(crate) fn wait(
+        &mut self,
+        now: Instant,
+        channel: &str,
+        waiter: SyncSender<()>,
+    ) -> Option<SyncSender<()>> {
         if self.has_missed_more || self.missed.keys().any(|(name, _)| **name == *channel) {
             return None;
         }
-        let has_failed = self.has_failed();
+        let has_failed = self.has_failed(now);
         let Some(line) = self.lines.get_mut(channel) else {
             return Some(waiter);
         };
@@ -143,11 +163,11 @@ impl Backlog {
     /// Takes an equal share from each channel, and the waiters that have reached the front.
     pub(crate) fn take_turn(&mut self, waiters: &mut Vec<SyncSender<()>>) -> Turn {
         let mut turn = Turn {
-            missed: self.missed.drain().map(|(_, missed)| missed).collect(),
+            missed: std::mem::take(&mut self.missed).into_values().collect(),
             has_unknown_hole: std::mem::take(&mut self.has_missed_more),
             ..Turn::default()
         };
-        let share = TURN / self.lines.len().max(1) as u64;
+        let share = self.scale.of(TURN) / self.lines.len().max(1) as u64;
         for _ in 0..self.lines.len() {
             let after = self.served.take().map_or(Bound::Unbounded, Bound::Excluded);
             let later = self.lines.range((after, Bound::Unbounded));
@@ -164,7 +184,7 @@ impl Backlog {
             if line.items.is_empty() {
                 self.lines.remove(name);
             }
-            if turn.cost >= 2 * TURN {
+            if turn.cost >= 2 * self.scale.of(TURN) {
                 break;
             }
         }
@@ -172,14 +192,14 @@ impl Backlog {
     }
 
     /// The writer has committed a turn of this cost.
-    pub(crate) fn finish_turn(&mut self, cost: u64) {
+    pub(crate) fn finish_turn(&mut self, now: Instant, cost: u64) {
         self.cost -= cost;
-        self.progress_at = (self.cost > 0).then(Instant::now);
+        self.progress_at = (self.cost > 0).then_some(now);
     }
 
-    pub(crate) fn set_writer(&mut self, state: WriterState) {
+    pub(crate) fn set_writer(&mut self, now: Instant, state: WriterState) {
         self.writer = state;
-        self.progress_at = (self.cost > 0).then(Instant::now);
+        self.progress_at = (self.cost > 0).then_some(now);
         if state == WriterState::Failed {
             for line in self.lines.values_mut() {
                 line.items.retain(|item| matches!(item, Item::Message(_)));
@@ -214,7 +234,7 @@ impl Backlog {
 
     /// Whether the next turn should not wait for the interval between commits.
     pub(crate) fn is_due(&self) -> bool {
-        !self.is_empty() && (self.cost >= TURN || self.waiters > 0)
+        !self.is_empty() && (self.cost >= self.scale.of(TURN) || self.waiters > 0)
     }
 
     /// Whether the archive has all messages so far.
@@ -222,22 +242,16 @@ impl Backlog {
         self.cost == 0 && self.is_empty()
     }
 
-    pub(crate) fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self, now: Instant) -> bool {
         match self.writer {
-            WriterState::Working => self.progress_at.is_some_and(|at| at.elapsed() >= STALL),
+            WriterState::Working => self.progress_at.is_some_and(|at| at + STALL <= now),
             WriterState::Vacuuming => false,
             WriterState::Failed => true,
         }
     }
 
-    /// Nobody is paused while the archive has failed: alarms matter more than the archive.
-    pub(crate) fn level(&self) -> Level {
-        match self.cost {
-            ..HIGH => Level::Low,
-            _ if self.has_failed() => Level::Low,
-            HIGH..FULL => Level::High,
-            FULL.. => Level::Full,
-        }
+    pub(crate) fn level(&self, now: Instant) -> Level {
+        Level::of(self.cost, self.scale.of(FULL), self.has_failed(now))
     }
 }
 

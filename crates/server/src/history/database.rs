@@ -18,6 +18,7 @@ use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
 use crate::history::flusher::Flusher;
 use crate::history::lock::Lock;
+use crate::history::platform::Machine;
 use crate::history::queue::Stored;
 
 mod changes;
@@ -96,22 +97,27 @@ pub(crate) struct Database {
     /// The approximate size of the window's table, if the file has an archive.
     window_bytes: u64,
     hasher: RandomState,
+    machine: Machine,
 }
 
 impl Database {
     /// Opens a file, or creates it. If another server has it open, it waits until `patience` is over.
-    pub(crate) fn open(path: &Path, mut patience: Duration) -> Result<Self, Trouble> {
+    pub(crate) fn open(
+        path: &Path,
+        mut patience: Duration,
+        machine: &Machine,
+    ) -> Result<Self, Trouble> {
         let lock = loop {
             match Lock::take(path) {
                 Err(Trouble::InUse) if !patience.is_zero() => {
-                    std::thread::sleep(LOCK_POLL_INTERVAL);
+                    machine.sleep(LOCK_POLL_INTERVAL);
                     patience = patience.saturating_sub(LOCK_POLL_INTERVAL);
                 }
                 taken => break taken?,
             }
         };
         let unsupported = lock.unsupported;
-        let opened = Self::open_locked(path, lock);
+        let opened = Self::open_locked(path, lock, machine);
         match (unsupported, &opened) {
             (None, _) => {}
             (Some(error), Ok(_)) => tracing::warn!(
@@ -126,7 +132,7 @@ impl Database {
         opened
     }
 
-    fn open_locked(path: &Path, lock: Lock) -> Result<Self, Trouble> {
+    fn open_locked(path: &Path, lock: Lock, machine: &Machine) -> Result<Self, Trouble> {
         let connection = connect(path)?;
         let has_tables = has_tables(&connection)?;
         connection.execute_batch(&format!(
@@ -146,7 +152,8 @@ impl Database {
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
-            flusher: Flusher::new(path)?,
+            flusher: Flusher::new(path, machine)?,
+            machine: machine.clone(),
             archive: None,
             empty_log_at: None,
             is_replacement: false,

@@ -84,14 +84,18 @@ impl Eraser {
         let deletions = selection.into_deletions(filter);
         for part in deletions.chunks(PART) {
             let commit = self.0.erase(part.to_vec()).ok_or(STOPPING)?;
-            if stored.is_ok() && commit.is_some_and(|it| it.recv_timeout(COMMIT_TIMEOUT).is_err()) {
+            if stored.is_ok()
+                && commit.is_some_and(|it| self.0.machine.receive(&it, COMMIT_TIMEOUT).is_err())
+            {
                 stored = Err(NOT_WRITABLE.to_owned());
             }
         }
         let overwritten = match &self.0.file {
-            Some((queue, _)) if stored.is_ok() => {
-                queue.vacuum().recv().unwrap_or(Err(STOPPING.to_owned()))
-            }
+            Some((queue, _)) if stored.is_ok() => self
+                .0
+                .machine
+                .receive(&queue.vacuum(), Duration::MAX)
+                .unwrap_or(Err(STOPPING.to_owned())),
             Some(_) | None => stored.clone(),
         };
         Ok(Erased {
@@ -131,7 +135,7 @@ impl Eraser {
             let commits = queue.commit_all();
             is_complete = commits
                 .iter()
-                .all(|it| it.recv_timeout(COMMIT_TIMEOUT).is_ok());
+                .all(|it| self.0.machine.receive(it, COMMIT_TIMEOUT).is_ok());
             let found = reader.select(filter, &mut |message| selection.add(filter, &message));
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
         }

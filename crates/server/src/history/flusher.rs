@@ -1,31 +1,36 @@
 //! Waits for the disk on a thread, so that commits don't.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
 use mles_common::io::file::with_suffix;
-use mles_common::io::thread::{SERVICE, lock, spawn};
+use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use crate::history::database::{PAGE_SIZE, Trouble, checkpoint, connect};
+use crate::history::platform::Machine;
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]
 pub(crate) struct Flusher {
     connection: Arc<Mutex<Connection>>,
     log: PathBuf,
-    thread: Option<JoinHandle<Result<(), Trouble>>>,
+    machine: Machine,
+    thread: Option<JoinHandle<()>>,
+    /// The error of the last request.
+    trouble: Arc<Mutex<Option<Trouble>>>,
 }
 
 impl Flusher {
     /// For a database that is open.
-    pub(crate) fn new(path: &Path) -> Result<Self, Trouble> {
+    pub(crate) fn new(path: &Path, machine: &Machine) -> Result<Self, Trouble> {
         Ok(Self {
             connection: Arc::new(Mutex::new(connect(path)?)),
             log: with_suffix(path, "-wal"),
+            machine: machine.clone(),
             thread: None,
+            trouble: Arc::default(),
         })
     }
 
@@ -40,20 +45,21 @@ impl Flusher {
         }
         self.wait()?;
         let (connection, log) = (self.connection.clone(), self.log.clone());
-        let run = move || flush(&lock(&connection), &log, copies);
-        self.thread = Some(spawn("disk", SERVICE, run)?);
+        let (machine, trouble) = (self.machine.clone(), self.trouble.clone());
+        let run = move || *lock(&trouble) = flush(&machine, &lock(&connection), &log, copies).err();
+        self.thread = self.machine.in_background(Box::new(run))?;
         Ok(true)
     }
 
     /// Syncs what was committed until now, on the caller's thread.
     pub(crate) fn sync_log(&self) -> Result<(), Trouble> {
-        Ok(File::open(&self.log)?.sync_data()?)
+        Ok(self.machine.sync_log(&self.log)?)
     }
 
     /// Waits for the last request.
     pub(crate) fn wait(&mut self) -> Result<(), Trouble> {
-        let ended = self.thread.take().map(JoinHandle::join);
-        ended.and_then(Result::ok).unwrap_or(Ok(()))
+        let _ = self.thread.take().map(JoinHandle::join);
+        lock(&self.trouble).take().map_or(Ok(()), Err)
     }
 }
 
@@ -63,13 +69,21 @@ impl Drop for Flusher {
     }
 }
 
-fn flush(connection: &Connection, log: &Path, copies: bool) -> Result<(), Trouble> {
-    File::open(log)?.sync_data()?;
-    if copies || checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE) >= COPY_BYTES {
+fn flush(
+    machine: &Machine,
+    connection: &Connection,
+    log: &Path,
+    copies: bool,
+) -> Result<(), Trouble> {
+    machine.sync_log(log)?;
+    if copies
+        || checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE)
+            >= machine.scale().of(COPY_BYTES) as i64
+    {
         checkpoint(connection, "PASSIVE")?;
     }
     Ok(())
 }
 
 /// Bytes in the log above which it is copied. Pages that change often are then copied only once.
-const COPY_BYTES: i64 = 4 << 20;
+const COPY_BYTES: u64 = 4 << 20;

@@ -1,41 +1,24 @@
 //! The queue from the node's thread to the writer's.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::Node;
+use crate::history::platform::Machine;
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Backlog as Level, Deletion, Input, Loss};
-use mles_sansio::silence::Watch;
-use mles_sansio::{BATCH, DateCorrection, Name, NodeId, Record, StoredAt, header};
+use mles_sansio::history::{Backlog as Level, Input};
+use mles_sansio::{BATCH, Name, NodeId, StoredAt};
 
-use crate::history::backlog::{Backlog, Turn, WriterState};
+use crate::history::backlog::{Backlog, WriterState};
 use crate::inbox::Inbox;
 use group::Group;
 
 mod group;
+mod items;
 
-/// An entry and its channel.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Stored {
-    pub(crate) channel: Name,
-    pub(crate) record: Record,
-    /// The first column of the sender's line in the key file.
-    pub(crate) who: Option<Name>,
-}
-
-impl Stored {
-    pub(crate) fn is_announcement(&self) -> bool {
-        header::announces(&self.record.frame, &self.record.uid, &self.channel)
-    }
-
-    pub(crate) fn is_deleted_by(&self, deletion: &Deletion) -> bool {
-        deletion.range.contains(self.record.id()) && self.channel == deletion.channel
-    }
-}
+pub(crate) use items::{Batch, Changes, Stored, Waiting};
 
 /// Its mutex is held for moments only: the node never waits for the disk.
 #[derive(Debug, Default)]
@@ -47,7 +30,9 @@ pub(crate) struct Queue {
     level_changed: Condvar,
     /// Whether the writer is getting a list of all that the node holds.
     is_listing: AtomicBool,
-    inbox: Inbox,
+    has_ended: AtomicBool,
+    pub(crate) inbox: Inbox,
+    pub(crate) machine: Machine,
 }
 
 #[derive(Debug, Default)]
@@ -65,123 +50,51 @@ struct State {
     last_listed: Option<StoredAt>,
     /// Whether there is something that the writer should not wait with.
     is_urgent: bool,
+    /// Whether the writer has to be woken.
+    has_changed: bool,
     is_closed: bool,
-}
-
-/// What waits for the writer.
-#[derive(Debug, Default)]
-pub(crate) struct Waiting {
-    /// Accepted entries for the copy of the window.
-    pub(crate) new: Vec<Stored>,
-    /// When the first of them was queued.
-    pub(crate) oldest: Option<Instant>,
-    pub(crate) changes: Changes,
-    /// Each gets a signal after the next commit.
-    pub(crate) waiters: Vec<SyncSender<()>>,
-    /// Each gets the result of rewriting the file.
-    pub(crate) vacuums: Vec<SyncSender<Result<(), String>>>,
-    /// A part of the list.
-    pub(crate) listed: Vec<Stored>,
-    /// Whether the list ends with it.
-    pub(crate) ends_list: bool,
-    /// The node's log of deletions, at the end of the list.
-    pub(crate) listed_deletions: Vec<Deletion>,
-    /// Whether the node has ended.
-    pub(crate) is_closed: bool,
-}
-
-/// Changes that a list of the window cannot repeat. The writer keeps them until they are committed.
-#[derive(Debug, Default)]
-pub(crate) struct Changes {
-    /// New dates for entries that the writer has taken before.
-    pub(crate) corrections: Vec<DateCorrection>,
-    pub(crate) deletions: Vec<Deletion>,
-    /// The number and time of the newest message of each channel and origin that the copy of the window lacks.
-    pub(crate) losses: HashMap<(Name, NodeId), (u64, u64)>,
-    /// Messages of other servers that will never reach the archive.
-    pub(crate) holes: Vec<Loss>,
-    /// The new states of silence alarms. `None` ends a watch.
-    pub(crate) watches: HashMap<Name, Option<Watch>>,
-}
-
-impl Changes {
-    pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
-        let key = (channel, origin);
-        if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {
-            let known = self.losses.entry(key).or_default();
-            *known = newest.max(*known);
-        }
-    }
-
-    pub(crate) fn append(&mut self, later: Self) {
-        self.corrections.extend(later.corrections);
-        self.deletions.extend(later.deletions);
-        self.holes.extend(later.holes);
-        self.watches.extend(later.watches);
-        for ((channel, origin), newest) in later.losses {
-            self.add_loss(channel, origin, newest);
-        }
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
-        !has_lists && self.losses.is_empty() && self.holes.is_empty() && self.watches.is_empty()
-    }
-}
-
-/// What the node has emitted in one iteration of its loop.
-#[derive(Debug, Default)]
-pub(crate) struct Batch {
-    /// For the copy of the window.
-    pub(crate) new: Vec<Stored>,
-    /// For the archive.
-    pub(crate) kept: Vec<Stored>,
-    pub(crate) changes: Changes,
-    /// Each gets a signal when the file has the messages of its channel, as with [`Queue::commit`].
-    pub(crate) publishers: Vec<(Name, SyncSender<()>)>,
-}
-
-impl Batch {
-    pub(crate) fn is_empty(&self) -> bool {
-        let has_messages = !self.new.is_empty() || !self.kept.is_empty();
-        !has_messages && self.changes.is_empty() && self.publishers.is_empty()
-    }
 }
 
 impl Queue {
     /// `inbox` gets the level of the backlog.
-    pub(crate) fn new(inbox: Inbox) -> Self {
+    pub(crate) fn new(inbox: Inbox, machine: Machine) -> Self {
+        let mut state = State::default();
+        state.backlog.scale = machine.scale();
         Self {
+            state: Mutex::new(state),
             inbox,
+            machine,
             ..Self::default()
         }
     }
 
     /// Queues a batch for the writer. `own` is the node's id. Returns since when the oldest entry waits.
     pub(crate) fn put(&self, batch: &mut Batch, own: NodeId) -> Option<Instant> {
+        let now = self.machine.now();
         let cost: u64 = batch.new.iter().map(|it| it.record.cost()).sum();
         let mut state = lock(&self.state);
         let was_idle = state.is_idle();
         state.cost += cost;
         if !batch.new.is_empty() {
             state.waiting.new.append(&mut batch.new);
-            state.waiting.oldest.get_or_insert_with(Instant::now);
+            state.waiting.oldest.get_or_insert(now);
         }
         for stored in batch.kept.drain(..) {
             let is_local = stored.record.origin == own;
-            state.backlog.push(stored, is_local);
+            state.backlog.push(now, stored, is_local);
         }
         if !batch.changes.is_empty() {
             state.apply(std::mem::take(&mut batch.changes));
         }
         let has_group = state.group.join(batch.publishers.len());
         for (channel, waiter) in batch.publishers.drain(..) {
-            state.add_waiter(Some(&channel), waiter);
+            state.add_waiter(now, Some(&channel), waiter);
         }
         // A writer that waits for a group has a deadline already.
-        let is_full = state.group.is_empty() && (state.cost >= COST_HIGH || state.backlog.is_due());
+        let is_full = state.group.is_empty() && (state.is_costly() || state.backlog.is_due());
         let wakes = was_idle || has_group || is_full || state.is_urgent;
-        self.announce_level(&mut state);
+        state.has_changed |= wakes;
+        self.announce_level(now, &mut state);
         let oldest = state.waiting.oldest;
         // Otherwise the writer would wake up only to wait for the lock.
         drop(state);
@@ -195,7 +108,8 @@ impl Queue {
     /// much more than the window, and a flood on one channel causes few writes.
     pub(crate) fn thin(&self, node: &Node) {
         let state = &mut *lock(&self.state);
-        if state.cost < state.thinned_cost + state.thinned_cost.clamp(THIN_MIN, THIN_MAX) {
+        let [least, most] = [THIN_MIN, THIN_MAX].map(|bytes| state.backlog.scale.of(bytes));
+        if state.cost < state.thinned_cost + state.thinned_cost.clamp(least, most) {
             return;
         }
         let Waiting { new, changes, .. } = &mut state.waiting;
@@ -223,7 +137,7 @@ impl Queue {
     pub(crate) fn commit(&self, channel: Option<&str>) -> Receiver<()> {
         let (waiter, signal) = sync_channel(1);
         let mut state = lock(&self.state);
-        state.add_waiter(channel, waiter);
+        state.add_waiter(self.machine.now(), channel, waiter);
         self.hurry(&mut state);
         signal
     }
@@ -300,59 +214,89 @@ impl Queue {
     }
 
     fn hurry(&self, state: &mut State) {
-        state.is_urgent = true;
+        (state.is_urgent, state.has_changed) = (true, true);
         self.filled.notify_one();
     }
 
-    /// Waits for something and takes it all: new entries not before `not_before`, unless they are many. At `until` it
-    /// returns what there is, if anything. With `turn`, it also takes a turn of the backlog.
+    /// Takes everything that waits: new entries not before `not_before`, unless they are many, and at `until` in any
+    /// case. With `with_turn`, it also takes a turn of the backlog.
+    ///
+    /// # Errors
+    /// Nothing is due. Call it again when the queue has changed, or at the returned time.
     pub(crate) fn take(
         &self,
+        now: Instant,
         not_before: Instant,
         until: Option<Instant>,
-        turn: Option<&mut Turn>,
-    ) -> Waiting {
+        with_turn: bool,
+    ) -> Result<Waiting, Option<Instant>> {
         let mut state = lock(&self.state);
-        loop {
-            let has_backlog = turn.is_some() && !state.backlog.is_empty();
-            let not_before =
-                (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
-            let wakes = [not_before, until].into_iter().flatten().min();
-            // Without a time to wake at, any long time will do.
-            let now = Instant::now();
-            let left = wakes.map_or(HOUR, |at| at.saturating_duration_since(now));
-            // After the end of the node, only a list can still come.
-            let is_over = state.is_closed && !self.is_listing.load(Ordering::Relaxed);
-            let is_full = state.cost >= COST_HIGH || has_backlog && state.backlog.is_due();
-            let is_due = is_full || left.is_zero() || !state.group.is_empty();
-            let delay = state.group.delay(now);
-            if state.is_urgent || is_over || is_due && delay.is_none() {
-                break;
-            }
-            state = wait(&self.filled, state, delay.unwrap_or(left));
+        state.has_changed = false;
+        let has_backlog = with_turn && !state.backlog.is_empty();
+        let not_before = (has_backlog || !state.is_idle_but_for_backlog()).then_some(not_before);
+        let wake_at = not_before.into_iter().chain(until).min();
+        // After the end of the node, only a list can still come.
+        let is_over = state.is_closed && !self.is_listing.load(Ordering::Relaxed);
+        let is_full = state.is_costly() || has_backlog && state.backlog.is_due();
+        let is_due = is_full || wake_at.is_some_and(|at| at <= now) || !state.group.is_empty();
+        let delay = state.group.delay(now);
+        if !state.is_urgent && !is_over && (!is_due || delay.is_some()) {
+            return Err(delay.map(|delay| now + delay).or(wake_at));
         }
         state.group.begin_transaction();
         let mut taken = std::mem::take(&mut state.waiting);
         (state.cost, state.thinned_cost, state.is_urgent) = (0, 0, false);
         taken.is_closed = state.is_closed;
-        if let Some(turn) = turn {
-            *turn = state.backlog.take_turn(&mut taken.waiters);
+        if with_turn {
+            taken.turn = state.backlog.take_turn(&mut taken.waiters);
         }
-        taken
+        Ok(taken)
+    }
+
+    /// Whether the writer should try to [`take`](Self::take) again.
+    pub(crate) fn has_changed(&self) -> bool {
+        lock(&self.state).has_changed
+    }
+
+    /// Blocks until the queue [has changed](Self::has_changed), or until a time.
+    pub(crate) fn wait_for_work(&self, until: Option<Instant>) {
+        let left = until.map_or(HOUR, |at| at.saturating_duration_since(self.machine.now()));
+        drop(
+            self.filled
+                .wait_timeout_while(lock(&self.state), left, |state| !state.has_changed),
+        );
+    }
+
+    /// Blocks until the node has handled the messages sent so far, or has ended.
+    pub(crate) fn wait_for_node(&self) {
+        let _ = self.machine.receive(&self.inbox.barrier(), Duration::MAX);
+    }
+
+    /// The writer has ended.
+    pub(crate) fn end(&self) {
+        self.set_writer(WriterState::Failed);
+        self.close();
+        self.has_ended.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Acquire)
     }
 
     /// The writer has committed a turn of this cost.
     pub(crate) fn finish_turn(&self, cost: u64) {
         let mut state = lock(&self.state);
-        state.backlog.finish_turn(cost);
-        state.group.end_transaction(Instant::now());
-        self.announce_level(&mut state);
+        let now = self.machine.now();
+        state.backlog.finish_turn(now, cost);
+        state.group.end_transaction(now);
+        self.announce_level(now, &mut state);
     }
 
     pub(crate) fn set_writer(&self, writer: WriterState) {
         let mut state = lock(&self.state);
-        state.backlog.set_writer(writer);
-        self.announce_level(&mut state);
+        let now = self.machine.now();
+        state.backlog.set_writer(now, writer);
+        self.announce_level(now, &mut state);
     }
 
     /// Whether the archive has all messages so far.
@@ -362,12 +306,14 @@ impl Queue {
 
     /// Whether the writer can't write, or hangs.
     pub(crate) fn has_failed(&self) -> bool {
-        lock(&self.state).backlog.has_failed()
+        lock(&self.state).backlog.has_failed(self.machine.now())
     }
 
     /// For how long senders have been paused.
     pub(crate) fn paused_for(&self) -> Option<Duration> {
-        lock(&self.state).raised_at.map(|at| at.elapsed())
+        lock(&self.state)
+            .raised_at
+            .map(|at| self.machine.now() - at)
     }
 
     /// Blocks while a sender of this many bytes has to be paused. `None` is an unknown length.
@@ -388,15 +334,22 @@ impl Queue {
             let is_low = state.level == Level::Low;
             let interval = if is_low { HOUR } else { WATCH_INTERVAL };
             state = wait(&self.level_changed, state, interval);
-            self.announce_level(&mut state);
+            self.announce_level(self.machine.now(), &mut state);
         }
     }
 
+    /// One round of [`watch`](Self::watch). Returns when the next round is due.
+    pub(crate) fn watch_once(&self, now: Instant) -> Option<Instant> {
+        let mut state = lock(&self.state);
+        self.announce_level(now, &mut state);
+        (state.level != Level::Low).then(|| now + WATCH_INTERVAL)
+    }
+
     /// The lock keeps the messages to the node in order.
-    fn announce_level(&self, state: &mut State) {
-        let level = state.backlog.level();
+    fn announce_level(&self, now: Instant, state: &mut State) {
+        let level = state.backlog.level(now);
         if std::mem::replace(&mut state.level, level) != level {
-            let since = state.raised_at.unwrap_or_else(Instant::now);
+            let since = state.raised_at.unwrap_or(now);
             state.raised_at = (level != Level::Low).then_some(since);
             self.inbox.send(Input::Backlog(level));
             self.level_changed.notify_all();
@@ -405,6 +358,10 @@ impl Queue {
 }
 
 impl State {
+    fn is_costly(&self) -> bool {
+        self.cost >= self.backlog.scale.of(COST_HIGH)
+    }
+
     fn is_idle(&self) -> bool {
         self.is_idle_but_for_backlog() && self.backlog.is_empty()
     }
@@ -413,13 +370,13 @@ impl State {
         self.waiting.new.is_empty() && self.waiting.changes.is_empty()
     }
 
-    fn add_waiter(&mut self, channel: Option<&str>, waiter: SyncSender<()>) {
+    fn add_waiter(&mut self, now: Instant, channel: Option<&str>, waiter: SyncSender<()>) {
         let waiter = match channel {
-            Some(channel) => self.backlog.wait(channel, waiter),
+            Some(channel) => self.backlog.wait(now, channel, waiter),
             None => Some(waiter),
         };
         // A writer that hangs takes none. Those that are dropped learn it at once.
-        if self.waiting.waiters.len() < WAITERS_MAX && !self.backlog.has_failed() {
+        if self.waiting.waiters.len() < WAITERS_MAX && !self.backlog.has_failed(now) {
             self.waiting.waiters.extend(waiter);
         }
     }
@@ -473,9 +430,6 @@ const THIN_MAX: u64 = 8 << 20;
 const SMALL_BODY: u64 = 64 << 10;
 
 const WAITERS_MAX: usize = 4096;
-
-/// Limit on the losses that wait for the file. The windows of the default settings have fewer.
-const LOSSES_MAX: usize = 1 << 18;
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 

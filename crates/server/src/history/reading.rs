@@ -185,7 +185,11 @@ impl Reading<'_> {
 
     fn is_stored(&self, deleted: EntryId, commit: Commit) -> bool {
         match (commit, &self.view.archive) {
-            (Some(commit), _) => commit.recv_timeout(COMMIT_TIMEOUT).is_ok(),
+            (Some(commit), _) => self
+                .history
+                .machine
+                .receive(&commit, COMMIT_TIMEOUT)
+                .is_ok(),
             // Without a history file, the archive is on another server, and only that server can store the deletion.
             (None, Some(archive)) => self.becomes_gone(archive, deleted),
             (None, None) => true,
@@ -193,12 +197,12 @@ impl Reading<'_> {
     }
 
     fn becomes_gone(&self, archive: &ChannelReader<'_>, id: EntryId) -> bool {
-        let deadline = std::time::Instant::now() + COMMIT_TIMEOUT;
+        let deadline = self.history.machine.now() + COMMIT_TIMEOUT;
         loop {
             match archive.find(id) {
                 Ok(Found::Gone { .. }) => return true,
-                Ok(Found::Message(_) | Found::Unknown) if std::time::Instant::now() < deadline => {
-                    std::thread::sleep(POLL_INTERVAL)
+                Ok(Found::Message(_) | Found::Unknown) if self.history.machine.now() < deadline => {
+                    self.history.machine.sleep(POLL_INTERVAL)
                 }
                 Ok(Found::Message(_) | Found::Unknown) | Err(_) => return false,
             }

@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender};
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crate::Node;
+use crate::history::platform::Machine;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Retentions};
 use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
 
@@ -27,6 +26,7 @@ pub struct Recorder {
     remote: Option<(Arc<RemoteArchive>, Sender<Fetch>)>,
     /// Gets the answer to a fetch if there is no archive to read.
     inbox: Inbox,
+    machine: Machine,
     /// The log mentions no further hole before this time.
     quiet_until: Option<Instant>,
     /// What [`date_of_message`](Self::date_of_message) has returned last.
@@ -36,7 +36,6 @@ pub struct Recorder {
 #[derive(Debug)]
 pub(crate) struct WriterHandle {
     pub(crate) queue: Arc<Queue>,
-    pub(crate) thread: JoinHandle<()>,
     pub(crate) reader: Arc<dyn FileReader>,
     pub(crate) fetches: Sender<Fetch>,
     /// What the node has emitted in this iteration of its loop.
@@ -124,6 +123,8 @@ impl Recorder {
     #[cfg(feature = "history")]
     pub(crate) fn with(writer: WriterHandle) -> Self {
         Self {
+            inbox: writer.queue.inbox.clone(),
+            machine: writer.queue.machine.clone(),
             writer: Some(writer),
             ..Self::default()
         }
@@ -159,6 +160,7 @@ impl Recorder {
             inbox: inbox.clone(),
             retentions: retentions.cloned().unwrap_or_default(),
             remote,
+            machine: self.machine.clone(),
             file: writer.map(|it| (it.queue.clone(), it.reader.clone())),
         }
     }
@@ -219,7 +221,7 @@ impl Recorder {
 
     /// Messages of another server will never arrive. `was_followed`: this server had the channel at their time.
     pub(crate) fn record_hole(&mut self, loss: Loss, was_followed: bool) {
-        let now = Instant::now();
+        let now = self.machine.now();
         if was_followed && self.quiet_until.is_none_or(|until| until <= now) {
             self.quiet_until = Some(now + HOLE_INTERVAL);
             tracing::warn!(
@@ -301,7 +303,7 @@ impl Recorder {
     /// Passes the new entries to the writer. Call it at the end of each iteration of the node's loop.
     pub(crate) fn flush(&mut self, node: &Node) {
         // It ends early if the file must not be used.
-        self.writer.take_if(|writer| writer.thread.is_finished());
+        self.writer.take_if(|writer| writer.queue.has_ended());
         let Some(writer) = &mut self.writer else {
             return;
         };
@@ -309,7 +311,7 @@ impl Recorder {
             writer.node_id = node.uid();
             let oldest = writer.put();
             writer.queue.thin(node);
-            if is_late(oldest, &mut writer.no_warning_before) {
+            if is_late(self.machine.now(), oldest, &mut writer.no_warning_before) {
                 tracing::warn!(
                     "--history-file: the disk is slow: messages wait for more than 5 s, and a crash would lose them"
                 );
@@ -343,32 +345,29 @@ impl Recorder {
             return;
         };
         writer.queue.close();
-        while !writer.thread.is_finished() && Instant::now() < deadline {
-            std::thread::sleep(FINISH_POLL_INTERVAL);
+        while !writer.queue.has_ended() && self.machine.now() < deadline {
+            self.machine.sleep(FINISH_POLL_INTERVAL);
             // It may want a last list.
             writer.queue.list(node);
         }
         if let Some(mark) = writer.mark.clone().filter(|_| !writer.queue.is_saved()) {
-            mark_incomplete(mark);
+            mark_incomplete(mark, &self.machine);
         }
     }
 }
 
 /// Makes the next start record a hole. A disk that hangs must not keep the server from ending.
-fn mark_incomplete(mark: PathBuf) {
+fn mark_incomplete(mark: PathBuf, machine: &Machine) {
     tracing::warn!(
         "--keep: the archive lacks the latest messages, because the disk has failed or is too slow"
     );
     let (done, created) = std::sync::mpsc::channel();
-    let _ = spawn("mark", SERVICE, move || {
-        done.send(std::fs::File::create(mark))
-    });
-    let _ = created.recv_timeout(MARK_TIMEOUT);
+    let _ = machine.in_background(Box::new(move || _ = done.send(std::fs::File::create(mark))));
+    let _ = machine.receive(&created, MARK_TIMEOUT);
 }
 
 /// Whether to warn that a message waits since `oldest`: once an hour.
-fn is_late(oldest: Option<Instant>, no_warning_before: &mut Option<Instant>) -> bool {
-    let now = Instant::now();
+fn is_late(now: Instant, oldest: Option<Instant>, no_warning_before: &mut Option<Instant>) -> bool {
     let is_late = oldest.is_some_and(|at| now > at + DELAY_MAX);
     let warns = is_late && no_warning_before.is_none_or(|at| at < now);
     if warns {
@@ -415,7 +414,10 @@ mod tests {
             (now.checked_sub(2 * DELAY_MAX), true),
             (now.checked_sub(2 * DELAY_MAX), false),
         ] {
-            assert_eq!(is_late(oldest, &mut no_warning_before), warns);
+            assert_eq!(
+                is_late(Instant::now(), oldest, &mut no_warning_before),
+                warns
+            );
         }
     }
 }

@@ -3,10 +3,10 @@
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::Node;
-use mles_common::io::clock::Clock;
+use crate::history::platform::Machine;
 use mles_common::io::file::with_suffix;
 use mles_sansio::{Input, Notice, Now, Output, history};
 
@@ -19,16 +19,17 @@ use crate::history::recorder::HOUR;
 pub(crate) fn open(
     path: &Path,
     patience: Duration,
+    machine: &Machine,
     restore: &mut dyn FnMut(Input),
 ) -> Result<Database, Trouble> {
-    let opened = Database::open(path, patience).and_then(|database| {
+    let opened = Database::open(path, patience, machine).and_then(|database| {
         database.read(restore)?;
         Ok(database)
     });
     match opened {
         Err(Trouble::Damaged(why)) => {
             let _ = read_only(path, restore);
-            replace(path, &why)
+            replace(path, &why, machine)
         }
         Err(Trouble::Passing(why)) => Err(Trouble::Passing(inaccessible(path).unwrap_or(why))),
         opened => opened,
@@ -62,14 +63,18 @@ fn is_remote(path: &Path) -> bool {
 }
 
 /// At the start of the server, before anybody joins.
-pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Trouble> {
+pub(crate) fn open_first(
+    path: &Path,
+    node: &mut Node,
+    machine: &Machine,
+) -> Result<Database, Trouble> {
     // The clock of the node's loop starts later.
     let mono = mles_sansio::Instant::default();
-    let unix = Clock::new().now().unix;
+    let unix = machine.unix();
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
     let mut has_evicted = false;
     let mut restore = |input: Input| {
-        start.get_or_insert_with(Instant::now);
+        start.get_or_insert_with(|| machine.now());
         if let Input::Restore { record, .. } = &input {
             entries += 1;
             newest = newest.max(record.ts);
@@ -80,7 +85,7 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
             has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     };
-    let opened = open(path, HANDOVER_TIMEOUT, &mut restore);
+    let opened = open(path, HANDOVER_TIMEOUT, machine, &mut restore);
     let opened = opened.and_then(|database| database.drop_forgotten().map(|()| database));
     if let Err(Trouble::InUse | Trouble::Passing(_)) = &opened
         && !is_remote(path)
@@ -88,7 +93,7 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
         // It is read again when it can be written.
         let _ = read_only(path, &mut restore);
     }
-    let took = start.map_or(0.0, |start| start.elapsed().as_secs_f32());
+    let took = start.map_or(0.0, |start| (machine.now() - start).as_secs_f32());
     let path = path.display();
     tracing::info!("history: read {entries} messages from '{path}' in {took:.2} s");
     if skipped > 0 {
@@ -119,14 +124,14 @@ pub(crate) fn open_first(path: &Path, node: &mut Node) -> Result<Database, Troub
 }
 
 /// Sets a damaged file aside, and makes a new one.
-pub(crate) fn replace(path: &Path, why: &str) -> Result<Database, Trouble> {
+pub(crate) fn replace(path: &Path, why: &str, machine: &Machine) -> Result<Database, Trouble> {
     let shown = path.display();
     let aside = set_aside(path).map_err(|error| Trouble::Passing(format!("{why}, and {error}")))?;
     let aside = aside.display();
     tracing::warn!(
         "--history-file: '{shown}' is damaged ({why}): renamed it to '{aside}', and started a new one"
     );
-    let mut database = Database::open(path, Duration::ZERO)?;
+    let mut database = Database::open(path, Duration::ZERO, machine)?;
     database.is_replacement = true;
     Ok(database)
 }

@@ -17,6 +17,7 @@ pub(crate) use mles_sansio::internal::Found;
 use mles_sansio::internal::Visitor;
 
 use crate::history::erase::{Candidate, Filter};
+use crate::history::platform::Machine;
 use crate::history::queue::Queue;
 use crate::history::remote::RemoteArchive;
 use crate::inbox::{Inbox, NodeThread};
@@ -107,6 +108,7 @@ pub(crate) type Commit = Option<Receiver<()>>;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     pub(crate) inbox: Inbox,
+    pub(crate) machine: Machine,
     pub(crate) retentions: Arc<Retentions>,
     /// `None` without a usable history file.
     pub(crate) file: Option<(Arc<Queue>, Arc<dyn FileReader>)>,
@@ -120,7 +122,9 @@ impl History {
         &self,
         question: impl FnOnce(&mut dyn NodeThread) -> T + Send + 'static,
     ) -> Option<T> {
-        self.inbox.ask(question).recv().ok()
+        self.machine
+            .receive(&self.inbox.ask(question), Duration::MAX)
+            .ok()
     }
 
     /// Makes the node apply deletions. `None` if the node has ended.
@@ -158,9 +162,12 @@ impl History {
             return Ok(());
         };
         loop {
-            let start = Instant::now();
+            let start = self.machine.now();
             for commit in queue.commit_all() {
-                match commit.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+                match self.machine.receive(
+                    &commit,
+                    deadline.saturating_duration_since(self.machine.now()),
+                ) {
                     Ok(()) => {}
                     Err(RecvTimeoutError::Timeout) => {
                         return Err("the disk is too slow, or busy with mles erase");
@@ -170,7 +177,7 @@ impl History {
                     }
                 }
             }
-            if start.elapsed() < Duration::from_secs(1) {
+            if self.machine.now() - start < Duration::from_secs(1) {
                 return Ok(());
             }
         }
@@ -193,7 +200,10 @@ pub(crate) fn flush(queue: &Queue, channel: &str) -> Progress {
     if queue.is_saved() {
         return Progress::End;
     }
-    match queue.commit(Some(channel)).recv_timeout(FLUSH_TIMEOUT) {
+    match queue
+        .machine
+        .receive(&queue.commit(Some(channel)), FLUSH_TIMEOUT)
+    {
         Ok(()) => Progress::End,
         Err(RecvTimeoutError::Timeout) => Progress::Behind,
         Err(RecvTimeoutError::Disconnected) => Progress::Failed,

@@ -37,7 +37,7 @@ impl History {
             }
             Ok(published)
         });
-        let wait_for_file = || stored.recv_timeout(COMMIT_TIMEOUT).is_ok();
+        let wait_for_file = || self.machine.receive(&stored, COMMIT_TIMEOUT).is_ok();
         let mut is_stored = wait_for_file();
         let answer = answer.try_recv().or_else(|_| {
             // The node was slow, so the file has not had its time yet.

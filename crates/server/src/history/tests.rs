@@ -430,7 +430,12 @@ fn the_file_that_is_the_cause_is_named() {
     host.send("alice", "room", texts(0..3));
     host.stop();
     std::fs::create_dir(folder.0.join("history.db-wal")).unwrap();
-    let opened = open(&folder.file(), Duration::ZERO, &mut |_| {});
+    let opened = open(
+        &folder.file(),
+        Duration::ZERO,
+        &Default::default(),
+        &mut |_| {},
+    );
     let why = opened.unwrap_err().to_string();
     assert!(why.contains("history.db-wal': "), "{why}");
 }

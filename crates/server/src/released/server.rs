@@ -176,7 +176,7 @@ impl NodeHost<'_> {
             node: self.node,
             history: &mut self.history.inner,
             push: self.push.map(|push| &push.inner),
-            meter: self.meter,
+            meter: Some(self.meter),
             run_side_effect: self.run_side_effect,
         };
         for message in waiting.into_iter().chain([own]) {

@@ -15,6 +15,7 @@ use mles_sansio::{EntryId, NodeId};
 use rusqlite::Connection;
 
 use crate::history::database::Trouble;
+use crate::history::platform::Machine;
 
 /// Larger payloads are stored apart, in bytes.
 pub(crate) const INLINE_MAX: usize = 16 << 10;
@@ -46,6 +47,7 @@ impl FileId {
 pub(crate) struct Files {
     folder: PathBuf,
     log: PathBuf,
+    pub(super) machine: Machine,
     /// Whether `pending` may contain a file.
     is_unsettled: bool,
     /// Whether the last payload was left out for lack of space.
@@ -54,10 +56,11 @@ pub(crate) struct Files {
 
 impl Files {
     /// For the history file at `path`.
-    pub(crate) fn new(path: &Path, is_short_of_space: Arc<AtomicBool>) -> Self {
+    pub(crate) fn new(path: &Path, is_short_of_space: Arc<AtomicBool>, machine: &Machine) -> Self {
         Self {
             folder: super::folder_of(path),
             log: with_suffix(path, "-wal"),
+            machine: machine.clone(),
             is_unsettled: true,
             is_short_of_space,
         }
@@ -74,7 +77,7 @@ impl Files {
     /// Writes and syncs a payload. Returns false if the disk has too little space.
     pub(crate) fn write(&mut self, id: FileId, payload: &[u8]) -> io::Result<bool> {
         self.create()?;
-        let is_short = free_space(&self.folder)? < FREE_MIN;
+        let is_short = self.machine.free_space(&self.folder)? < FREE_MIN;
         let was_short = self.is_short_of_space.swap(is_short, Ordering::Relaxed);
         if is_short {
             if !was_short {
@@ -122,7 +125,7 @@ impl Files {
         let pending: Vec<_> = pending.into_iter().flatten().collect::<Result<_, _>>()?;
         // The rows must survive a power cut before their files move.
         if !pending.is_empty() {
-            unless_missing(File::open(&self.log).and_then(|log| log.sync_data()))?;
+            unless_missing(self.machine.sync_log(&self.log))?;
         }
         for file in pending {
             let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse)
@@ -182,12 +185,6 @@ pub(crate) fn incomplete_marks(path: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files: Vec<_> = files.collect::<Result<_, _>>()?;
     files.retain(|file| file.file_name().to_string_lossy().starts_with(INCOMPLETE));
     Ok(files.iter().map(fs::DirEntry::path).collect())
-}
-
-/// Bytes that this user may still write to the disk of `path`.
-pub(crate) fn free_space(path: &Path) -> io::Result<u64> {
-    let disk = rustix::fs::statvfs(path)?;
-    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
 fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {

@@ -21,7 +21,6 @@ use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
 use crate::history::read::stored;
 use crate::history::shared::{FileReader, Found, Payload, Position, Unavailable, flush};
-use crate::inbox::Inbox;
 
 /// Limit on the connections, and so on the queries that run at the same time.
 pub(crate) const READERS: usize = 2;
@@ -131,31 +130,37 @@ impl Readers {
     }
 
     /// Answers the node's requests until it has ended. Each reader has a thread for this.
-    pub(crate) fn serve(&self, fetches: &Mutex<Receiver<Fetch>>, queue: &Queue, inbox: &Inbox) {
+    pub(crate) fn serve(&self, fetches: &Mutex<Receiver<Fetch>>, queue: &Queue) {
         loop {
             let Ok(fetch) = lock(fetches).recv() else {
                 return;
             };
-            let end = match fetch.is_refill() || fetch.is_survey() {
-                true => Progress::End,
-                false => flush(queue, &fetch.channel),
-            };
-            let query = |it: &Connection| {
-                answer(
-                    &Channel::open(it, &self.folder, &fetch.channel)?,
-                    &fetch,
-                    end,
-                )
-            };
-            let fetched = self.read(false, query).unwrap_or_else(|why| {
-                why.log();
-                Fetched::failed(fetch.id)
-            });
-            inbox.send(Input::Fetched(Box::new(fetched)));
-            if fetch.is_refill() || fetch.is_survey() {
-                inbox.wait_until_handled();
+            let fills_window = fetch.is_refill() || fetch.is_survey();
+            queue.inbox.send(self.answer(fetch, queue));
+            if fills_window {
+                queue.wait_for_node();
             }
         }
+    }
+
+    /// Answers one request of the node.
+    pub(crate) fn answer(&self, mut fetch: Fetch, queue: &Queue) -> Input {
+        fetch.bytes = queue.machine.scale().of(fetch.bytes);
+        let end = match fetch.is_refill() || fetch.is_survey() {
+            true => Progress::End,
+            false => flush(queue, &fetch.channel),
+        };
+        let query = |connection: &Connection| {
+            answer(
+                &Channel::open(connection, &self.folder, &fetch.channel)?,
+                &fetch,
+                end,
+            )
+        };
+        let fetched = self.read(false, query).inspect_err(Unavailable::log);
+        Input::Fetched(Box::new(
+            fetched.unwrap_or_else(|_| Fetched::failed(fetch.id)),
+        ))
     }
 }
 

@@ -79,7 +79,7 @@ impl Fixture {
     }
 
     fn open(path: &Path, settings: &ArchiveSettings) -> Database {
-        let mut database = Database::open(path, Duration::ZERO).unwrap();
+        let mut database = Database::open(path, Duration::ZERO, &Default::default()).unwrap();
         database
             .open_archive(settings, &Arc::new(Readers::new(path)))
             .unwrap();
@@ -114,7 +114,8 @@ impl Fixture {
             self.prepare(std::mem::take(&mut messages), std::mem::take(&mut holes));
             self.database.commit().unwrap();
             self.database.tidy().unwrap();
-            if self.database.next_upkeep() > Some(std::time::Instant::now()) {
+            let now = std::time::Instant::now();
+            if self.database.next_upkeep(now) > Some(now) {
                 return transactions;
             }
         }

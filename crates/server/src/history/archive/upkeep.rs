@@ -1,6 +1,6 @@
 //! Removes the messages that `--keep` and `--keep-bytes` no longer allow, a limited number in each transaction.
 
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BTreeMap, BinaryHeap};
 use std::time::{Duration, Instant};
 
 use mles_sansio::Name;
@@ -61,13 +61,11 @@ impl Upkeep {
         self.swept_at = None;
     }
 
-    pub(super) fn next_run(&self) -> Instant {
+    pub(super) fn next_run(&self) -> Option<Instant> {
         let is_busy = !self.expiring.is_empty() || self.is_shrinking;
-        let next_sweep = self
-            .swept_at
+        self.swept_at
             .filter(|_| !is_busy)
-            .map(|at| at + SWEEP_INTERVAL);
-        next_sweep.unwrap_or_else(Instant::now)
+            .map(|at| at + SWEEP_INTERVAL)
     }
 
     /// Removes up to `rows` messages. After a sweep, it returns the time before which each channel has expired.
@@ -80,7 +78,7 @@ impl Upkeep {
         let mut cutoffs = Vec::new();
         if self
             .swept_at
-            .is_none_or(|at| at.elapsed() >= SWEEP_INTERVAL)
+            .is_none_or(|at| at + SWEEP_INTERVAL <= tables.files.machine.now())
         {
             cutoffs = self.sweep(tables, settings)?;
         }
@@ -108,7 +106,7 @@ impl Upkeep {
         tables: &Tables<'_>,
         settings: &ArchiveSettings,
     ) -> Result<Vec<(Name, u64)>, Trouble> {
-        let now = Instant::now();
+        let now = tables.files.machine.now();
         self.swept_at = Some(now);
         let elapsed = self
             .counted_until
@@ -291,7 +289,7 @@ struct Groups {
 }
 
 fn groups_of(channels: &[&Kept]) -> Groups {
-    let mut by_prefix: HashMap<&str, Group> = HashMap::new();
+    let mut by_prefix: BTreeMap<&str, Group> = BTreeMap::new();
     for channel in channels.iter().filter(|it| it.bytes > 0) {
         let prefix = match ReservedName::of(&channel.name) {
             Some(_) => "", // Y3.5

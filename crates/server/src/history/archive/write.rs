@@ -1,8 +1,7 @@
 //! Changes to the tables of the archive, within one transaction.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
-use mles_common::io::clock::Clock;
 use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
@@ -26,7 +25,7 @@ pub(crate) struct Tables<'a> {
     /// In microseconds since 1970.
     pub(super) now: u64,
     /// Ids of the channels that the transaction has added to.
-    channels: HashMap<Name, i64>,
+    channels: BTreeMap<Name, i64>,
     pub(super) last_origin: Option<NodeId>,
     /// By how many bytes each channel has grown.
     pub(super) growth: BTreeMap<i64, i64>,
@@ -51,10 +50,10 @@ impl<'a> Tables<'a> {
     ) -> Self {
         Self {
             connection,
+            now: files.machine.unix(),
             files,
             retentions: rules,
-            now: Clock::new().now().unix,
-            channels: HashMap::new(),
+            channels: BTreeMap::new(),
             last_origin: None,
             growth: BTreeMap::new(),
         }

@@ -26,7 +26,7 @@ fn flooded(mebibytes: u64, is_local: bool) -> Backlog {
     let (mut backlog, mut photo) = (Backlog::default(), message("cam", 0, MIB));
     for seq in 1..=mebibytes {
         (photo.record.entry.seq, photo.record.entry.ts) = (seq, seq);
-        backlog.push(photo.clone(), is_local);
+        backlog.push(Instant::now(), photo.clone(), is_local);
     }
     backlog
 }
@@ -34,9 +34,12 @@ fn flooded(mebibytes: u64, is_local: bool) -> Backlog {
 #[test]
 fn a_quiet_channel_does_not_wait_for_a_busy_one() {
     let mut backlog = flooded(20, true);
-    backlog.push(message("family", 1, 100), true);
+    backlog.push(Instant::now(), message("family", 1, 100), true);
     let [(busy, _), (quiet, signal)] = [sync_channel(1), sync_channel(1)];
-    assert!(backlog.wait("cam", busy).is_none() && backlog.wait("family", quiet).is_none());
+    assert!(
+        backlog.wait(Instant::now(), "cam", busy).is_none()
+            && backlog.wait(Instant::now(), "family", quiet).is_none()
+    );
     let mut waiters = Vec::new();
     let turn = backlog.take_turn(&mut waiters);
     let channels: Vec<_> = turn.messages.iter().map(|it| &*it.channel).collect();
@@ -48,17 +51,17 @@ fn a_quiet_channel_does_not_wait_for_a_busy_one() {
 /// V4.7
 #[test]
 fn senders_are_paused_only_while_the_writer_makes_progress() {
-    let levels = [7, 8, 31, 32].map(|size| flooded(size, true).level());
+    let levels = [7, 8, 31, 32].map(|size| flooded(size, true).level(Instant::now()));
     assert_eq!(levels, [Level::Low, Level::High, Level::High, Level::Full]);
     let mut backlog = flooded(8, true);
     backlog.progress_at = Instant::now().checked_sub(STALL);
-    assert_eq!(backlog.level(), Level::Low);
+    assert_eq!(backlog.level(Instant::now()), Level::Low);
     backlog.writer = WriterState::Vacuuming;
-    assert_eq!(backlog.level(), Level::High);
+    assert_eq!(backlog.level(Instant::now()), Level::High);
     let (waiter, signal) = sync_channel(1);
-    assert!(backlog.wait("cam", waiter).is_none());
-    backlog.set_writer(WriterState::Failed);
-    assert_eq!(backlog.level(), Level::Low);
+    assert!(backlog.wait(Instant::now(), "cam", waiter).is_none());
+    backlog.set_writer(Instant::now(), WriterState::Failed);
+    assert_eq!(backlog.level(Instant::now()), Level::Low);
     assert_eq!(signal.try_recv(), Err(TryRecvError::Disconnected));
 }
 
@@ -67,14 +70,14 @@ fn senders_are_paused_only_while_the_writer_makes_progress() {
 fn what_finds_no_room_becomes_a_hole() {
     assert_eq!(flooded(50, true).take_turn(&mut Vec::new()).missed, []);
     let mut backlog = flooded(50, false);
-    backlog.push(message("family", 1, 100), false);
+    backlog.push(Instant::now(), message("family", 1, 100), false);
     let (waiter, signal) = sync_channel(1);
-    assert!(backlog.wait("cam", waiter).is_none());
+    assert!(backlog.wait(Instant::now(), "cam", waiter).is_none());
     assert_eq!(signal.try_recv(), Err(TryRecvError::Disconnected));
     let (mut holes, mut stored) = (Vec::new(), 0);
     while !backlog.is_saved() {
         let turn = backlog.take_turn(&mut Vec::new());
-        backlog.finish_turn(turn.cost);
+        backlog.finish_turn(Instant::now(), turn.cost);
         stored += turn.messages.len();
         holes.extend(turn.missed);
     }

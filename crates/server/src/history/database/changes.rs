@@ -27,7 +27,7 @@ impl Database {
         readers: &Arc<Readers>,
     ) -> Result<(), Trouble> {
         if self.readers.is_none() {
-            let files = Files::new(&self.path, readers.is_short_of_space.clone());
+            let files = Files::new(&self.path, readers.is_short_of_space.clone(), &self.machine);
             let opened = Archive::open(&self.connection, files, settings);
             self.archive = opened.inspect_err(|_| self.roll_back())?;
             self.measure_window()?;
@@ -37,8 +37,10 @@ impl Database {
     }
 
     /// When the archive has to remove messages, even if no new ones arrive.
-    pub(crate) fn next_upkeep(&self) -> Option<Instant> {
-        self.archive.as_ref().map(Archive::next_upkeep)
+    pub(crate) fn next_upkeep(&self, now: Instant) -> Option<Instant> {
+        self.archive
+            .as_ref()
+            .map(|archive| archive.next_upkeep().unwrap_or(now))
     }
 
     /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
@@ -55,7 +57,7 @@ impl Database {
             deletions::remove_expired(connection, &expired)?;
         }
         if !changes.deletions.is_empty() {
-            self.empty_log_at = Some((Instant::now(), READER_PATIENCE));
+            self.empty_log_at = Some((self.machine.now(), READER_PATIENCE));
             connection.execute_batch("PRAGMA secure_delete = ON")?;
             deletions::record(connection, &changes.deletions)?;
             deletions::remove_deleted(connection, &changes.deletions)?;
@@ -88,10 +90,13 @@ impl Database {
         if let Some(archive) = &mut self.archive {
             archive.files.settle(&self.connection)?;
         }
-        if let Some((_, patience)) = self.empty_log_at.filter(|(at, _)| *at <= Instant::now()) {
+        if let Some((_, patience)) = self
+            .empty_log_at
+            .filter(|(at, _)| *at <= self.machine.now())
+        {
             // A reader may prevent it. That must not hold up new messages, so later commits try again without waiting.
             self.connection.busy_timeout(patience)?;
-            let retry = (Instant::now() + Duration::from_secs(1), Duration::ZERO);
+            let retry = (self.machine.now() + Duration::from_secs(1), Duration::ZERO);
             self.empty_log_at = vacuum::empty_log(&self.connection).err().map(|_| retry);
             self.connection.busy_timeout(BUSY_TIMEOUT)?;
         }
@@ -101,6 +106,6 @@ impl Database {
     /// Rewrites the file, so that no copy of a deleted message remains in it.
     pub(crate) fn vacuum(&mut self) -> Result<(), Trouble> {
         self.flusher.wait()?;
-        vacuum::vacuum(&self.connection, &self.path)
+        vacuum::vacuum(&self.connection, &self.path, &self.machine)
     }
 }

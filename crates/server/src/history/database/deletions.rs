@@ -119,7 +119,7 @@ fn remove_entries<T>(
 /// Stores the number and time of the newest lost message of each channel and origin.
 pub(crate) fn record_losses(
     connection: &Connection,
-    losses: &HashMap<(Name, NodeId), (u64, u64)>,
+    losses: &BTreeMap<(Name, NodeId), (u64, u64)>,
 ) -> Result<(), Trouble> {
     let upsert = "INSERT INTO lost VALUES (?, ?, ?, ?) \
                   ON CONFLICT DO UPDATE SET seq = excluded.seq, ts = excluded.ts WHERE excluded.seq > seq";

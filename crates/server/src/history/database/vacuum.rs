@@ -5,17 +5,21 @@ use std::path::Path;
 use rusqlite::Connection;
 
 use super::Trouble;
-use crate::history::archive::files::free_space;
+use crate::history::platform::Machine;
 
 /// Rewrites the file, which removes copies of deleted text from the unused parts of its pages.
-pub(crate) fn vacuum(connection: &Connection, path: &Path) -> Result<(), Trouble> {
+pub(crate) fn vacuum(
+    connection: &Connection,
+    path: &Path,
+    machine: &Machine,
+) -> Result<(), Trouble> {
     let path = path.canonicalize()?;
     let folder = path.parent().unwrap_or(Path::new("/"));
     let pages = super::number(connection, "PRAGMA page_count")?
         - super::number(connection, "PRAGMA freelist_count")?;
     // One copy is temporary, and one passes through the log.
     let needed = 2 * (pages * super::number(connection, "PRAGMA page_size")?) as u64;
-    let free = free_space(folder)?;
+    let free = machine.free_space(folder)?;
     if free < needed {
         let [needed, free] = [needed, free].map(|bytes| bytes.div_ceil(1 << 20));
         let why = format!("that needs {needed} MiB of free disk space, and there are {free} MiB");

@@ -51,7 +51,7 @@ fn a_flood_leaves_only_the_window_in_the_queue() {
     let queue = Queue::default();
     queue.put(&mut batch(all.clone()), node.uid());
     queue.thin(&node);
-    let taken = queue.take(Instant::now(), None, None);
+    let taken = take(&queue);
     assert_eq!(taken.new, [&all[..1], &all[all.len() - 200..]].concat());
     let newest = FLOOD - 200;
     let lost = (("room".into(), mles_sansio::NodeId(1)), (newest, newest));
@@ -64,7 +64,7 @@ fn the_writer_does_not_wait_after_the_end() {
     let queue = Queue::default();
     queue.close();
     for _ in 0..2 {
-        assert!(queue.take(Instant::now(), None, None).is_closed);
+        assert!(take(&queue).is_closed);
     }
 }
 
@@ -98,7 +98,12 @@ fn a_list_starts_over_when_dates_are_corrected() {
             queue.put(&mut batch, node.uid());
         }
         queue.list(&node);
-        let taken = queue.take(Instant::now(), None, None);
+        let taken = take(&queue);
         assert_eq!((taken.listed.len(), taken.ends_list), (listed, listed == 0));
     }
+}
+
+fn take(queue: &Queue) -> super::Waiting {
+    let now = Instant::now();
+    queue.take(now, now, None, false).unwrap()
 }

@@ -1,82 +1,102 @@
 //! Compares the file with the node's memory, which repairs the file and finds the rows to trim.
 
-use std::time::Instant;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
-use mles_common::io::clock::Clock;
+use mles_sansio::{BATCH, Input};
 
-use super::{COMMIT_INTERVAL, RETRY_MIN, TRIM_MIN, Writer};
+use super::{TRIM_MIN, Writer, opened};
 use crate::history::backlog::WriterState;
 use crate::history::database::{Database, Trouble};
+use crate::history::queue::Waiting;
 use crate::history::recorder::HOUR;
+use crate::history::restore::open;
 use crate::inbox::Message;
 
+#[derive(Debug, Default)]
+pub(super) struct Comparison {
+    /// The row of each entry. It is 0 once the node has listed the entry.
+    rows: HashMap<u64, i64>,
+    /// The cost of the listed entries, in bytes.
+    held: u64,
+}
+
 impl Writer {
-    /// Adds what the file lacks, and if it is too large, finds what the node has dropped.
-    pub(super) fn complete(&mut self) -> Result<(), Trouble> {
+    pub(super) fn begin_comparison(&mut self) -> Result<(), Trouble> {
         self.reopen()?;
-        self.begin()?.measure_window()?;
-        // The number is 0 once the node has listed the entry.
-        let (mut numbers, mut held) = (self.database()?.numbers()?, 0);
+        let database = opened(&mut self.database)?;
+        database.begin(&self.pending.changes.corrections)?;
+        database.measure_window()?;
+        self.comparison = Comparison {
+            rows: database.numbers()?,
+            held: 0,
+        };
         self.queue.begin_list();
-        loop {
-            self.inbox.send(Message::ListHistory);
-            let mut taken = self
-                .queue
-                .take(Instant::now() + COMMIT_INTERVAL, None, None);
-            let corrections = taken.changes.corrections.clone();
-            self.keep(&mut taken);
-            let is_repair = !self.is_complete;
-            let database = self.database()?;
-            corrections
-                .iter()
-                .try_for_each(|it| database.correct_dates(it))?;
-            let mut missing = Vec::new();
-            for stored in taken.new.into_iter().chain(taken.listed) {
-                if database.is_forgotten(&stored) {
-                    continue;
-                }
-                let number = numbers.insert(database.key(&stored)?, 0);
-                if number != Some(0) {
-                    held += stored.record.cost();
-                }
-                if number.is_none() {
-                    missing.push(stored);
-                }
+        self.queue.inbox.send(Message::ListHistory);
+        Ok(())
+    }
+
+    /// Adds the entries that the file lacks.
+    pub(super) fn compare(&mut self, now: Instant, mut taken: Waiting) -> Result<(), Trouble> {
+        let corrections = taken.changes.corrections.clone();
+        self.keep(&mut taken);
+        let database = opened(&mut self.database)?;
+        corrections
+            .iter()
+            .try_for_each(|correction| database.correct_dates(correction))?;
+        let mut missing = Vec::new();
+        for stored in taken.new.into_iter().chain(taken.listed) {
+            if database.is_forgotten(&stored) {
+                continue;
             }
-            database.insert(&missing)?;
-            if is_repair {
-                database.record_deletions(&taken.listed_deletions)?;
+            let row = self.comparison.rows.insert(database.key(&stored)?, 0);
+            if row != Some(0) {
+                self.comparison.held += stored.record.cost();
             }
-            if taken.ends_list {
-                break;
-            }
-            // New messages of a complete file do not wait for the end of the list.
-            if self.is_complete && (self.next_commit <= Instant::now() || !self.waiters.is_empty())
-            {
-                self.commit()?;
-                self.signal_waiters();
-                self.begin()?;
+            if row.is_none() {
+                missing.push(stored);
             }
         }
-        let database = self.database()?;
+        database.insert(&missing)?;
+        if !self.policy.is_complete() {
+            database.record_deletions(&taken.listed_deletions)?;
+        }
+        if taken.ends_list {
+            return self.end_comparison();
+        }
+        if self
+            .policy
+            .commits_during_comparison(now, !self.pending.waiters.is_empty())
+        {
+            self.commit()?;
+            self.signal_waiters();
+            opened(&mut self.database)?.begin(&[])?;
+        }
+        self.queue.inbox.send(Message::ListHistory);
+        Ok(())
+    }
+
+    /// Commits. If the file is too large, later transactions delete what the node has dropped.
+    fn end_comparison(&mut self) -> Result<(), Trouble> {
+        let Comparison { rows, held } = std::mem::take(&mut self.comparison);
+        let database = opened(&mut self.database)?;
         let used = database.used()?;
-        let all = numbers.len().max(1) as u64;
-        let mut dropped: Vec<i64> = numbers.into_values().filter(|id| *id != 0).collect();
+        let all = rows.len().max(1) as u64;
+        let mut dropped: Vec<i64> = rows.into_values().filter(|id| *id != 0).collect();
         // Small messages take more place in the file than in the history.
         let own = used / all * (all - dropped.len() as u64);
-        database.limit = own.max(2 * held) + TRIM_MIN;
+        database.limit = own.max(2 * held) + self.queue.machine.scale().of(TRIM_MIN);
         dropped.sort_unstable_by(|one, other| other.cmp(one));
         database.dropped = match used > database.limit {
             true => dropped,
             false => Vec::new(),
         };
         self.commit()?;
-        if !std::mem::replace(&mut self.is_complete, true) {
+        if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
             tracing::info!("--history-file: it is complete again");
         }
-        self.pause = RETRY_MIN;
-        Ok(())
+        self.succeed(false)
     }
 
     /// Opens the file, unless it is open and still in its place.
@@ -86,8 +106,8 @@ impl Writer {
         }
         if self.database.is_none() {
             // Another server may have added messages since.
-            let latest_right = Clock::new().now().unix + HOUR;
-            for correction in &mut self.changes.corrections {
+            let latest_right = self.queue.machine.unix() + HOUR;
+            for correction in &mut self.pending.changes.corrections {
                 correction.latest_right = latest_right;
             }
             self.database = Some(self.open()?);
@@ -95,15 +115,26 @@ impl Writer {
         self.open_archive()
     }
 
-    fn database(&mut self) -> Result<&mut Database, Trouble> {
-        let closed = || Trouble::Passing("it is not open".to_owned());
-        self.database.as_mut().ok_or_else(closed)
-    }
-
-    fn begin(&mut self) -> Result<&mut Database, Trouble> {
-        let corrections = self.changes.corrections.clone();
-        let database = self.database()?;
-        database.begin(&corrections)?;
-        Ok(database)
+    /// Opens the file after the start of the server, and passes what it has to the node.
+    fn open(&self) -> Result<Database, Trouble> {
+        let mut read = 0;
+        let opened = open(
+            &self.path,
+            Duration::ZERO,
+            &self.queue.machine,
+            &mut |input| {
+                read += usize::from(matches!(input, Input::Restore { .. }));
+                self.queue.inbox.send(input);
+                if read > 0 && read % BATCH == 0 {
+                    self.queue.wait_for_node();
+                }
+            },
+        );
+        if read > 0 {
+            self.queue.wait_for_node();
+            let path = self.path.display();
+            tracing::info!("--history-file: read {read} messages from '{path}'");
+        }
+        opened
     }
 }

@@ -1,0 +1,114 @@
+//! What passes through the queue.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::mpsc::SyncSender;
+use std::time::Instant;
+
+use mles_sansio::history::{Deletion, Loss};
+use mles_sansio::silence::Watch;
+use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
+
+use crate::history::backlog::Turn;
+
+/// Limit on the losses that wait for the file. The windows of the default settings have fewer.
+const LOSSES_MAX: usize = 1 << 18;
+
+/// An entry and its channel.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Stored {
+    pub(crate) channel: Name,
+    pub(crate) record: Record,
+    /// The first column of the sender's line in the key file.
+    pub(crate) who: Option<Name>,
+}
+
+impl Stored {
+    pub(crate) fn is_announcement(&self) -> bool {
+        header::announces(&self.record.frame, &self.record.uid, &self.channel)
+    }
+
+    pub(crate) fn is_deleted_by(&self, deletion: &Deletion) -> bool {
+        deletion.range.contains(self.record.id()) && self.channel == deletion.channel
+    }
+}
+
+/// What waits for the writer.
+#[derive(Debug, Default)]
+pub(crate) struct Waiting {
+    /// Accepted entries for the copy of the window.
+    pub(crate) new: Vec<Stored>,
+    /// When the first of them was queued.
+    pub(crate) oldest: Option<Instant>,
+    pub(crate) changes: Changes,
+    pub(crate) turn: Turn,
+    /// Each gets a signal after the next commit.
+    pub(crate) waiters: Vec<SyncSender<()>>,
+    /// Each gets the result of rewriting the file.
+    pub(crate) vacuums: Vec<SyncSender<Result<(), String>>>,
+    /// A part of the list.
+    pub(crate) listed: Vec<Stored>,
+    /// Whether the list ends with it.
+    pub(crate) ends_list: bool,
+    /// The node's log of deletions, at the end of the list.
+    pub(crate) listed_deletions: Vec<Deletion>,
+    /// Whether the node has ended.
+    pub(crate) is_closed: bool,
+}
+
+/// Changes that a list of the window cannot repeat. The writer keeps them until they are committed.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// New dates for entries that the writer has taken before.
+    pub(crate) corrections: Vec<DateCorrection>,
+    pub(crate) deletions: Vec<Deletion>,
+    /// The number and time of the newest message of each channel and origin that the copy of the window lacks.
+    pub(crate) losses: BTreeMap<(Name, NodeId), (u64, u64)>,
+    /// Messages of other servers that will never reach the archive.
+    pub(crate) holes: Vec<Loss>,
+    /// The new states of silence alarms. `None` ends a watch.
+    pub(crate) watches: HashMap<Name, Option<Watch>>,
+}
+
+impl Changes {
+    pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
+        let key = (channel, origin);
+        if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {
+            let known = self.losses.entry(key).or_default();
+            *known = newest.max(*known);
+        }
+    }
+
+    pub(crate) fn append(&mut self, later: Self) {
+        self.corrections.extend(later.corrections);
+        self.deletions.extend(later.deletions);
+        self.holes.extend(later.holes);
+        self.watches.extend(later.watches);
+        for ((channel, origin), newest) in later.losses {
+            self.add_loss(channel, origin, newest);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
+        !has_lists && self.losses.is_empty() && self.holes.is_empty() && self.watches.is_empty()
+    }
+}
+
+/// What the node has emitted in one iteration of its loop.
+#[derive(Debug, Default)]
+pub(crate) struct Batch {
+    /// For the copy of the window.
+    pub(crate) new: Vec<Stored>,
+    /// For the archive.
+    pub(crate) kept: Vec<Stored>,
+    pub(crate) changes: Changes,
+    /// Each gets a signal when the file has the messages of its channel, as with [`Queue::commit`].
+    pub(crate) publishers: Vec<(Name, SyncSender<()>)>,
+}
+
+impl Batch {
+    pub(crate) fn is_empty(&self) -> bool {
+        let has_messages = !self.new.is_empty() || !self.kept.is_empty();
+        !has_messages && self.changes.is_empty() && self.publishers.is_empty()
+    }
+}

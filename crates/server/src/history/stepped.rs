@@ -1,0 +1,217 @@
+//! A server without threads and sockets, for `tests/simulator`. The simulator steps each part in place of its thread.
+
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::Receiver;
+use std::time::Instant;
+
+use mles_connection::instruction::Instruction;
+use mles_sansio::history::{Fetch, Retentions};
+use mles_sansio::internal::{Page, PageRequest};
+use mles_sansio::publish::{Caller, Published};
+use mles_sansio::{EntryId, Frame, Now, header};
+
+use super::Recorder;
+use super::archive::readers::Readers;
+use super::config::ArchiveSettings;
+use super::erase::{Eraser, Filter};
+use super::platform::{Machine, Platform};
+use super::queue::Queue;
+use super::reading::Replay;
+use super::shared::{Found, History};
+use super::writer::{Storage, Writer};
+use crate::{Driver, Inbox, Node, SideEffect};
+
+/// The node's thread.
+#[derive(Debug)]
+pub struct MainLoop {
+    /// The node.
+    pub node: Node,
+    recorder: Recorder,
+    inbox: Inbox,
+}
+
+/// The threads of readers, requests and commands. A method that waits calls [`Platform::before_wait`].
+#[derive(Debug)]
+pub struct Services {
+    history: History,
+    queue: Arc<Queue>,
+    readers: Arc<Readers>,
+    fetches: Receiver<Fetch>,
+}
+
+/// Restores a node from its history file.
+pub fn start(
+    mut node: Node,
+    path: PathBuf,
+    retentions: Retentions,
+    bytes: u64,
+    platform: Arc<dyn Platform>,
+) -> Result<(MainLoop, Writer, Services), String> {
+    let settings = ArchiveSettings {
+        retentions: Arc::new(retentions),
+        bytes,
+        ..ArchiveSettings::default()
+    };
+    let now = Now {
+        unix: platform.unix(),
+        ..Now::default()
+    };
+    node.step(
+        now,
+        mles_sansio::history::Input::Enable(settings.retentions.clone()),
+    )
+    .for_each(drop);
+    let inbox = Inbox::default();
+    let queue = Arc::new(Queue::new(inbox.clone(), Machine(platform)));
+    let storage = Storage::open(path, &settings, &mut node, &Arc::default(), &queue)?;
+    let Storage {
+        recorder,
+        writer,
+        readers,
+        fetches,
+    } = storage.ok_or("the file belongs to another program")?;
+    let services = Services {
+        history: recorder.share(&inbox),
+        queue,
+        readers,
+        fetches,
+    };
+    Ok((
+        MainLoop {
+            node,
+            recorder,
+            inbox,
+        },
+        writer,
+        services,
+    ))
+}
+
+impl MainLoop {
+    /// Handles the messages in the inbox, as one iteration of a runtime does. Returns `None` if there were none.
+    pub fn iterate(
+        &mut self,
+        now: Now,
+        mut execute: impl FnMut(Instruction),
+    ) -> Option<Vec<SideEffect>> {
+        let (mut messages, effects) = (Vec::new(), RefCell::new(Vec::new()));
+        self.inbox.take(&mut messages);
+        messages.first()?;
+        let collect = |effect| effects.borrow_mut().push(effect);
+        let mut driver = Driver {
+            node: &mut self.node,
+            history: &mut self.recorder,
+            push: None,
+            meter: None,
+            run_side_effect: &collect,
+        };
+        for message in messages {
+            drop(driver.receive(now, message, &mut execute));
+        }
+        driver.finish_iteration();
+        Some(effects.into_inner())
+    }
+
+    /// Completes the history file after a shutdown.
+    pub fn finish(self, deadline: Instant) {
+        self.inbox.close();
+        self.recorder.finish(&self.node, deadline);
+    }
+}
+
+impl Services {
+    /// The node's inbox.
+    pub fn inbox(&self) -> &Inbox {
+        &self.history.inbox
+    }
+
+    /// Returns a function that says whether the writer's thread has been woken.
+    pub fn writer_signal(&self) -> impl Fn() -> bool + Send + use<> {
+        let queue = self.queue.clone();
+        move || queue.has_changed()
+    }
+
+    /// Checks whether the writer hangs. Returns when to check again.
+    pub fn watch(&self, now: Instant) -> Option<Instant> {
+        self.queue.watch_once(now)
+    }
+
+    /// The node's next request for the archive.
+    pub fn next_fetch(&self) -> Option<Fetch> {
+        self.fetches.try_recv().ok()
+    }
+
+    /// Answers that request.
+    pub fn answer(&self, fetch: Fetch) -> mles_sansio::Input {
+        self.readers.answer(fetch, &self.queue).into()
+    }
+
+    /// `POST /mles/CHANNEL`. Returns the message and whether the status is 200, or `None` after a refusal.
+    pub fn publish(&self, caller: Caller, frame: Frame) -> Option<(Published, bool)> {
+        let outcome = self.history.publish(caller, frame)?.ok()?;
+        Some((outcome.published, outcome.is_stored))
+    }
+
+    /// `GET /mles/CHANNEL/messages?before=`
+    pub fn page(&self, caller: Caller, request: PageRequest<'_>) -> Option<Page> {
+        let reading = self.history.reading(caller).ok()?;
+        let mut page = reading.view.page(request).ok()?;
+        reading.load(&mut page, request.stubs).ok()?;
+        Some(page)
+    }
+
+    /// `GET /mles/CHANNEL/messages?since=`, with ids or a time. Returns the header of its session.
+    pub fn watcher_header(
+        &self,
+        caller: &Caller,
+        since: &[EntryId],
+        start: Option<u64>,
+    ) -> Option<Frame> {
+        let fields = self
+            .history
+            .replay_fields(
+                caller,
+                Replay {
+                    since,
+                    start,
+                    ..Replay::default()
+                },
+            )
+            .ok()?;
+        let header =
+            header::compose_watcher("http", &caller.channel, caller.key.as_ref(), None, since)?;
+        match fields.is_empty() {
+            true => Some(header),
+            false => header::with_members(&header, &fields),
+        }
+    }
+
+    /// `DELETE /mles/CHANNEL/messages/ID`. Returns whether the status is 204, or `None` if nothing was deleted.
+    pub fn delete(&self, caller: Caller, id: EntryId) -> Option<bool> {
+        let reading = self.history.reading(caller).ok()?;
+        let Found::Message(message) = reading.view.find(id).ok()? else {
+            return None;
+        };
+        reading.delete(&message.record, None).ok()
+    }
+
+    /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done
+    /// nothing.
+    pub fn erase(&self, channel: &str, name: Option<String>, since: Option<u64>) -> Option<bool> {
+        let filter = Filter {
+            channel: Some(channel.to_owned()),
+            name,
+            since,
+            ..Filter::default()
+        };
+        Some(
+            Eraser(self.history.clone())
+                .erase(&filter)
+                .ok()?
+                .stored
+                .is_ok(),
+        )
+    }
+}

@@ -1,0 +1,71 @@
+//! Counts faults and rare states, so that a simulation that no longer reaches one fails.
+
+use std::collections::BTreeMap;
+
+use crate::plan::Action;
+
+macro_rules! states {
+    ($($state:ident,)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub(crate) enum Rare { $($state),* }
+
+        const STATES: &[Rare] = &[$(Rare::$state),*];
+    };
+}
+
+states! {
+    ArchiveHasFailed,
+    ArchiveHasHole,
+    ArchiveIsBehind,
+    BackupIsRestored,
+    CatchUpHasSeveralParts,
+    LossIsReported,
+    MemberResumesFromFile,
+    MessageIsSentAgain,
+    PayloadHasExpired,
+    PeerReadsArchive,
+    PostIsNotStored,
+    PowerCutLosesCommits,
+    ReaderLags,
+    SenderIsPaused,
+    StopWithFullDisk,
+    WindowIsRefilled,
+}
+
+#[derive(Default)]
+pub(crate) struct Coverage {
+    actions: BTreeMap<Action, u64>,
+    states: BTreeMap<Rare, u64>,
+}
+
+impl Coverage {
+    pub(crate) fn count_action(&mut self, action: Action) {
+        *self.actions.entry(action).or_default() += 1;
+    }
+
+    pub(crate) fn count_state(&mut self, state: Rare) {
+        *self.states.entry(state).or_default() += 1;
+    }
+
+    /// Counts once whatever has occurred in a run.
+    pub(crate) fn add_run(&mut self, run: Self) {
+        run.actions
+            .into_keys()
+            .for_each(|action| self.count_action(action));
+        run.states
+            .into_keys()
+            .for_each(|state| self.count_state(state));
+    }
+
+    pub(crate) fn counts(&self) -> impl Iterator<Item = (String, u64)> {
+        let actions = Action::ALL
+            .iter()
+            .map(|action| (format!("{action:?}"), self.actions.get(action)));
+        let states = STATES
+            .iter()
+            .map(|state| (format!("{state:?}"), self.states.get(state)));
+        actions
+            .chain(states)
+            .map(|(name, count)| (name, count.copied().unwrap_or(0)))
+    }
+}

@@ -1,0 +1,422 @@
+//! Records what was sent, what happened to the servers, and what each reader got. It uses no code of the product.
+
+use std::fmt;
+
+use crate::plan::{Action, EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
+
+mod completeness;
+mod safety;
+
+#[derive(Debug)]
+pub(crate) struct Violation {
+    pub(crate) property: &'static str,
+    /// The kind of reader that has noticed it.
+    pub(crate) reader: Option<Kind>,
+    pub(crate) evidence: String,
+}
+
+impl Violation {
+    pub(crate) fn new(property: &'static str, evidence: impl Into<String>) -> Self {
+        Self {
+            property,
+            reader: None,
+            evidence: evidence.into(),
+        }
+    }
+}
+
+/// The id that a server has given to a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Id {
+    pub(crate) origin: u64,
+    pub(crate) number: u64,
+}
+
+impl Id {
+    pub(crate) fn new(origin: u64, number: u64) -> Self {
+        Self { origin, number }
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let (origin, number) = text.split_once('.')?;
+        Some(Self::new(
+            u64::from_str_radix(origin, 16).ok()?,
+            number.parse().ok()?,
+        ))
+    }
+
+    /// From the header of a message on a link (F1.1).
+    pub(crate) fn of_label(label: &[u8]) -> Option<Self> {
+        let label: serde_json::Value = serde_json::from_slice(label).ok()?;
+        Self::parse(&format!(
+            "{}.{}",
+            label["node"].as_str()?.get(..12)?,
+            label["seq"]
+        ))
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:012x}.{}", self.origin, self.number)
+    }
+}
+
+/// The text of a message, such as `m17` with spaces after it.
+pub(crate) fn payload(message: usize, size: usize) -> Vec<u8> {
+    let mut text = format!("m{message} ").into_bytes();
+    text.resize(size.max(text.len()), b' ');
+    text
+}
+
+pub(crate) fn number_in(payload: &[u8]) -> Option<usize> {
+    let word = payload
+        .strip_prefix(b"m")?
+        .split(|byte| *byte == b' ')
+        .next()?;
+    str::from_utf8(word).ok()?.parse().ok()
+}
+
+pub(crate) struct Ledger<'a> {
+    setup: &'a Setup,
+    steps: Vec<Step>,
+    messages: Vec<Message>,
+    readers: Vec<Reader>,
+    pub(crate) revoked_at: Option<Time>,
+    /// From then on, everything has had the time to recover.
+    pub(crate) audit_at: Option<Time>,
+}
+
+struct Message {
+    channel: usize,
+    /// The reader that has sent it, and the number of its run. `None` for HTTP.
+    sender: Option<(usize, usize)>,
+    /// One for each time that a server has accepted it.
+    copies: Vec<Accepted>,
+    /// Whether a deletion may have included it.
+    may_be_deleted: bool,
+}
+
+struct Accepted {
+    id: Id,
+    date: u64,
+    /// The first receipt is that of the server that has accepted it.
+    receipts: Vec<Receipt>,
+    /// The server that has confirmed its deletion, and when.
+    deleted: Option<(usize, Time)>,
+}
+
+impl Accepted {
+    fn at(&self) -> Time {
+        self.receipts[0].at
+    }
+
+    fn is_misdated(&self) -> bool {
+        self.date.abs_diff(EPOCH + self.at()) > SKEW_MAX + SECOND
+    }
+}
+
+/// A server has had a message.
+#[derive(Clone, Copy)]
+pub(crate) struct Receipt {
+    pub(crate) server: usize,
+    pub(crate) at: Time,
+    pub(crate) is_kept: bool,
+    /// Whether a fault may have destroyed every trace of it on that server.
+    pub(crate) is_forgotten: bool,
+    /// Whether the sender was told that the message is stored there.
+    pub(crate) is_promised: bool,
+}
+
+struct Reader {
+    name: String,
+    setup: ReaderSetup,
+    /// The server of its current connection, and the start of that connection.
+    connection: (usize, Time),
+    has_moved: bool,
+    first_caught_up: Option<Time>,
+    is_caught_up: bool,
+    deliveries: Vec<Delivery>,
+    gaps: Vec<Gap>,
+}
+
+#[derive(Clone, Copy)]
+struct Delivery {
+    message: usize,
+    id: Id,
+    date: u64,
+    at: Time,
+    server: usize,
+    connected_at: Time,
+}
+
+struct Gap {
+    at: Time,
+    /// The number of deliveries before the notice.
+    place: usize,
+}
+
+/// What a fault destroys.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Amnesia {
+    Memory,
+    Disk,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Erasure {
+    Since(u64),
+    Sender(usize),
+    One(Id),
+}
+
+impl<'a> Ledger<'a> {
+    pub(crate) fn new(setup: &'a Setup) -> Self {
+        Self {
+            setup,
+            steps: Vec::new(),
+            messages: Vec::new(),
+            readers: Vec::new(),
+            revoked_at: None,
+            audit_at: None,
+        }
+    }
+
+    pub(crate) fn note_step(&mut self, step: Step) {
+        self.steps.push(step);
+    }
+
+    pub(crate) fn message_count(&self) -> usize {
+        self.messages.len()
+    }
+
+    pub(crate) fn add_message(&mut self, channel: usize, sender: Option<(usize, usize)>) -> usize {
+        self.messages.push(Message {
+            channel,
+            sender,
+            copies: Vec::new(),
+            may_be_deleted: false,
+        });
+        self.messages.len() - 1
+    }
+
+    pub(crate) fn channel_of(&self, message: usize) -> usize {
+        self.messages[message].channel
+    }
+
+    /// Returns whether the message was accepted before.
+    pub(crate) fn accept(&mut self, message: usize, id: Id, date: u64, receipt: Receipt) -> bool {
+        let copies = &mut self.messages[message].copies;
+        copies.push(Accepted {
+            id,
+            date,
+            receipts: vec![receipt],
+            deleted: None,
+        });
+        copies.len() > 1
+    }
+
+    /// A message has arrived over a link.
+    pub(crate) fn receive(&mut self, message: usize, id: Id, receipt: Receipt) {
+        let copy = self.messages[message]
+            .copies
+            .iter_mut()
+            .find(|copy| copy.id == id);
+        copy.expect("a message keeps its id").receipts.push(receipt);
+    }
+
+    /// The sender was told that a message is stored.
+    pub(crate) fn promise(&mut self, message: usize, server: usize) {
+        let receipts = self.messages[message]
+            .copies
+            .iter_mut()
+            .flat_map(|copy| &mut copy.receipts);
+        if let Some(receipt) = receipts
+            .filter(|receipt| receipt.server == server)
+            .max_by_key(|receipt| receipt.at)
+        {
+            receipt.is_promised = receipt.is_kept;
+        }
+    }
+
+    /// The earliest time from which a server may not have saved what it has received. It needs `span` with a good disk.
+    pub(crate) fn unsaved_since(
+        &self,
+        server: usize,
+        now: Time,
+        span: Time,
+        amnesia: Amnesia,
+    ) -> Time {
+        let mut since = now.saturating_sub(span);
+        for step in self.steps.iter().rev().filter(|step| step.target == server) {
+            let delay = match (step.action, amnesia) {
+                (Action::SlowDisk | Action::StalledDisk, _)
+                | (Action::Overlap | Action::Crash | Action::Restart, Amnesia::Disk) => SECOND,
+                // A server with a full disk can still leave a mark, but neither sync it nor put it into a backup.
+                (Action::FullDisk, Amnesia::Disk) => 61 * SECOND,
+                _ => continue,
+            };
+            if step.at + step.lasts + delay >= since {
+                since = since.min(step.at.saturating_sub(span));
+            }
+        }
+        since
+    }
+
+    /// A server may have lost everything that it has learned from a time on.
+    pub(crate) fn forget(&mut self, server: usize, since: Time, amnesia: Amnesia) {
+        for copy in self
+            .messages
+            .iter_mut()
+            .flat_map(|message| &mut message.copies)
+        {
+            for receipt in copy
+                .receipts
+                .iter_mut()
+                .filter(|receipt| receipt.server == server && receipt.at >= since)
+            {
+                receipt.is_forgotten |= amnesia == Amnesia::Disk || !receipt.is_promised;
+            }
+            copy.deleted
+                .take_if(|(by, at)| amnesia == Amnesia::Disk && *by == server && *at >= since);
+        }
+    }
+
+    /// The operator has read `pages`, and has then deleted messages on that server.
+    pub(crate) fn erase(&mut self, pages: usize, erasure: Erasure, is_stored: bool, now: Time) {
+        let Reader {
+            setup, deliveries, ..
+        } = &self.readers[pages];
+        for message in self
+            .messages
+            .iter_mut()
+            .filter(|message| message.channel == setup.channel)
+        {
+            for copy in &mut message.copies {
+                let shown = deliveries.iter().find(|delivery| delivery.id == copy.id);
+                let matches = match erasure {
+                    Erasure::Since(date) => shown
+                        .map_or(copy.date >= date || copy.is_misdated(), |shown| {
+                            shown.date >= date
+                        }),
+                    Erasure::Sender(reader) => {
+                        message.sender.is_some_and(|(sender, _)| sender == reader)
+                    }
+                    Erasure::One(id) => copy.id == id,
+                };
+                message.may_be_deleted |= matches;
+                if matches && is_stored && shown.is_some() {
+                    copy.deleted = Some((setup.server, now));
+                }
+            }
+        }
+    }
+
+    /// One of the ids that a reader has got.
+    pub(crate) fn pick(&self, reader: usize, choice: usize) -> Option<Id> {
+        let deliveries = &self.readers[reader].deliveries;
+        Some(deliveries[choice.checked_rem(deliveries.len())?].id)
+    }
+
+    pub(crate) fn add_reader(&mut self, name: String, setup: ReaderSetup) -> usize {
+        self.readers.push(Reader {
+            name,
+            setup,
+            connection: (setup.server, 0),
+            has_moved: false,
+            first_caught_up: None,
+            is_caught_up: false,
+            deliveries: Vec::new(),
+            gaps: Vec::new(),
+        });
+        self.readers.len() - 1
+    }
+
+    /// A reader that reads once.
+    pub(crate) fn add_snapshot(&mut self, setup: ReaderSetup, now: Time) -> usize {
+        let reader = self.add_reader(format!("The reader at {}", seconds(now)), setup);
+        self.connect(reader, setup.server, now);
+        self.catch_up(reader, now);
+        reader
+    }
+
+    pub(crate) fn connect(&mut self, reader: usize, server: usize, now: Time) {
+        let reader = &mut self.readers[reader];
+        (reader.connection, reader.is_caught_up) = ((server, now), false);
+        reader.has_moved |= server != reader.setup.server;
+    }
+
+    /// The reader has reached the end of a replay.
+    pub(crate) fn catch_up(&mut self, reader: usize, now: Time) {
+        self.readers[reader].first_caught_up.get_or_insert(now);
+        self.readers[reader].is_caught_up = true;
+    }
+
+    pub(crate) fn deliver(&mut self, reader: usize, at: Time, payload: &[u8], id: Id, date: u64) {
+        let (reader, message) = (
+            &mut self.readers[reader],
+            number_in(payload).expect("only messages are delivered"),
+        );
+        let (server, connected_at) = reader.connection;
+        reader.deliveries.push(Delivery {
+            message,
+            id,
+            date,
+            at,
+            server,
+            connected_at,
+        });
+    }
+
+    pub(crate) fn report_gap(&mut self, reader: usize, at: Time) {
+        let reader = &mut self.readers[reader];
+        reader.gaps.push(Gap {
+            at,
+            place: reader.deliveries.len(),
+        });
+    }
+
+    fn has_step(&self, matches: impl Fn(Action) -> bool) -> bool {
+        self.steps.iter().any(|step| matches(step.action))
+    }
+
+    /// Whether all messages pass through one process at a time.
+    fn is_single(&self) -> bool {
+        self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
+    }
+
+    fn has_wrong_clock(&self) -> bool {
+        self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
+    }
+
+    /// Whether a server's settings let nothing of a channel expire in a run.
+    fn keeps_all(&self, server: usize, channel: usize) -> bool {
+        matches!(self.setup.servers[server].keep[channel], "forever" | "1y")
+            && self.setup.limits.archive_bytes.is_none()
+    }
+}
+
+impl Reader {
+    /// A violation with what the reader has got.
+    fn violates(&self, property: &'static str, what: String) -> Result<(), Violation> {
+        let mut got = Vec::from_iter(
+            self.deliveries
+                .iter()
+                .map(|delivery| format!("m{}", delivery.message)),
+        );
+        for gap in self.gaps.iter().rev() {
+            got.insert(gap.place, format!("(gap at {})", seconds(gap.at)));
+        }
+        let evidence = format!(
+            "{} ({}) {what}. It got: {}",
+            self.name,
+            self.setup,
+            got.join(" ")
+        );
+        Err(Violation {
+            property,
+            reader: Some(self.setup.kind),
+            evidence,
+        })
+    }
+}

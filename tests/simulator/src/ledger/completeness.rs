@@ -1,0 +1,230 @@
+//! Nothing is missing without a notice, and no notice is without a reason.
+//!
+//! The exceptions have the numbers of the section "Properties" in `spec/history.md`.
+
+use std::collections::BTreeSet;
+
+use super::{Accepted, Ledger, Message, Reader, Receipt, Violation};
+use crate::coverage::{Coverage, Rare};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX};
+
+impl Reader {
+    fn got(&self) -> BTreeSet<usize> {
+        self.deliveries
+            .iter()
+            .map(|delivery| delivery.message)
+            .collect()
+    }
+
+    fn reads(&self, channel: usize) -> bool {
+        channel == self.setup.channel || self.setup.kind.is_feed() && self.setup.key != Key::Guest
+    }
+
+    fn receipts<'a>(&self, copy: &'a Accepted) -> impl Iterator<Item = &'a Receipt> {
+        copy.receipts
+            .iter()
+            .filter(|receipt| receipt.server == self.setup.server && !receipt.is_forgotten)
+    }
+}
+
+impl Ledger<'_> {
+    fn is_auditor(&self, reader: &Reader) -> bool {
+        reader.first_caught_up >= self.audit_at
+    }
+
+    pub(super) fn check_completeness(
+        &self,
+        reader: &Reader,
+        coverage: &mut Coverage,
+    ) -> Result<(), Violation> {
+        let (setup, (_, connected_at)) = (reader.setup, reader.connection);
+        let is_revoked = setup.key == Key::Revocable && self.revoked_at.is_some();
+        // Exception 5: an export has no notices. It must agree with the pages instead.
+        if connected_at == 0 || is_revoked || setup.kind == Kind::Export {
+            return Ok(());
+        }
+        if !reader.is_caught_up {
+            return reader.violates("every replay ends", "still waits".to_owned());
+        }
+        let (got, is_calm) = (
+            reader.got(),
+            !self.has_step(Action::causes_doubt) && !reader.has_moved,
+        );
+        let mut lacks_any = false;
+        for (number, message) in self.messages.iter().enumerate() {
+            if got.contains(&number) || !reader.reads(message.channel) || message.copies.is_empty()
+            {
+                continue;
+            }
+            let is_archived = self.keeps_all(setup.server, message.channel);
+            let is_own = message
+                .sender
+                .is_some_and(|(sender, _)| std::ptr::eq(&self.readers[sender], reader));
+            lacks_any |= !is_archived || !self.is_single();
+            if message.may_be_deleted || is_own {
+                continue;
+            }
+            let mut receipts = message.copies.iter().flat_map(|copy| reader.receipts(copy));
+            if is_archived
+                && setup.kind == Kind::Pages
+                && self.is_auditor(reader)
+                && receipts.any(|receipt| receipt.is_promised)
+            {
+                return reader.violates(
+                    "a message that is reported as stored is stored",
+                    format!("lacks m{number}"),
+                );
+            }
+            let Some(copy) = message
+                .copies
+                .iter()
+                .find(|copy| self.is_owed(reader, message, copy))
+            else {
+                continue;
+            };
+            if !message
+                .copies
+                .iter()
+                .any(|copy| self.has_notice(reader, message, copy))
+            {
+                return reader.violates(
+                    "a missing message causes a gap notice",
+                    format!("lacks m{number} ({})", copy.id),
+                );
+            }
+            coverage.count_state(Rare::LossIsReported);
+            if is_calm && is_archived && self.is_single() && self.setup.limits.scale == 0 {
+                return reader.violates(
+                    "readers get what the archive contains",
+                    format!("lacks m{number} ({})", copy.id),
+                );
+            }
+        }
+        // With a prefix, a server without its peers cannot know all channels.
+        let knows_all = self.is_single() || setup.kind != Kind::FeedOfPrefix;
+        if is_calm
+            && knows_all
+            && !lacks_any
+            && self.setup.limits.scale == 0
+            && !reader.gaps.is_empty()
+        {
+            return reader.violates(
+                "a server that lacks nothing reports no gap",
+                "lacks nothing".to_owned(),
+            );
+        }
+        Ok(())
+    }
+
+    /// Whether a reader must get a message, or else a notice.
+    fn is_owed(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let setup = reader.setup;
+        // Exception 1
+        if copy.receipts.iter().all(|receipt| receipt.is_forgotten) {
+            return false;
+        }
+        if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
+            return false;
+        }
+        let began = reader.first_caught_up.unwrap_or_default();
+        match setup.kind {
+            Kind::Everything => true,
+            // Exception 4
+            Kind::Usual | Kind::Newest => {
+                copy.at() > began + SKEW_MAX + SECOND && !copy.is_misdated()
+            }
+            Kind::Poller | Kind::FeedOfNames | Kind::FeedOfPrefix => {
+                // Exception 3
+                let arrival = reader.receipts(copy).map(|receipt| receipt.at).max();
+                let is_in_time = self.is_single()
+                    || reader.deliveries.iter().all(|passed| {
+                        passed.date < copy.date
+                            || arrival.is_some_and(|at| at < passed.connected_at)
+                    });
+                is_in_time && !copy.is_misdated()
+            }
+            Kind::Pages => {
+                // Pages end where the retention does, and show a hole only before a message.
+                let may_have_expired = match self.setup.servers[setup.server].keep[message.channel]
+                {
+                    "" => false,
+                    "latest" => true,
+                    _ if self.setup.limits.archive_bytes.is_some() => true,
+                    "1h" => copy.at() + HOUR < began + 2 * SKEW_MAX || self.has_wrong_clock(),
+                    _ => self.has_wrong_clock() && !self.is_auditor(reader),
+                };
+                !may_have_expired
+                    && (self.is_auditor(reader)
+                        || self
+                            .places_of(reader, message, copy)
+                            .any(|(_, is_later)| is_later))
+            }
+            Kind::SendOnly | Kind::Export => false,
+        }
+    }
+
+    /// The places of a reader's messages from the same channel and origin, and whether each is later than this one.
+    fn places_of(
+        &self,
+        reader: &Reader,
+        message: &Message,
+        copy: &Accepted,
+    ) -> impl Iterator<Item = (usize, bool)> {
+        let deliveries = reader.deliveries.iter().enumerate();
+        deliveries
+            .filter(|(_, other)| {
+                other.id.origin == copy.id.origin
+                    && self.channel_of(other.message) == message.channel
+            })
+            .map(|(place, other)| (place, other.id > copy.id))
+    }
+
+    /// Whether a notice came after the message was sent, and before the reader passed its place. Pages are read backwards.
+    fn has_notice(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let mut places = self.places_of(reader, message, copy);
+        let allowed = match reader.setup.kind == Kind::Pages {
+            true => {
+                places
+                    .filter(|(_, is_later)| !is_later)
+                    .last()
+                    .map_or(0, |(place, _)| place + 1)..=usize::MAX
+            }
+            false => {
+                0..=places
+                    .find(|(_, is_later)| *is_later)
+                    .map_or(usize::MAX, |(place, _)| place)
+            }
+        };
+        reader
+            .gaps
+            .iter()
+            .any(|gap| gap.at >= copy.at() && allowed.contains(&gap.place))
+    }
+
+    /// After the faults, every kind of reader gets at least what the pages of its server show.
+    pub(super) fn check_agreement(&self) -> Result<(), Violation> {
+        let planned = self.setup.members.len() + self.setup.watchers.len();
+        let auditors = || {
+            self.readers[planned..]
+                .iter()
+                .filter(|reader| self.is_auditor(reader))
+        };
+        for pages in auditors().filter(|reader| reader.setup.kind == Kind::Pages) {
+            let (server, channel, shown) = (pages.setup.server, pages.setup.channel, pages.got());
+            if !self.keeps_all(server, channel) {
+                continue;
+            }
+            for other in
+                auditors().filter(|other| other.setup.server == server && other.reads(channel))
+            {
+                if let Some(number) = shown.difference(&other.got()).next() {
+                    return other.violates(
+                        "all kinds of reader agree",
+                        format!("lacks m{number}, which the pages show"),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,144 @@
+//! Nothing wrong arrives: no duplicate, no disorder, nothing deleted, nothing forbidden, and no wrong date.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Accepted, Delivery, Ledger, Reader, Violation};
+use crate::coverage::Coverage;
+use crate::plan::{Action, GUEST_FROM, Key, Kind, SECOND, SKEW_MAX, seconds};
+
+impl Ledger<'_> {
+    pub(crate) fn judge(&self, coverage: &mut Coverage) -> Result<(), Violation> {
+        self.check_dates()?;
+        for reader in self
+            .readers
+            .iter()
+            .filter(|reader| reader.setup.kind != Kind::SendOnly)
+        {
+            self.check_sequence(reader)?;
+            reader
+                .deliveries
+                .iter()
+                .try_for_each(|delivery| self.check_delivery(reader, delivery))?;
+            self.check_completeness(reader, coverage)?;
+        }
+        self.check_agreement()
+    }
+
+    /// Whether some clock was wrong when a server accepted a message.
+    fn had_wrong_clock(&self, copy: &Accepted) -> bool {
+        let mut faults = self
+            .steps
+            .iter()
+            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
+        faults.any(|step| (step.at..=step.at + step.lasts).contains(&copy.at()))
+    }
+
+    fn check_dates(&self) -> Result<(), Violation> {
+        for (number, message) in self.messages.iter().enumerate() {
+            if let Some(copy) = message
+                .copies
+                .iter()
+                .find(|copy| copy.is_misdated() && !self.had_wrong_clock(copy))
+            {
+                let evidence = format!(
+                    "m{number} got the date {} at {}, when all clocks were right.",
+                    copy.date,
+                    seconds(copy.at())
+                );
+                return Err(Violation::new("dates recover", evidence));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_sequence(&self, reader: &Reader) -> Result<(), Violation> {
+        let kind = reader.setup.kind;
+        let is_member = !kind.is_snapshot() && !kind.resumes_by_date();
+        let (mut ids, mut messages, mut latest) =
+            (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        let is_certain = self.is_single() && !self.has_step(Action::causes_doubt);
+        for delivery in &reader.deliveries {
+            let (number, message) = (delivery.message, &self.messages[delivery.message]);
+            let earlier = ids.insert((number, delivery.id), delivery.connected_at);
+            if !messages.insert(number) {
+                let is_excused = match earlier {
+                    _ if is_member => false,
+                    // Exception 3
+                    Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
+                    // Exception 2
+                    None => {
+                        !(is_certain || self.is_single() && kind.is_snapshot())
+                            || !message.copies.iter().all(|copy| copy.receipts[0].is_kept)
+                    }
+                };
+                match is_excused {
+                    true => continue,
+                    false => {
+                        return reader
+                            .violates("each message arrives once", format!("got m{number} twice"));
+                    }
+                }
+            }
+            // Exception 2: a server can order only the messages that it knows.
+            let source = (
+                message.channel,
+                message.sender,
+                (!is_certain).then_some(delivery.id.origin),
+            );
+            let previous = latest
+                .insert(source, delivery)
+                .filter(|previous| previous.message > number);
+            if let Some(previous) = previous.filter(|previous| {
+                is_member || is_certain || previous.connected_at == delivery.connected_at
+            }) {
+                return reader.violates(
+                    "messages keep their sender's order",
+                    format!("got m{number} after m{}", previous.message),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {
+        let (number, message) = (delivery.message, &self.messages[delivery.message]);
+        let is_asked_for = reader.setup.kind.is_feed() || message.channel == reader.setup.channel;
+        let Some(copy) = message
+            .copies
+            .iter()
+            .find(|copy| copy.id == delivery.id && is_asked_for)
+        else {
+            return reader.violates(
+                "a message keeps its channel and id",
+                format!("got m{number} as {}", delivery.id),
+            );
+        };
+        let is_forbidden = match reader.setup.key {
+            Key::Operator => false,
+            Key::Guest => {
+                message.channel != 0
+                    || copy.at() + SKEW_MAX + SECOND < GUEST_FROM && !self.had_wrong_clock(copy)
+            }
+            Key::Revocable => self
+                .revoked_at
+                .is_some_and(|at| at < copy.at().max(delivery.connected_at)),
+        };
+        if is_forbidden {
+            return reader.violates(
+                "no key reads beyond its permissions",
+                format!("got m{number}"),
+            );
+        }
+        let is_deleted = |(server, at)| {
+            at < delivery.connected_at && server == delivery.server
+                || Some(delivery.connected_at) >= self.audit_at
+        };
+        match copy.deleted.is_some_and(is_deleted) {
+            true => reader.violates(
+                "deleted messages stay deleted",
+                format!("got m{number} at {}", seconds(delivery.at)),
+            ),
+            false => Ok(()),
+        }
+    }
+}

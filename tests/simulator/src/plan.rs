@@ -1,0 +1,255 @@
+//! What happens in a run. A plan is plain data, so the shrinker can remove any of its steps.
+
+use std::fmt;
+
+mod generate;
+
+/// Virtual time, in microseconds since the start of the run.
+pub(crate) type Time = u64;
+pub(crate) const MILLISECOND: Time = 1000;
+pub(crate) const SECOND: Time = 1000 * MILLISECOND;
+pub(crate) const HOUR: Time = 3600 * SECOND;
+/// The true date at the start of a run.
+pub(crate) const EPOCH: u64 = 1_800_000_000 * SECOND;
+/// A clock that counts as right is at most this far ahead.
+pub(crate) const SKEW_MAX: Time = 2 * SECOND;
+/// The guest's key reads only the first channel, and only from this time on.
+pub(crate) const GUEST_FROM: Time = 40 * SECOND;
+pub(crate) const CHANNELS: [&str; 3] = ["house.hall", "house.pump", "orders"];
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Plan {
+    pub(crate) setup: Setup,
+    pub(crate) steps: Vec<Step>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Setup {
+    pub(crate) seed: u64,
+    pub(crate) servers: Vec<ServerSetup>,
+    pub(crate) channels: usize,
+    pub(crate) members: Vec<ReaderSetup>,
+    pub(crate) watchers: Vec<ReaderSetup>,
+    pub(crate) limits: Limits,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ServerSetup {
+    pub(crate) peers: Vec<usize>,
+    /// The retention of each channel; empty if no rule matches it.
+    pub(crate) keep: Vec<&'static str>,
+    pub(crate) skew: Time,
+}
+
+/// Sizes are in bytes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Limits {
+    pub(crate) window: usize,
+    pub(crate) channel_bytes: u64,
+    pub(crate) history_bytes: u64,
+    pub(crate) link_bytes: u64,
+    pub(crate) outbox: usize,
+    pub(crate) archive_bytes: Option<u64>,
+    /// How often the queues of storage are halved.
+    pub(crate) scale: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct ReaderSetup {
+    pub(crate) kind: Kind,
+    pub(crate) server: usize,
+    /// A feed reads all channels instead.
+    pub(crate) channel: usize,
+    pub(crate) key: Key,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A member that wants every message since 1970.
+    Everything,
+    /// A member that starts with the usual replay.
+    Usual,
+    /// A member that starts with the newest two messages.
+    Newest,
+    SendOnly,
+    /// Polls with `?since=ID`.
+    Poller,
+    FeedOfNames,
+    FeedOfPrefix,
+    Pages,
+    Export,
+}
+
+impl Kind {
+    pub(crate) fn is_feed(self) -> bool {
+        matches!(self, Self::FeedOfNames | Self::FeedOfPrefix)
+    }
+
+    /// Whether the reader resumes from a single message, and thus from a date.
+    pub(crate) fn resumes_by_date(self) -> bool {
+        self.is_feed() || self == Self::Poller
+    }
+
+    pub(crate) fn is_snapshot(self) -> bool {
+        matches!(self, Self::Pages | Self::Export)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Key {
+    Operator,
+    Guest,
+    Revocable,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Step {
+    pub(crate) at: Time,
+    pub(crate) action: Action,
+    /// The index of the member, watcher or server, whichever the action concerns.
+    pub(crate) target: usize,
+    pub(crate) channel: usize,
+    /// The number of messages, and their size in bytes.
+    pub(crate) count: usize,
+    pub(crate) size: usize,
+    /// How long a fault lasts.
+    pub(crate) lasts: Time,
+    /// Decides the remaining details.
+    pub(crate) choice: usize,
+}
+
+/// Declares the actions, each with the kind of its target and its sentence in a story.
+macro_rules! actions {
+    ($($action:ident: $target:ident $text:literal,)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub(crate) enum Action { $($action),* }
+
+        impl Action {
+            pub(crate) const ALL: &[Self] = &[$(Self::$action),*];
+
+            pub(crate) fn target(self) -> Target {
+                match self { $(Self::$action => Target::$target),* }
+            }
+
+            fn text(self) -> &'static str {
+                match self { $(Self::$action => $text),* }
+            }
+        }
+    };
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Member,
+    Watcher,
+    Server,
+}
+
+actions! {
+    Send: Member "sends MESSAGES",
+    Post: Server "gets MESSAGES for CHANNEL over HTTP",
+    Join: Member "starts",
+    Finish: Member "sends MESSAGES, and exits when they are confirmed",
+    Watch: Watcher "reads for TIME",
+    ReadPages: Server "serves the pages of CHANNEL",
+    Quit: Member "is killed",
+    Offline: Member "is offline for TIME",
+    Move: Member "changes its server",
+    Cut: Server "loses all connections",
+    Partition: Server "is silently cut off from its peers for TIME",
+    SlowLines: Server "has slow lines for TIME",
+    Restart: Server "stops for TIME",
+    Erase: Server "erases messages of CHANNEL",
+    Delete: Server "deletes a message of CHANNEL",
+    Revoke: Server "and all others revoke a key",
+    Backup: Server "is backed up",
+    Crash: Server "crashes, and is down for TIME",
+    PowerCut: Server "has no power for TIME",
+    FullDisk: Server "has a full disk for TIME",
+    LowSpace: Server "has little free space for TIME",
+    SlowDisk: Server "has a slow disk for TIME",
+    StalledDisk: Server "has a stalled disk for TIME",
+    ClockAhead: Server "has a clock that is ERROR ahead for TIME",
+    ClockBehind: Server "has a clock that is ERROR behind for TIME",
+    Overlap: Server "overlaps with its successor for TIME",
+    Restore: Server "restarts from its backup",
+    Wipe: Server "restarts with an empty disk",
+    ToggleKeep: Server "restarts with keep turned off, or on again",
+}
+
+impl Action {
+    /// Whether a server can lose messages by it, or be unable to tell whether it has.
+    pub(crate) fn causes_doubt(self) -> bool {
+        self >= Self::Crash
+    }
+}
+
+impl Step {
+    /// How wrong a wrong clock is.
+    pub(crate) fn clock_error(&self) -> Time {
+        [2 * HOUR, 30 * HOUR, 400 * 24 * HOUR][self.choice % 3]
+    }
+}
+
+pub(crate) fn seconds(time: Time) -> String {
+    format!("{}.{:03} s", time / SECOND, time % SECOND / MILLISECOND)
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = self
+            .action
+            .text()
+            .replace("MESSAGES", &format!("{} x {} bytes", self.count, self.size))
+            .replace("CHANNEL", CHANNELS[self.channel])
+            .replace("ERROR", &format!("{} h", self.clock_error() / HOUR))
+            .replace("TIME", &seconds(self.lasts));
+        write!(f, "{:?} {} {text}.", self.action.target(), self.target)
+    }
+}
+
+impl fmt::Display for ReaderSetup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            kind,
+            server,
+            channel,
+            key,
+        } = *self;
+        let channel = if kind.is_feed() {
+            "all channels"
+        } else {
+            CHANNELS[channel]
+        };
+        write!(f, "{kind:?}, {channel}, server {server}, key {key:?}")
+    }
+}
+
+impl fmt::Display for Plan {
+    /// The setup, as far as the steps use it.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{:?}", self.setup.limits)?;
+        for (index, ServerSetup { peers, keep, skew }) in self.setup.servers.iter().enumerate() {
+            writeln!(
+                f,
+                "Server {index} dials {peers:?}, keeps {keep:?}, and is {} ahead.",
+                seconds(*skew)
+            )?;
+        }
+        for (target, all) in [
+            (Target::Member, &self.setup.members),
+            (Target::Watcher, &self.setup.watchers),
+        ] {
+            for (index, reader) in all.iter().enumerate() {
+                if self
+                    .steps
+                    .iter()
+                    .any(|step| step.action.target() == target && step.target == index)
+                {
+                    writeln!(f, "{target:?} {index}: {reader}.")?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

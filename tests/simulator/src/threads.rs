@@ -1,0 +1,132 @@
+//! Stands in for the threads of one server process. When one of them waits, the others run.
+
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use mles_connection::instruction::Instruction;
+use mles_sansio::Now;
+use mles_server::SideEffect;
+use mles_server::internal::{MainLoop, Next, Platform, Scale, Writer};
+
+use crate::machine::{FileLimit, Machine, lock};
+use crate::plan::{MILLISECOND, Time};
+
+pub(crate) struct Threads {
+    pub(crate) machine: Arc<Machine>,
+    pub(crate) started: Time,
+    pub(crate) scale: u32,
+    pub(crate) main: Mutex<Option<MainLoop>>,
+    pub(crate) writer: Mutex<Option<WriterThread>>,
+    /// What the node has asked of the network.
+    pub(crate) instructions: Mutex<Vec<Instruction>>,
+    pub(crate) effects: Mutex<Vec<SideEffect>>,
+}
+
+pub(crate) struct WriterThread {
+    pub(crate) writer: Writer,
+    pub(crate) next: Next,
+    pub(crate) is_woken: Box<dyn Fn() -> bool + Send>,
+}
+
+impl std::fmt::Debug for Threads {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Threads").finish_non_exhaustive()
+    }
+}
+
+impl Threads {
+    pub(crate) fn run_node(&self) {
+        let mono = mles_sansio::Instant::from_micros(self.machine.clock.now() - self.started);
+        let now = Now {
+            mono,
+            unix: self.unix(),
+        };
+        let (mut main, mut instructions) = (lock(&self.main), lock(&self.instructions));
+        while let Some(effects) = main
+            .as_mut()
+            .and_then(|main| main.iterate(now, |next| instructions.push(next)))
+        {
+            lock(&self.effects).extend(effects);
+        }
+    }
+
+    /// When the writer wants to run. `None` also if the writer itself is the thread that waits.
+    pub(crate) fn writer_due(&self) -> Option<Time> {
+        let (thread, clock) = (self.writer.try_lock().ok()?, &self.machine.clock);
+        let thread = thread.as_ref()?;
+        match thread.next {
+            Next::Wait(until) if !(thread.is_woken)() => until.map(|until| clock.time_of(until)),
+            Next::Now | Next::Wait(_) => Some(clock.now()),
+            Next::Never => None,
+        }
+    }
+
+    pub(crate) fn step_writer(&self) {
+        if let Some(thread) = lock(&self.writer).as_mut() {
+            thread.next = self.machine.with_disk(|| thread.writer.step(self.now()));
+        }
+    }
+
+    /// Ends the threads as a kill does: SQLite can write nothing when it closes the file.
+    pub(crate) fn kill(&self) {
+        let _limit = FileLimit::set(0);
+        *lock(&self.writer) = None;
+        *lock(&self.main) = None;
+    }
+}
+
+impl Platform for Threads {
+    fn now(&self) -> Instant {
+        self.machine.clock.instant()
+    }
+
+    fn unix(&self) -> u64 {
+        self.machine.date()
+    }
+
+    /// The other threads get as far as they would within the timeout. The clock moves by milliseconds at most, because
+    /// the rest of the world stands still.
+    fn before_wait(&self, timeout: Duration) -> Duration {
+        let clock = &self.machine.clock;
+        let timeout = Time::try_from(timeout.as_micros()).unwrap_or(Time::MAX);
+        clock.advance_to(clock.now() + timeout.min(MILLISECOND));
+        self.run_node();
+        for _ in 0..timeout.max(2 * MILLISECOND) / self.machine.disk_latency() {
+            let Some(due) = self
+                .writer_due()
+                .filter(|due| *due <= clock.now() + 2 * MILLISECOND)
+            else {
+                break;
+            };
+            clock.advance_to(due);
+            self.step_writer();
+            self.run_node();
+        }
+        Duration::ZERO
+    }
+
+    fn in_background(&self, job: Box<dyn FnOnce() + Send>) -> io::Result<Option<JoinHandle<()>>> {
+        job();
+        Ok(None)
+    }
+
+    fn sync_log(&self, log: &Path) -> io::Result<()> {
+        self.machine.note_sync(log);
+        Ok(())
+    }
+
+    fn free_space(&self, _: &Path) -> io::Result<u64> {
+        Ok(if self.machine.has(|state| state.low_space) {
+            100 << 20
+        } else {
+            100 << 30
+        })
+    }
+
+    fn scale(&self) -> Scale {
+        Scale(self.scale)
+    }
+}

@@ -1,0 +1,168 @@
+//! Executes the steps of a plan.
+
+use mles_sansio::client::ClientEvent;
+use mles_server::history::contents;
+
+use super::network::End;
+use super::{Detail, Event, World};
+use crate::coverage::Rare;
+use crate::ledger::Amnesia;
+use crate::machine::{State, empty, lock};
+use crate::plan::{Action, Key, SECOND, Step, Time};
+
+impl World<'_> {
+    pub(super) fn act(&mut self, step: &Step) {
+        let Step {
+            target,
+            channel,
+            choice,
+            ..
+        } = *step;
+        let (first, until) = (self.ledger.message_count(), self.now() + step.lasts);
+        self.tell(Detail::Steps, || match step.action {
+            action if action <= Action::Finish && action != Action::Join => {
+                format!("{step} The first is m{first}.")
+            }
+            _ => step.to_string(),
+        });
+        self.coverage.count_action(step.action);
+        self.ledger.note_step(Step {
+            at: self.now(),
+            ..*step
+        });
+        match step.action {
+            Action::Send | Action::Finish => {
+                self.start_member(target);
+                (0..step.count).for_each(|_| self.send(target, step.size));
+                if step.action == Action::Finish {
+                    self.step_client(target, ClientEvent::Finish);
+                }
+            }
+            Action::Post => (0..step.count).for_each(|_| self.post(target, channel, step.size)),
+            Action::Join => self.start_member(target),
+            Action::Quit => self.quit_member(target),
+            Action::Watch => self.watch(target, step.lasts),
+            Action::ReadPages => {
+                let key = [Key::Operator, Key::Operator, Key::Guest, Key::Revocable][choice % 4];
+                self.read_pages(target, channel, key, 3 * step.count);
+            }
+            Action::Offline => {
+                self.members[target].offline_until = until;
+                // In half of the cases, the server does not notice.
+                self.cut(End::Member(target), step.lasts * (choice % 2) as Time);
+            }
+            Action::Move => {
+                self.members[target].setup.server = choice % self.servers.len();
+                self.cut(End::Member(target), 0);
+            }
+            Action::Cut => self
+                .processes_of(target)
+                .into_iter()
+                .for_each(|process| self.cut(End::Process(process), 0)),
+            Action::Partition => self.change(target, |state| state.partition = until),
+            Action::SlowLines => self.change(target, |state| state.slow_lines = until),
+            Action::FullDisk => self.change(target, |state| {
+                (state.full_disk, state.file_limit) = (until, [0, 0, 40_000, 120_000][choice % 4])
+            }),
+            Action::LowSpace => self.change(target, |state| state.low_space = until),
+            Action::SlowDisk => self.change(target, |state| state.slow_disk = until),
+            Action::StalledDisk => self.change(target, |state| state.stalled_disk = until),
+            Action::ClockAhead | Action::ClockBehind => {
+                let sign = if step.action == Action::ClockAhead {
+                    1
+                } else {
+                    -1
+                };
+                self.change(target, |state| {
+                    (state.wrong_clock, state.clock_error) =
+                        (until, sign * step.clock_error() as i64)
+                });
+            }
+            Action::Erase => self.erase(step),
+            Action::Delete => self.delete(step),
+            Action::Revoke => {
+                self.ledger.revoked_at.get_or_insert(self.clock.now());
+                (0..self.processes.len()).for_each(|process| self.input(process, self.rules()));
+            }
+            Action::Restart => self.restart(target, until),
+            Action::Crash | Action::PowerCut => self.crash(step),
+            Action::Overlap => {
+                if let [predecessor] = self.processes_of(target)[..] {
+                    self.start_process(target);
+                    self.schedule(until, Event::Stop(predecessor));
+                }
+            }
+            Action::Backup => self.back_up(target),
+            Action::Restore => self.restore(target),
+            Action::Wipe => {
+                self.restart(target, self.now());
+                empty(&self.servers[target].machine.folder);
+                self.ledger.forget(target, 0, Amnesia::Disk);
+            }
+            Action::ToggleKeep => {
+                self.restart(target, self.now());
+                self.servers[target].is_keep_off ^= true;
+            }
+        }
+    }
+
+    fn change(&self, server: usize, change: impl FnOnce(&mut State)) {
+        change(&mut lock(&self.servers[server].machine.state));
+    }
+
+    pub(super) fn restart(&mut self, server: usize, at: Time) {
+        self.count(
+            Rare::StopWithFullDisk,
+            self.servers[server].machine.has(|state| state.full_disk),
+        );
+        self.processes_of(server)
+            .into_iter()
+            .for_each(|process| self.stop_process(process));
+        self.schedule(at, Event::Start(server));
+    }
+
+    fn crash(&mut self, step: &Step) {
+        let (server, is_power_cut) = (step.target, step.action == Action::PowerCut);
+        for process in self.processes_of(server) {
+            self.kill_process(process, if is_power_cut { step.lasts } else { 0 });
+        }
+        // These are the times that the manual promises.
+        let (span, amnesia) = if is_power_cut {
+            (10 * SECOND, Amnesia::Disk)
+        } else {
+            (2 * SECOND, Amnesia::Memory)
+        };
+        self.ledger.forget(
+            server,
+            self.ledger.unsaved_since(server, self.now(), span, amnesia),
+            amnesia,
+        );
+        let has_lost = is_power_cut && self.servers[server].machine.cut_power(step.choice % 3);
+        self.count(Rare::PowerCutLosesCommits, has_lost);
+        self.schedule(self.now() + step.lasts, Event::Start(server));
+    }
+
+    fn back_up(&mut self, index: usize) {
+        let since = self
+            .ledger
+            .unsaved_since(index, self.now(), 2 * SECOND, Amnesia::Disk);
+        let server = &mut self.servers[index];
+        let folder = server.machine.folder.with_extension("backup");
+        empty(&folder);
+        server.backup = contents::back_up(&server.machine.file(), &folder.join("history.db"))
+            .ok()
+            .map(|()| since);
+    }
+
+    fn restore(&mut self, server: usize) {
+        let Some(since) = self.servers[server].backup.take() else {
+            return;
+        };
+        self.restart(server, self.now());
+        let folder = &self.servers[server].machine.folder;
+        empty(folder);
+        std::fs::rename(folder.with_extension("backup"), folder).expect("the backup exists");
+        self.ledger.forget(server, since, Amnesia::Disk);
+        self.count(Rare::BackupIsRestored, true);
+    }
+}

@@ -1,0 +1,105 @@
+//! The end of a run: the faults are over, every kind of reader reads everything, and the ledger judges.
+
+use super::{Detail, World};
+use crate::ledger::Violation;
+use crate::plan::{Key, Kind, ReaderSetup, SECOND};
+
+/// The writer's periodic syncs and sweeps, and leaving unused channels, take this many steps for each server at most.
+const IDLE_ACTIVITY: u64 = 12;
+
+impl World<'_> {
+    pub(super) fn audit(&mut self) -> Result<(), Violation> {
+        self.tell(Detail::Steps, || "The faults are over.".to_owned());
+        let (servers, channels) = (self.servers.len(), self.setup.channels);
+        let places = Vec::from_iter(
+            (0..servers * channels).map(|index| (index / channels, index % channels)),
+        );
+        for server in 0..servers {
+            if std::mem::take(&mut self.servers[server].is_keep_off) {
+                self.restart(server, self.now());
+            }
+        }
+        // The longest pauses between attempts are those of the writer and of a ring's probes.
+        self.run_for(if servers > 1 {
+            130 * SECOND
+        } else {
+            65 * SECOND
+        });
+        self.tell(Detail::Steps, || {
+            "New readers start on every server, and each channel gets further messages.".to_owned()
+        });
+        self.ledger.audit_at = Some(self.now());
+        let planned_watchers = self.watchers.len();
+        for &(server, channel) in &places {
+            let setup = ReaderSetup {
+                kind: Kind::Everything,
+                server,
+                channel,
+                key: Key::Operator,
+            };
+            let member = self.add_member(setup);
+            self.start_member(member);
+            self.add_watcher(ReaderSetup {
+                kind: Kind::Poller,
+                ..setup
+            });
+            if channel == 0 {
+                self.add_watcher(ReaderSetup {
+                    kind: Kind::FeedOfNames,
+                    ..setup
+                });
+            }
+        }
+        self.resume_members();
+        for &(server, channel) in &places {
+            self.post(server, channel, 8);
+            self.run_for(SECOND);
+        }
+        self.resume_members();
+        for watcher in 0..self.watchers.len() {
+            if self.watchers[watcher].is_used || watcher >= planned_watchers {
+                self.watch(watcher, 1000 * SECOND);
+            }
+        }
+        self.run_for(40 * SECOND);
+        for &(server, channel) in &places {
+            let pages = self.read_pages(server, channel, Key::Operator, 50);
+            pages.ok_or_else(|| {
+                Violation::new(
+                    "a server recovers",
+                    format!("Server {server} serves no pages."),
+                )
+            })?;
+            self.export(server, channel);
+        }
+        self.activity = 0;
+        self.run_for(30 * SECOND);
+        if self.activity > IDLE_ACTIVITY * servers as u64 {
+            return Err(Violation::new(
+                "the network becomes quiet",
+                format!("It took {} steps in 30 s.", self.activity),
+            ));
+        }
+        if let Some(stuck) = self.members.iter().position(|member| {
+            member
+                .client
+                .as_ref()
+                .is_some_and(|client| client.unconfirmed() > 0)
+        }) {
+            return Err(Violation::new(
+                "every message is confirmed",
+                format!("Member {stuck} still waits."),
+            ));
+        }
+        self.ledger.judge(&mut self.coverage)
+    }
+
+    fn resume_members(&mut self) {
+        for member in 0..self.members.len() {
+            if self.members[member].runs > 0 {
+                self.start_member(member);
+            }
+        }
+        self.run_for(15 * SECOND);
+    }
+}

@@ -1,0 +1,241 @@
+//! Programs that use the Rust client, with a stored position, as `mles pub` and `mles sub` do.
+
+use mles_sansio::client::{
+    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
+    End as Ended, Goodbye, HistoryOptions, Position, ServerFeatures,
+};
+use mles_sansio::{ConnId, Frame, Instant, Now, Role};
+
+use super::network::{End, Packet};
+use super::servers::secret;
+use super::{Event, World};
+use crate::coverage::Rare;
+use crate::ledger::{Id, payload};
+use crate::plan::{CHANNELS, EPOCH, Kind, ReaderSetup, Time};
+
+pub(super) struct Member {
+    pub(super) setup: ReaderSetup,
+    /// Its index in the ledger.
+    pub(super) reader: usize,
+    pub(super) client: Option<Client>,
+    pub(super) runs: usize,
+    pub(super) offline_until: Time,
+    state_file: Option<Position>,
+    /// The client's id of its connection, and the pipe.
+    connection: Option<(ConnId, usize)>,
+    /// The messages of this run, without those that the client has reported on.
+    unreported: Vec<Option<usize>>,
+}
+
+impl World<'_> {
+    pub(super) fn add_member(&mut self, setup: ReaderSetup) -> usize {
+        let reader = self
+            .ledger
+            .add_reader(format!("Member {}", self.members.len()), setup);
+        self.members.push(Member {
+            setup,
+            reader,
+            client: None,
+            runs: 0,
+            offline_until: 0,
+            state_file: None,
+            connection: None,
+            unreported: Vec::new(),
+        });
+        self.members.len() - 1
+    }
+
+    pub(super) fn start_member(&mut self, index: usize) {
+        let seed = self.seed(100 + index, self.members[index].runs);
+        let member = &mut self.members[index];
+        if member.client.is_some() {
+            return;
+        }
+        let mut config =
+            ClientConfig::new(format!("member{index}"), CHANNELS[member.setup.channel]);
+        (config.key, config.patient) = (secret(member.setup.key), true);
+        member.client = Some(Client::new(config, &seed).expect("the names are valid"));
+        member.runs += 1;
+        member.unreported.clear();
+        let (mut options, mut history) = (ClientOptions::default(), HistoryOptions::default());
+        (options.keep_alive, options.resend_after_crash) = (true, true);
+        history.send_only = member.setup.kind == Kind::SendOnly;
+        history.start = (member.setup.kind == Kind::Everything).then_some(0);
+        history.last = (member.setup.kind == Kind::Newest).then_some(2);
+        member.state_file = member.state_file.take().map(|position| {
+            Position::parse(&position.to_string()).expect("a position can be read")
+        });
+        history.position = member.state_file.clone();
+        self.count(Rare::MemberResumesFromFile, history.position.is_some());
+        self.step_client(index, options);
+        self.step_client(index, history);
+    }
+
+    pub(super) fn quit_member(&mut self, index: usize) {
+        self.members[index].client = None;
+        self.hang_up(index);
+    }
+
+    fn hang_up(&mut self, index: usize) {
+        if let Some((_, pipe)) = self.members[index].connection.take() {
+            self.close(pipe, Packet::Reset);
+        }
+    }
+
+    pub(super) fn send(&mut self, index: usize, size: usize) {
+        let member = &mut self.members[index];
+        if member
+            .client
+            .as_ref()
+            .is_some_and(|client| client.accepts(&Frame::text("")).is_ok())
+        {
+            let message = self
+                .ledger
+                .add_message(member.setup.channel, Some((member.reader, member.runs)));
+            member.unreported.push(Some(message));
+            self.step_client(
+                index,
+                ClientEvent::Send {
+                    frame: Frame::text(payload(message, size)),
+                },
+            );
+        }
+    }
+
+    pub(super) fn fire_member_timer(&mut self, index: usize) {
+        self.step_client(index, ClientEvent::Timeout);
+    }
+
+    pub(super) fn step_client(&mut self, index: usize, input: impl Into<ClientInput>) {
+        let time = self.now();
+        let Some(client) = &mut self.members[index].client else {
+            return;
+        };
+        let outputs = Vec::from_iter(client.step(
+            Now {
+                mono: Instant::from_micros(time),
+                unix: EPOCH + time,
+            },
+            input,
+        ));
+        if let Some(at) = client.next_timeout() {
+            self.schedule(at.as_micros().max(time), Event::MemberTimer(index));
+        }
+        let has_frames = outputs
+            .iter()
+            .any(|output| matches!(output, ClientOutput::Send { .. }));
+        outputs
+            .into_iter()
+            .for_each(|output| self.execute_for_member(index, output));
+        if has_frames {
+            self.member_writes(index, Packet::Written);
+        }
+    }
+
+    fn member_writes(&mut self, index: usize, packet: Packet) {
+        if let Some((_, pipe)) = self.members[index].connection {
+            self.write(pipe, packet);
+        }
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the ledger needs no other outputs"
+    )]
+    fn execute_for_member(&mut self, index: usize, output: ClientOutput) {
+        let (now, member) = (self.now(), &mut self.members[index]);
+        match output {
+            ClientOutput::Dial { conn } => self.member_dials(index, conn),
+            ClientOutput::Send { frame, .. } => self.member_writes(index, Packet::Frame(frame)),
+            ClientOutput::Ping { .. } => self.member_writes(index, Packet::Ping),
+            ClientOutput::Close { .. } => self.member_writes(index, Packet::Close(1000)),
+            ClientOutput::Drop { .. } => self.hang_up(index),
+            ClientOutput::Deliver { delivery, envelope } if delivery.joined.is_none() => {
+                let envelope = envelope.expect("the server supports entries");
+                let id = Id::new(envelope.id.server, envelope.id.number);
+                self.ledger
+                    .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
+            }
+            ClientOutput::Advanced(advance) => {
+                let empty = || Position::new(CHANNELS[member.setup.channel].into());
+                member
+                    .state_file
+                    .get_or_insert_with(empty)
+                    .advance(&advance);
+            }
+            ClientOutput::Notice(ClientNotice::Resumed { gap_possible: true }) => {
+                self.ledger.report_gap(member.reader, now)
+            }
+            ClientOutput::Notice(ClientNotice::CaughtUp { .. }) => {
+                self.ledger.catch_up(member.reader, now)
+            }
+            ClientOutput::Notice(ClientNotice::Ended(end)) => {
+                // Success without a warning is a promise.
+                for message in member
+                    .unreported
+                    .drain(..)
+                    .flatten()
+                    .filter(|_| end == Ended::Done)
+                {
+                    self.ledger.promise(message, member.setup.server);
+                }
+                self.quit_member(index);
+            }
+            _ => {}
+        }
+    }
+
+    fn member_dials(&mut self, index: usize, conn: ConnId) {
+        let (now, member) = (self.now(), &self.members[index]);
+        let Some(process) = self.servers[member.setup.server]
+            .process
+            .filter(|_| member.offline_until <= now)
+        else {
+            return self.step_client(
+                index,
+                ClientEvent::Failed {
+                    conn,
+                    lasting: false,
+                },
+            );
+        };
+        self.ledger.connect(member.reader, member.setup.server, now);
+        let pipe = self.connect(End::Member(index), process);
+        self.opened(process, pipe ^ 1, Role::Accepted);
+        self.members[index].connection = Some((conn, pipe));
+        let mut features = ServerFeatures::default();
+        (features.marks_live, features.has_entries) = (true, true);
+        self.step_client(index, ClientInput::Opened { conn, features });
+    }
+
+    pub(super) fn member_receives(&mut self, index: usize, pipe: usize, packet: Packet) {
+        let (conn, _) = self.members[index]
+            .connection
+            .filter(|(_, own)| *own == pipe)
+            .expect("the pipe is open");
+        match packet {
+            Packet::Frame(_) | Packet::Ping | Packet::Pong => {
+                self.step_client(index, ClientInput::Heard)
+            }
+            Packet::Close(_) | Packet::Reset => self.hang_up(index),
+            Packet::Written | Packet::Drained => {}
+        }
+        let input = match packet {
+            Packet::Frame(frame) => ClientEvent::Frame { conn, frame }.into(),
+            Packet::Ping => ClientInput::Pinged,
+            Packet::Pong => ClientInput::Pong { conn },
+            Packet::Close(code) => ClientEvent::Closed {
+                conn,
+                how: Goodbye::Close(code),
+            }
+            .into(),
+            Packet::Reset => ClientEvent::Closed {
+                conn,
+                how: Goodbye::Lost,
+            }
+            .into(),
+            Packet::Written | Packet::Drained => ClientEvent::Written { conn }.into(),
+        };
+        self.step_client(index, input);
+    }
+}

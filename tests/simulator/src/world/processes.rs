@@ -1,0 +1,353 @@
+//! The runtime of a server process: it connects the node, the writer and the readers to the world.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
+use mles_sansio::history::{self, Fetch, Progress};
+use mles_sansio::{
+    Action, ConnId, DialFault, Ending, Event as NodeEvent, Frame, Frames, GroupId, Input, Node,
+    Nonces, PeerId, Role, Source,
+};
+use mles_server::SideEffect;
+use mles_server::internal::Services;
+use mles_server::peers::registry::DialTarget;
+
+use super::network::{End, Packet};
+use super::{Detail, Event, World};
+use crate::coverage::Rare;
+use crate::ledger::{Id, Receipt, number_in};
+use crate::machine::lock;
+use crate::plan::{CHANNELS, MILLISECOND};
+use crate::threads::Threads;
+
+pub(super) struct Process {
+    pub(super) server: usize,
+    pub(super) threads: Arc<Threads>,
+    /// `None` when the process has ended.
+    pub(super) services: Option<Services>,
+    is_keep_off: bool,
+    groups: BTreeMap<ConnId, GroupId>,
+    fetches: VecDeque<Fetch>,
+    /// An answer of the archive on its way to the node.
+    answer: Option<Input>,
+}
+
+impl Process {
+    pub(super) fn new(
+        server: usize,
+        threads: Arc<Threads>,
+        services: Services,
+        is_keep_off: bool,
+    ) -> Self {
+        Self {
+            server,
+            threads,
+            services: Some(services),
+            is_keep_off,
+            groups: BTreeMap::new(),
+            fetches: VecDeque::new(),
+            answer: None,
+        }
+    }
+
+    pub(super) fn inspect<T>(&self, read: impl FnOnce(&Node) -> T) -> Option<T> {
+        lock(&self.threads.main)
+            .as_ref()
+            .map(|main| read(&main.node))
+    }
+
+    fn queue(&self, input: impl Into<Input>) {
+        if let Some(services) = &self.services {
+            services.inbox().send(input.into());
+        }
+    }
+}
+
+impl World<'_> {
+    pub(super) fn input(&mut self, process: usize, input: impl Into<Input>) {
+        self.processes[process].queue(input);
+        self.settle(process);
+    }
+
+    /// Runs the node until it is idle, and schedules the other threads.
+    pub(super) fn settle(&mut self, index: usize) {
+        let threads = self.processes[index].threads.clone();
+        let mut watch_at = None;
+        while let Some(services) = &self.processes[index].services {
+            watch_at = services.watch(self.clock.instant());
+            threads.run_node();
+            let instructions = std::mem::take(&mut *lock(&threads.instructions));
+            let effects = std::mem::take(&mut *lock(&threads.effects));
+            if instructions.is_empty() && effects.is_empty() {
+                break;
+            }
+            instructions
+                .into_iter()
+                .for_each(|instruction| self.execute(index, instruction));
+            for effect in effects {
+                if let SideEffect::Dial(DialTarget::Peer(peer)) = effect {
+                    self.dial(index, peer);
+                }
+            }
+        }
+        let (now, process) = (self.now(), &mut self.processes[index]);
+        let Some(services) = &process.services else {
+            return;
+        };
+        process
+            .fetches
+            .extend(std::iter::from_fn(|| services.next_fetch()));
+        let timer = process
+            .inspect(Node::next_timeout)
+            .flatten()
+            .map(|(at, _)| threads.started + at.as_micros());
+        if !process.fetches.is_empty() || process.answer.is_some() {
+            // In half of the runs, reads come from the cache, and do not wait for the disk.
+            let latency = if self.setup.seed % 2 == 0 {
+                threads.machine.disk_latency()
+            } else {
+                20 * MILLISECOND
+            };
+            self.schedule(now + latency, Event::Reader(index));
+        }
+        if let Some(at) = timer
+            .into_iter()
+            .chain(watch_at.map(|at| self.clock.time_of(at)))
+            .min()
+        {
+            self.schedule(at.max(now), Event::NodeTimer(index));
+        }
+        if let Some(due) = threads.writer_due() {
+            self.schedule(
+                due.max(now + threads.machine.disk_latency()),
+                Event::Writer(index),
+            );
+        }
+    }
+
+    pub(super) fn fire_node_timer(&mut self, process: usize) {
+        self.input(process, NodeEvent::Timeout);
+    }
+
+    pub(super) fn step_writer(&mut self, process: usize) {
+        let threads = &self.processes[process].threads;
+        if threads.writer_due().is_some_and(|due| due <= self.now())
+            && !threads.machine.has(|state| state.stalled_disk)
+        {
+            threads.step_writer();
+            self.activity += 1;
+        }
+        self.settle(process);
+    }
+
+    pub(super) fn step_reader(&mut self, index: usize) {
+        let process = &mut self.processes[index];
+        self.activity += 1;
+        if let Some(answer) = process.answer.take() {
+            process.queue(answer);
+        } else if let (Some(fetch), Some(services)) =
+            (process.fetches.pop_front(), &process.services)
+        {
+            let answer = services.answer(fetch.clone());
+            if let Input::History(history::Input::Fetched(fetched)) = &answer {
+                let (count, progress, has_hole) =
+                    (fetched.messages.len(), fetched.progress, fetched.has_hole);
+                self.count(Rare::PeerReadsArchive, fetch.is_for_link() && count > 0);
+                self.count(Rare::WindowIsRefilled, fetch.is_refill() && count > 0);
+                self.count(Rare::CatchUpHasSeveralParts, progress == Progress::More);
+                self.count(Rare::ArchiveIsBehind, progress == Progress::Behind);
+                self.count(Rare::ArchiveHasFailed, progress == Progress::Failed);
+                self.count(Rare::ArchiveHasHole, has_hole && progress == Progress::End);
+                self.tell(Detail::Frames, || format!("Process({index}) reads {count} messages for {:?}: {progress:?}, hole {has_hole}", fetch.id));
+            }
+            self.processes[index].answer = Some(answer);
+        }
+        self.settle(index);
+    }
+
+    fn dial(&mut self, from: usize, peer: PeerId) {
+        let servers =
+            [self.processes[from].server, peer.0 as usize].map(|server| &self.servers[server]);
+        let is_cut_off = servers
+            .iter()
+            .any(|server| server.machine.has(|state| state.partition));
+        let Some(to) = servers[1].process.filter(|_| !is_cut_off) else {
+            return self.processes[from].queue(NodeEvent::DialFailed {
+                peer,
+                why: DialFault::Unreachable,
+            });
+        };
+        let pipe = self.connect(End::Process(from), to);
+        let nonces = Nonces {
+            dialer: pipe as u128,
+            acceptor: pipe as u128 + 1,
+        };
+        self.opened(from, pipe, Role::Dialed { peer, nonces });
+        self.opened(to, pipe ^ 1, Role::Peer(nonces));
+    }
+
+    pub(super) fn opened(&self, process: usize, pipe: usize, role: Role) {
+        self.processes[process].queue(NodeEvent::Opened {
+            conn: ConnId(pipe as u64),
+            role,
+            source: Source::default(),
+        });
+    }
+
+    fn execute(&mut self, process: usize, instruction: Instruction) {
+        if let Instruction::Pause(conn) | Instruction::Unpause(conn) = instruction {
+            let pipe = conn.0 as usize ^ 1;
+            self.pipes[pipe].is_paused = matches!(instruction, Instruction::Pause(_));
+            self.count(Rare::SenderIsPaused, self.pipes[pipe].is_paused);
+            return self.schedule(self.now(), Event::Pipe(pipe));
+        }
+        let Instruction::Command(Command::Action(action)) = instruction else {
+            return;
+        };
+        let groups = &mut self.processes[process].groups;
+        match action {
+            Action::Send { conn, frames } => self.send_live(process, conn, &frames),
+            Action::Broadcast {
+                group,
+                except,
+                frames,
+            } => {
+                let members = groups
+                    .iter()
+                    .filter(|(conn, own)| **own == group && Some(**conn) != except);
+                for conn in Vec::from_iter(members.map(|(conn, _)| *conn)) {
+                    self.send_live(process, conn, &frames);
+                }
+            }
+            Action::Replay { conn, frames } => {
+                frames
+                    .iter()
+                    .for_each(|frame| self.write(conn.0 as usize, Packet::Frame(frame.clone())));
+                self.write(conn.0 as usize, Packet::Written);
+            }
+            Action::Join { conn, group } => _ = groups.insert(conn, group),
+            Action::Leave { conn, .. } => _ = groups.remove(&conn),
+            Action::Resume { conn, .. } => {
+                self.pipes[conn.0 as usize ^ 1].awaits_resume = false;
+                self.schedule(self.now(), Event::Pipe(conn.0 as usize ^ 1));
+            }
+            Action::Ping { conn } => self.write(conn.0 as usize, Packet::Ping),
+            Action::Discard { conn } => {
+                self.discard(conn.0 as usize);
+                self.write(conn.0 as usize, Packet::Drained);
+            }
+            Action::Close { conn, why } => {
+                groups.remove(&conn);
+                self.close(conn.0 as usize, Packet::Close(why.code()));
+            }
+            Action::StoreHistory { .. }
+            | Action::Dial { .. }
+            | Action::DialBridge { .. }
+            | Action::Notice(_) => {}
+        }
+    }
+
+    fn send_live(&mut self, process: usize, conn: ConnId, frames: &Frames) {
+        let pipe = conn.0 as usize;
+        if self.pipes[pipe].outbox > self.setup.limits.outbox {
+            self.count(Rare::ReaderLags, true);
+            return self.processes[process].queue(NodeEvent::Overrun { conn });
+        }
+        for frame in frames.iter() {
+            self.pipes[pipe].outbox += frame.payload.len();
+            self.write(pipe, Packet::Frame(frame.clone()));
+        }
+    }
+
+    pub(super) fn process_receives(&mut self, process: usize, pipe: usize, packet: Packet) {
+        let conn = ConnId(pipe as u64);
+        let event = match packet {
+            Packet::Frame(frame) => return self.process_reads(process, pipe, frame),
+            Packet::Ping => NodeEvent::Heard { conn },
+            Packet::Pong => NodeEvent::Pong { conn },
+            Packet::Written => NodeEvent::Replayed { conn },
+            Packet::Drained => NodeEvent::Drained { conn },
+            Packet::Close(code) => NodeEvent::Closed {
+                conn,
+                how: Ending::CloseFrame(code),
+            },
+            Packet::Reset => {
+                self.processes[process].groups.remove(&conn);
+                self.open_pipes.remove(&pipe);
+                NodeEvent::Closed {
+                    conn,
+                    how: Ending::Lost,
+                }
+            }
+        };
+        self.input(process, event);
+    }
+
+    /// Passes a frame to the node, and tells the ledger if the node has accepted it as a message.
+    fn process_reads(&mut self, index: usize, pipe: usize, frame: Frame) {
+        let incoming = &mut self.pipes[pipe ^ 1];
+        incoming.awaits_resume = std::mem::take(&mut incoming.is_before_header);
+        // The handshakes of a ring's probes never end.
+        self.activity += u64::from(!incoming.awaits_resume);
+        let (label, message) = (
+            incoming.previous.replace(frame.clone()),
+            number_in(&frame.payload),
+        );
+        let process = &self.processes[index];
+        let before = process.inspect(Node::stats).unwrap_or_default();
+        process.queue(NodeEvent::Frame {
+            conn: ConnId(pipe as u64),
+            frame,
+        });
+        process.threads.run_node();
+        if let Some((message, after)) = message.zip(process.inspect(Node::stats)) {
+            let receipt = self.receipt(index, message);
+            if after.messages > before.messages {
+                let channel = CHANNELS[self.ledger.channel_of(message)];
+                let newest = process.inspect(|node| newest_own(node, channel)).flatten();
+                let (id, date) = newest.expect("a message is in the window or among its losses");
+                let is_copy = self.ledger.accept(message, id, date, receipt);
+                self.count(Rare::MessageIsSentAgain, is_copy);
+            } else if after.link_accepted > before.link_accepted {
+                let id = label.and_then(|label| Id::of_label(&label.payload));
+                self.ledger
+                    .receive(message, id.expect("a label precedes a message"), receipt);
+            }
+        }
+        self.settle(index);
+    }
+
+    pub(super) fn receipt(&self, process: usize, message: usize) -> Receipt {
+        let Process {
+            server,
+            is_keep_off,
+            ..
+        } = self.processes[process];
+        let keep = self.setup.servers[server].keep[self.ledger.channel_of(message)];
+        Receipt {
+            server,
+            at: self.now(),
+            is_kept: !keep.is_empty() && !is_keep_off,
+            is_forgotten: false,
+            is_promised: false,
+        }
+    }
+}
+
+/// The id and the date of the last message that a node has accepted.
+fn newest_own(node: &Node, channel: &str) -> Option<(Id, u64)> {
+    let held = node
+        .history(channel)
+        .map(|entry| (entry.origin, entry.id(), entry.ts));
+    let lost = node
+        .losses()
+        .filter(|loss| *loss.channel == *channel)
+        .map(|loss| (loss.origin, loss.id(), loss.ts));
+    let (_, id, date) = held
+        .chain(lost)
+        .filter(|(origin, ..)| *origin == node.uid())
+        .max()?;
+    Some((Id::new(id.server, id.number), date))
+}

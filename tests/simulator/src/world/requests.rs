@@ -1,0 +1,188 @@
+//! HTTP requests, and the operator's commands for messages.
+
+use mles_sansio::history::Position;
+use mles_sansio::internal::PageRequest;
+use mles_sansio::publish::Caller;
+use mles_sansio::{EntryId, Frame};
+use mles_server::history::contents;
+use mles_server::internal::Services;
+
+use super::World;
+use super::servers::secret;
+use crate::coverage::Rare;
+use crate::ledger::{Erasure, Id, number_in, payload};
+use crate::plan::{CHANNELS, Key, Kind, ReaderSetup, SECOND, Step};
+
+pub(super) fn caller(channel: usize, key: Key) -> Caller {
+    let mut caller = Caller::new(CHANNELS[channel].into());
+    caller.key = secret(key);
+    caller
+}
+
+impl World<'_> {
+    /// `None` if the server is down, or refuses. `request` also gets the number of channels.
+    pub(super) fn request<T>(
+        &mut self,
+        server: usize,
+        request: impl FnOnce(&Services, usize) -> Option<T>,
+    ) -> Option<T> {
+        let process = self.servers[server].process?;
+        let result = request(
+            self.processes[process].services.as_ref()?,
+            self.setup.channels,
+        );
+        self.settle(process);
+        result
+    }
+
+    pub(super) fn post(&mut self, server: usize, channel: usize, size: usize) {
+        let Some(process) = self.servers[server].process else {
+            return;
+        };
+        let message = self.ledger.add_message(channel, None);
+        let (frame, receipt) = (
+            Frame::text(payload(message, size)),
+            self.receipt(process, message),
+        );
+        let result = self.request(server, |services, _| {
+            services.publish(caller(channel, Key::Operator), frame)
+        });
+        let (published, is_stored) = result.expect("the operator may publish");
+        self.ledger.accept(
+            message,
+            Id::new(published.id.server, published.id.number),
+            published.ts,
+            receipt,
+        );
+        self.count(Rare::PostIsNotStored, !is_stored);
+        if is_stored {
+            self.ledger.promise(message, server);
+        }
+    }
+
+    /// Reads all pages of a channel, with `last` messages each. Returns the reader in the ledger.
+    pub(super) fn read_pages(
+        &mut self,
+        server: usize,
+        channel: usize,
+        key: Key,
+        last: usize,
+    ) -> Option<usize> {
+        let (mut pages, mut next, now) = (Vec::new(), Some(Position::END), self.now());
+        while let Some(before) = next {
+            let request = PageRequest {
+                before,
+                last,
+                stubs: None,
+                search: None,
+            };
+            let page = self.request(server, |services, _| {
+                services.page(caller(channel, key), request)
+            })?;
+            assert!(page.next < next, "pages make progress");
+            next = page.next;
+            pages.push(page.messages);
+        }
+        let reader = self.ledger.add_snapshot(
+            ReaderSetup {
+                kind: Kind::Pages,
+                server,
+                channel,
+                key,
+            },
+            now,
+        );
+        for message in pages.into_iter().rev().flatten() {
+            let (record, id) = (&message.record, message.record.id());
+            self.count(Rare::PayloadHasExpired, message.stub.is_some());
+            if message.follows_hole || message.stub.is_some() {
+                self.ledger.report_gap(reader, now);
+            }
+            if message.stub.is_none() {
+                self.ledger.deliver(
+                    reader,
+                    now,
+                    &record.frame.payload,
+                    Id::new(id.server, id.number),
+                    record.ts,
+                );
+            }
+        }
+        Some(reader)
+    }
+
+    pub(super) fn export(&mut self, server: usize, channel: usize) -> usize {
+        let now = self.now();
+        let reader = self.ledger.add_snapshot(
+            ReaderSetup {
+                kind: Kind::Export,
+                server,
+                channel,
+                key: Key::Operator,
+            },
+            now,
+        );
+        let exported = contents::export(
+            &self.servers[server].machine.file(),
+            CHANNELS[channel],
+            |entry| {
+                if number_in(&entry.frame.payload).is_some() {
+                    self.ledger.deliver(
+                        reader,
+                        now,
+                        &entry.frame.payload,
+                        Id::new(entry.id().server, entry.seq),
+                        entry.ts,
+                    );
+                }
+                true
+            },
+        );
+        exported.expect("the file can be exported");
+        reader
+    }
+
+    /// Looks at the pages, and then erases the channel, its last seconds, or the messages of a member.
+    pub(super) fn erase(&mut self, step: &Step) {
+        let Some(pages) = self.read_pages(step.target, step.channel, Key::Operator, 1000) else {
+            return;
+        };
+        let (member, date) = (
+            step.choice / 3 % self.setup.members.len(),
+            self.servers[step.target].machine.date() - 10 * SECOND,
+        );
+        let (erasure, name, since) = match step.choice % 3 {
+            0 => (Erasure::Since(0), None, None),
+            1 => (Erasure::Since(date), None, Some(date)),
+            _ => (
+                Erasure::Sender(self.members[member].reader),
+                Some(format!("member{member}")),
+                None,
+            ),
+        };
+        if let Some(is_stored) = self.request(step.target, |services, _| {
+            services.erase(CHANNELS[step.channel], name, since)
+        }) {
+            self.ledger.erase(pages, erasure, is_stored, self.now());
+        }
+    }
+
+    pub(super) fn delete(&mut self, step: &Step) {
+        let pages = self.read_pages(step.target, step.channel, Key::Operator, 1000);
+        let Some((pages, id)) =
+            pages.and_then(|pages| Some((pages, self.ledger.pick(pages, step.choice)?)))
+        else {
+            return;
+        };
+        let entry = EntryId {
+            server: id.origin,
+            number: id.number,
+        };
+        if let Some(is_stored) = self.request(step.target, |services, _| {
+            services.delete(caller(step.channel, Key::Operator), entry)
+        }) {
+            self.ledger
+                .erase(pages, Erasure::One(id), is_stored, self.now());
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Starts, stops and kills the processes of servers.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use mles_sansio::access::{Channels, Rights, Rule, Rules};
+use mles_sansio::history::{Retention, Retentions};
+use mles_sansio::{Config, Input, PeerId};
+use mles_server::Node;
+use mles_server::internal::{Next, start_stepped};
+
+use super::network::End;
+use super::processes::Process;
+use super::{Detail, World};
+use crate::machine::{Clock, Machine, empty, lock};
+use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, Time};
+use crate::threads::{Threads, WriterThread};
+
+pub(super) struct Server {
+    pub(super) machine: Arc<Machine>,
+    /// The process that accepts connections.
+    pub(super) process: Option<usize>,
+    pub(super) is_keep_off: bool,
+    /// The backup lacks what the server has received from this time on.
+    pub(super) backup: Option<Time>,
+}
+
+impl Server {
+    pub(super) fn new(folder: PathBuf, clock: &Clock, skew: Time) -> Self {
+        empty(&folder);
+        let machine = Machine {
+            clock: clock.clone(),
+            folder,
+            skew,
+            state: Mutex::default(),
+        };
+        Self {
+            machine: Arc::new(machine),
+            process: None,
+            is_keep_off: false,
+            backup: None,
+        }
+    }
+}
+
+pub(super) fn secret(key: Key) -> Option<mles_sansio::Key> {
+    mles_sansio::Key::new(format!("{key:?}").as_bytes())
+}
+
+impl World<'_> {
+    pub(super) fn rules(&self) -> Input {
+        let rule = |key: Key| {
+            let channels = match key {
+                Key::Guest => Channels::One(CHANNELS[0].into()),
+                Key::Operator | Key::Revocable => Channels::Prefix("".into()),
+            };
+            let mut rule = Rule::new(
+                format!("{key:?}").into(),
+                secret(key),
+                Rights::ReadWrite,
+                vec![channels],
+            );
+            (rule.may_list, rule.may_moderate) = (true, key == Key::Operator);
+            rule.from = (key == Key::Guest).then_some(EPOCH + GUEST_FROM);
+            rule
+        };
+        let keys = [Key::Operator, Key::Guest]
+            .into_iter()
+            .chain(self.ledger.revoked_at.is_none().then_some(Key::Revocable));
+        Input::SetRules(Arc::new(Rules::new(keys.map(rule).collect())))
+    }
+
+    fn config(&self) -> Config {
+        let limits = self.setup.limits;
+        let mut config = Config {
+            history_limit: limits.window,
+            history_channel_bytes: limits.channel_bytes,
+            history_bytes: limits.history_bytes,
+            store_history: true,
+            ..Config::default()
+        };
+        config.peering.key = mles_sansio::Key::new(b"peers").filter(|_| self.servers.len() > 1);
+        config.peering.link_bytes = limits.link_bytes;
+        config
+    }
+
+    pub(super) fn start_process(&mut self, server: usize) {
+        let (index, setup) = (self.processes.len(), &self.setup.servers[server]);
+        let Server {
+            machine,
+            is_keep_off,
+            ..
+        } = &self.servers[server];
+        let rules = CHANNELS.iter().zip(&setup.keep).filter(|_| !is_keep_off);
+        let rules = rules.filter_map(|(name, keep)| {
+            Some((Channels::One((*name).into()), Retention::parse(keep)?))
+        });
+        let threads = Arc::new(Threads {
+            machine: machine.clone(),
+            started: self.now(),
+            scale: self.setup.limits.scale,
+            main: Mutex::default(),
+            writer: Mutex::default(),
+            instructions: Mutex::default(),
+            effects: Mutex::default(),
+        });
+        let generation = self
+            .processes
+            .iter()
+            .filter(|process| process.server == server)
+            .count();
+        let node = Node::new(self.config(), &self.seed(server, generation));
+        let (uid, bytes) = (
+            node.uid(),
+            self.setup.limits.archive_bytes.unwrap_or(4 << 30),
+        );
+        let started = machine.with_disk(|| {
+            start_stepped(
+                node,
+                machine.file(),
+                Retentions::new(rules.collect()),
+                bytes,
+                threads.clone(),
+            )
+        });
+        let (main, writer, services) = started.expect("a server starts with any disk");
+        *lock(&threads.main) = Some(main);
+        *lock(&threads.writer) = Some(WriterThread {
+            writer,
+            next: Next::Now,
+            is_woken: Box::new(services.writer_signal()),
+        });
+        self.processes
+            .push(Process::new(server, threads, services, *is_keep_off));
+        self.servers[server].process = Some(index);
+        self.tell(Detail::Frames, || {
+            format!("Process({index}) of server {server} has the id {uid}.")
+        });
+        self.input(index, self.rules());
+        let peers = setup
+            .peers
+            .iter()
+            .map(|peer| PeerId(*peer as u32))
+            .collect();
+        self.input(index, mles_sansio::Event::Peers { peers });
+    }
+
+    /// The running processes of a server. There are two while they overlap.
+    pub(super) fn processes_of(&self, server: usize) -> Vec<usize> {
+        let runs = |process: &Process| process.server == server && process.services.is_some();
+        (0..self.processes.len())
+            .filter(|index| runs(&self.processes[*index]))
+            .collect()
+    }
+
+    pub(super) fn stop_process(&mut self, index: usize) {
+        self.input(index, mles_sansio::Event::Shutdown);
+        let main = lock(&self.processes[index].threads.main).take();
+        if let Some(main) = main {
+            main.finish(self.clock.instant() + Duration::from_millis(200));
+            self.kill_process(index, 0);
+        }
+    }
+
+    /// Its connections stay silent for a while, and then break.
+    pub(super) fn kill_process(&mut self, index: usize, silence: Time) {
+        let process = &mut self.processes[index];
+        process.threads.kill();
+        process.services = None;
+        self.servers[process.server]
+            .process
+            .take_if(|current| *current == index);
+        for pipe in self.pipes_of(End::Process(index)) {
+            self.reset(pipe, silence);
+            self.open_pipes.remove(&pipe);
+        }
+    }
+}

@@ -58,6 +58,7 @@
 //! | choose a free name | [`ClientOptions::rename_if_taken`] | |
 //! | share the name with the user's other devices | [`ClientInput::SetDevice`] | |
 //! | survive a server crash | [`ClientOptions::resend_after_crash`] | |
+//! | learn when messages are stored | [`ClientOptions::await_stored`] | [`ClientOutput::Stored`], [`ClientOutput::NotStored`] |
 //! | choose the first message, catch up from an archive | [`ClientInput::SetHistory`] | |
 //! | resume after a restart, learn of deletions | the same | [`ClientOutput::Advanced`], [`ClientOutput::Deleted`] |
 //! | respect `Retry-After` | [`ClientInput::Failed`] | |
@@ -163,6 +164,7 @@ mod reconnect;
 mod released;
 mod sending;
 mod session;
+mod storage;
 
 pub use api::{Age, ClientConfig, ClientEvent, ClientNotice, Delivery, End, Goodbye, Refusal};
 pub use device::Device;
@@ -178,6 +180,7 @@ use history::History;
 use matching::recent_frames::Seen;
 use queue::Queue;
 use session::Session;
+use storage::Storage;
 
 /// One uid on one channel, without its sockets. See the [module documentation](self).
 #[derive(Clone, Debug)]
@@ -218,6 +221,7 @@ pub struct Client {
     session_ended: Option<Instant>,
     seen: Seen,
     queue: Queue,
+    storage: Storage,
     /// Own messages before this number are confirmed, or counted in `assumed_accepted`.
     proved_until: u64,
     /// Number of own messages that count as accepted without proof.
@@ -292,6 +296,7 @@ impl Client {
             session_ended: None,
             seen: Seen::default(),
             queue: Queue::default(),
+            storage: Storage::default(),
             proved_until: 0,
             assumed_accepted: 0,
             sender_waits: false,
@@ -368,12 +373,13 @@ impl Client {
     /// When the next [`ClientEvent::Timeout`] is due; it may be in the past.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        match &self.state {
+        let of_state = match &self.state {
             State::AwaitRetry { at } => Some(*at),
             State::Dialing { deadline, .. } => Some(*deadline),
             State::Open(session) => session.next_timeout(&self.config, &self.seen.received),
             State::Ended => None,
-        }
+        };
+        of_state.into_iter().chain(self.storage_timeout()).min()
     }
 
     /// Retries at this time, also after the client has ended. Messages of at least `too_long` bytes
@@ -426,14 +432,27 @@ impl Client {
         });
     }
 
+    /// Ends the client after the server has failed to confirm the last messages.
+    fn end_unproved(&mut self) {
+        self.queue.confirm(self.awaiting_storage().end);
+        match self.unconfirmed() {
+            0 => self.end_finished(),
+            messages => self.end(End::Unproved { messages }),
+        }
+    }
+
     fn end(&mut self, end: End) {
+        self.abandon_reports();
+        self.queue.confirm(self.awaiting_storage().end);
         self.state = State::Ended;
         self.notice(ClientNotice::Ended(end));
     }
 
     /// Emits what has become possible: `Room`, frames to write, a ping, or the end.
     fn update_output(&mut self, now: Instant) {
+        self.limit_storage_wait(now);
         if self.sender_waits
+            && !self.has_storage_backlog()
             && self.queue.len() <= self.config.queue_messages / 2
             && self.queue.bytes() <= self.config.queue_bytes / 2
         {

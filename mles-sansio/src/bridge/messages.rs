@@ -59,7 +59,10 @@ impl Bridges {
                 // This client is never asked to finish.
                 ClientOutput::Close { .. } | ClientOutput::Room => {}
                 // A bridge does not enable these outputs.
-                ClientOutput::Deleted(_) | ClientOutput::Advanced(_) => {}
+                ClientOutput::Deleted(_)
+                | ClientOutput::Advanced(_)
+                | ClientOutput::Stored(_)
+                | ClientOutput::NotStored(_) => {}
             }
         }
         let Some(bridged) = self.channel_mut(key) else {

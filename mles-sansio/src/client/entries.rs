@@ -55,16 +55,22 @@ impl Entries {
         first: u64,
         is_rejoin: bool,
         history: &History,
+        asks_for_reports: bool,
     ) -> Option<Frame> {
         let (token, sent) = (&self.token, self.count_before(first));
         let mut members = format!(r#""entries":"{token}","sent":{sent}"#);
+        let stored = if asks_for_reports {
+            r#","stored":true"#
+        } else {
+            ""
+        }; // V7.1
         if !self.has_all_ids {
             // The comparison needs the whole replay.
             (self.reached, self.sent) = Default::default();
         } else if is_rejoin {
             // A raised `start` may have more digits.
             let digits = self.reached.start.map_or(0, |_| DIGITS_MAX);
-            let fields = history.fields(&self.reached, true).len() + digits;
+            let fields = history.fields(&self.reached, true).len() + stored.len() + digits;
             let used = header.payload.len() + members.len() + r#",,"since":"""#.len() + fields;
             let (since, left_out) = self.reached.since(HEADER_MAX.saturating_sub(used));
             self.reached.raise_start_past(&left_out); // V1.5
@@ -72,7 +78,7 @@ impl Entries {
             members += &format!(r#","since":"{since}""#);
         }
         let fields = history.fields(&self.reached, self.has_all_ids);
-        header::with_members(header, &format!("{members}{fields}"))
+        header::with_members(header, &format!("{members}{stored}{fields}"))
             .or_else(|| header::with_members(header, &members))
     }
 
@@ -117,6 +123,12 @@ impl Entries {
     pub(super) fn skip_omitted(&self, index: u64) -> u64 {
         let skip = |index, omitted: &u64| index + u64::from(*omitted == index);
         self.omitted.iter().fold(index, skip)
+    }
+
+    /// The first index from this one on that is omitted.
+    pub(super) fn next_omitted(&self, index: u64) -> Option<u64> {
+        let at = self.omitted.partition_point(|omitted| *omitted < index);
+        self.omitted.get(at).copied()
     }
 
     /// Records an entry or a receipt. Returns whether it is new (E4.1). Without `by_time`, `since`

@@ -93,6 +93,15 @@ pub struct ClientOptions {
     /// the client sends those that the next server lacks. They take up to
     /// [`ClientConfig::queue_bytes`](super::ClientConfig::queue_bytes) in addition to the queue.
     pub resend_after_crash: bool,
+    /// Ask for storage reports (V7), which become [`Stored`](super::ClientOutput::Stored) and
+    /// [`NotStored`](super::ClientOutput::NotStored). If the server promises reports, the client
+    /// keeps each message until its report, and sends the message again if the next server lacks it.
+    ///
+    /// The client waits for reports when it finishes, and when the unreported messages exceed both
+    /// [`queue_bytes`](super::ClientConfig::queue_bytes) and 4 MiB. It stops waiting after 5 s
+    /// without a report. Only a [`patient`](super::ClientConfig::patient) client that has lost its
+    /// connection waits longer. A missing report does not change the [`End`](super::End).
+    pub await_stored: bool,
     /// Whether the runtime sends a ping ahead of queued frames. The pong would confirm those frames
     /// too early, so the client delays its pings until everything is written.
     pub(crate) pings_overtake: bool,

@@ -1,4 +1,4 @@
-//! Parses notices, and the further fields of the answer (spec: V1.4, V2.4, V3.3).
+//! Parses notices, and the further fields of the answer (spec: V1.4, V2.4, V3.3, V7).
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -58,6 +58,28 @@ impl Notice {
             deleted,
             state: state.and_then(parse_state),
         })
+    }
+}
+
+/// Whether the answer promises storage reports (V7.1).
+pub(super) fn promises_reports(answer: &Frame) -> bool {
+    matches!(fields(answer, ["stored"]), Some([Some(Value::Bool(true))]))
+}
+
+/// A report on the messages up to this number (V7.2).
+#[derive(Debug)]
+pub(super) enum StorageReport {
+    Stored(u64),
+    Unstored(u64),
+}
+
+impl StorageReport {
+    pub(super) fn parse(frame: &Frame) -> Option<Self> {
+        match fields(frame, ["at", "accepted", "stored", "unstored"])? {
+            [None, None, Some(number), None] => number.into_number().map(Self::Stored),
+            [None, None, None, Some(number)] => number.into_number().map(Self::Unstored),
+            _ => None,
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Everything that [`Client::step`](super::Client::step) asks of the runtime.
 
 use alloc::collections::VecDeque;
+use core::ops::Range;
 
 use super::{Advance, ClientNotice, Delivery, Refusal};
 use crate::api::{ConnId, Frame};
@@ -77,6 +78,13 @@ pub enum ClientOutput {
     /// outputs. An advance follows each delivery that has an envelope. The client emits this only
     /// after [`SetHistory`](super::ClientInput::SetHistory).
     Advanced(Advance),
+    /// For the user: the server has stored the messages at these positions among all queued
+    /// messages, from 0. The client emits this only with
+    /// [`await_stored`](super::ClientOptions::await_stored).
+    Stored(Range<u64>),
+    /// For the user: these messages were delivered, but may not be stored. Each message appears in
+    /// at most one `NotStored` or [`Stored`](Self::Stored), and a skipped message in none.
+    NotStored(Range<u64>),
 }
 
 /// The outputs of one step, in order. Take all of them before the next step.

@@ -27,18 +27,16 @@ impl Queue {
     /// Removes all messages before `number`.
     pub(crate) fn confirm(&mut self, number: u64) {
         while self.pop_before(number).is_some() {
-            self.release_all_kept();
+            self.kept.clear();
+            self.kept_bytes = 0;
         }
     }
 
-    /// The same, but keeps the newest of them, up to a cost of `most` bytes.
-    pub(crate) fn confirm_and_keep(&mut self, number: u64, now: Instant, most: usize) {
+    /// The same, but keeps them until they are released.
+    pub(crate) fn confirm_and_keep(&mut self, number: u64, now: Instant) {
         while let Some(frame) = self.pop_before(number) {
             self.kept_bytes += cost(&frame);
             self.kept.push_back((now, frame));
-        }
-        while self.kept_bytes > most {
-            self.release_oldest();
         }
     }
 
@@ -49,20 +47,19 @@ impl Queue {
         Some(frame)
     }
 
-    /// Drops kept messages that have this age.
-    pub(crate) fn release_kept(&mut self, now: Instant, age: Duration) {
-        while self.kept.front().is_some_and(|(at, _)| *at + age <= now) {
-            self.release_oldest();
+    /// Drops kept messages before `number` that are old, or exceed a total cost of `most` bytes.
+    pub(crate) fn release_kept(&mut self, number: u64, now: Instant, most: usize) {
+        while self.first_kept() < number
+            && let Some((confirmed, frame)) = self.kept.front()
+            && (self.kept_bytes > most || *confirmed + STORED_AFTER <= now)
+        {
+            self.kept_bytes -= cost(frame);
+            self.kept.pop_front();
         }
     }
 
-    pub(crate) fn release_all_kept(&mut self) {
-        self.kept.clear();
-        self.kept_bytes = 0;
-    }
-
-    fn release_oldest(&mut self) {
-        self.kept_bytes -= self.kept.pop_front().map_or(0, |(_, frame)| cost(&frame));
+    pub(crate) fn kept_bytes(&self) -> usize {
+        self.kept_bytes
     }
 
     /// Makes the kept messages unconfirmed again.
@@ -103,3 +100,6 @@ pub(crate) fn cost(frame: &Frame) -> usize {
 }
 
 const OVERHEAD: usize = 64;
+
+/// Time after which a server has stored what it has accepted.
+const STORED_AFTER: Duration = Duration::from_secs(10);

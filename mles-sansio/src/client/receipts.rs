@@ -1,9 +1,8 @@
 //! Frames from a server with entries: its token, the answer to `sent`, receipts and entries (spec:
 //! E3, E4).
 
-use core::time::Duration;
-
 use super::entries::Entries;
+use super::notices::promises_reports;
 use super::session::Stage;
 use super::{Client, ClientOutput, Goodbye, State};
 use crate::access::Rights;
@@ -24,8 +23,11 @@ impl Client {
         let header = marked_header.filter(|_| self.server_has_entries && !self.has_bad_envelopes);
         let first = self.queue.first();
         let (is_rejoin, history) = (self.was_member, &self.history);
-        let header = header.and_then(|it| self.entries.header(it, first, is_rejoin, history));
+        let stored = self.options.await_stored;
+        let header =
+            header.and_then(|it| self.entries.header(it, first, is_rejoin, history, stored));
         if header.is_none() {
+            self.expect_reports(false);
             self.entries = Entries::new(&self.seed, self.next_conn, false); // E4.4
             self.history.expect_usual_replay();
         }
@@ -53,6 +55,7 @@ impl Client {
                 self.rights = rights;
                 session.stage = Stage::Entries;
                 let first_new = session.first_new;
+                self.expect_reports(self.options.await_stored && promises_reports(frame));
                 // Only earlier connections count: this one has not sent what K could cover.
                 self.confirm_proved(now, self.entries.index_after(accepted).min(first_new)); // E4.2
                 let resent = first_new.saturating_sub(self.queue.first());
@@ -85,7 +88,9 @@ impl Client {
             (Stage::Entries, Some(Enveloped::Answer { .. })) => {}
             (stage, _) => {
                 let conn = session.conn;
-                if stage != Stage::Entries || !self.handle_notice(frame) {
+                let is_known = stage == Stage::Entries
+                    && (self.handle_report(now, frame) || self.handle_notice(frame));
+                if !is_known {
                     self.has_bad_envelopes = true;
                     self.emit(ClientOutput::Drop { conn });
                     self.handle_closed(now, Goodbye::Lost);
@@ -109,26 +114,35 @@ impl Client {
         if self.proved_until >= session.first_written {
             self.proved_until = self.proved_until.max(index);
         }
-        if self.options.resend_after_crash && session.stage != Stage::Bare {
-            self.queue
-                .confirm_and_keep(index, now, self.config.queue_bytes);
-            self.queue.release_kept(now, STORED_AFTER);
+        let keeps = self.options.resend_after_crash || self.storage.is_promised;
+        if keeps && session.stage != Stage::Bare {
+            self.queue.confirm_and_keep(index, now);
+            self.await_reports();
+            self.release_kept(now);
         }
         self.confirm(index);
         self.entries.forget_before(self.queue.first_kept());
+    }
+
+    /// Drops the kept messages that neither await a report nor are recent.
+    pub(super) fn release_kept(&mut self, now: Instant) {
+        let most = match self.options.resend_after_crash {
+            true => self.config.queue_bytes,
+            false => 0,
+        };
+        self.queue.release_kept(self.first_unreported(), now, most);
     }
 
     /// At the end of a connection, makes kept messages unconfirmed again if the server may have
     /// lost them. It was alive at `last_heard`.
     pub(super) fn settle_kept(&mut self, how: Goodbye, last_heard: Instant) {
         match how {
-            Goodbye::Lost => self.queue.release_kept(last_heard, STORED_AFTER),
-            Goodbye::Close(_) => self.queue.release_all_kept(),
+            Goodbye::Lost => self.release_kept(last_heard),
+            Goodbye::Close(_) => self
+                .queue
+                .release_kept(self.first_unreported(), last_heard, 0),
         }
         self.queue.unconfirm_kept();
         self.proved_until = self.proved_until.min(self.queue.first());
     }
 }
-
-/// Time after which a server has stored what it has accepted.
-const STORED_AFTER: Duration = Duration::from_secs(10);

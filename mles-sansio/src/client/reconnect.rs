@@ -93,6 +93,9 @@ impl Client {
                 4002 => self.session_ended.is_some_and(rival),
                 _ => close_codes::allows_reconnect(code),
             };
+            if !again && self.has_delivered_all() {
+                return self.end_finished();
+            }
             if !again {
                 return self.end(End::Refused { code });
             }
@@ -102,8 +105,7 @@ impl Client {
         }
         if self.finishing && self.unanswered_closes >= UNANSWERED_CLOSES_MAX && self.queue.len() > 0
         {
-            let messages = self.unconfirmed();
-            return self.end(End::Unproved { messages });
+            return self.end_unproved();
         }
         self.schedule_retry(now, Some(how));
     }
@@ -116,8 +118,7 @@ impl Client {
         if !self.rights.may_write() {
             self.end(End::Refused { code: 4001 });
         } else if self.unanswered_closes >= UNANSWERED_CLOSES_MAX {
-            let messages = self.unconfirmed();
-            self.end(End::Unproved { messages });
+            self.end_unproved();
         } else {
             self.session_ended = Some(now);
             self.dial(now);

@@ -35,7 +35,10 @@ impl SortedOutputs {
             }
             ClientOutput::Room => ClientAction::Room,
             ClientOutput::Notice(notice) => ClientAction::Notice(notice),
-            ClientOutput::Deleted(_) | ClientOutput::Advanced(_) => return,
+            ClientOutput::Deleted(_)
+            | ClientOutput::Advanced(_)
+            | ClientOutput::Stored(_)
+            | ClientOutput::NotStored(_) => return,
         };
         self.actions.push_back((action, None));
     }

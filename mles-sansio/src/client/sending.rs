@@ -22,6 +22,7 @@ impl Client {
             Err(Refusal::TooBig)
         } else if messages >= self.config.queue_messages
             || bytes + cost(frame) > self.config.queue_bytes
+            || self.has_storage_backlog()
         {
             Err(Refusal::Full)
         } else {
@@ -64,6 +65,7 @@ impl Client {
     /// Hands the next messages to the runtime when it has written the last ones. Closes the
     /// connection if that is due.
     pub(super) fn write_queued(&mut self, now: Instant) {
+        let lacks_reports = self.has_delivered_all() && !self.awaiting_storage().is_empty();
         let State::Open(session) = &mut self.state else {
             return;
         };
@@ -127,6 +129,10 @@ impl Client {
         // Waits for the end of a replay that may prove messages.
         let unproved = session.replay.is_some() && self.proved_until < session.first_written;
         if frames == 0 && (self.finishing || full) && !unproved {
+            if lacks_reports {
+                session.receipts_deadline = None;
+                return; // V7.3
+            }
             // The server discards waiting receipts when it gets a close frame.
             if has_receipts && self.queue.len() > 0 && self.rights.may_write() {
                 // A8.5: until its pong, the server may still be reading at the client's send rate.

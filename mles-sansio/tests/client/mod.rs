@@ -8,3 +8,4 @@ mod own_messages;
 mod position;
 mod replay;
 mod step;
+mod storage;

@@ -1,4 +1,4 @@
-"""Runs the code blocks of the manual against a real server.
+"""Runs the code blocks of the manual against a real server with the packaged settings.
 
 A comment such as `<!-- test: bot -->` names the block that follows it. Before a block runs, the test
 server's address replaces `example.org`, and a real key replaces `YOUR_KEY` and `YOUR_LINK`.
@@ -34,7 +34,8 @@ class Recipe(unittest.TestCase):
         self.keys, self.config = self.directory / "keys", self.directory / "mles.toml"
         self.keys.touch(mode=0o600)
         self.keys.write_text(f"tester {TESTER.removeprefix('key=')} read+write *\n")
-        self.config.write_text(f'keys = "{self.keys}"\nhistory-file = "history.db"\n')
+        packaged = (ROOT / "packaging/mles.toml").read_text()
+        self.config.write_text(packaged + f'keys = "{self.keys}"\nhistory-file = "history.db"\n')
 
     def invite(self, name: str) -> str:
         """Runs a block with `mles invite`, and returns the part of the link after the #."""
@@ -45,8 +46,8 @@ class Recipe(unittest.TestCase):
         assert done.returncode == 0 and link, done.stderr
         return link[1]
 
-    def serve(self, settings: str = "") -> Server:
-        self.config.write_text(self.config.read_text() + settings)
+    def serve(self, settings: str = "", instead_of: str = "") -> Server:
+        self.config.write_text(self.config.read_text().replace(instead_of, "") + settings)
         self.server = Server(self, "--config", str(self.config))
         self.env |= dict.fromkeys(("SSL_CERT_FILE", "CURL_CA_BUNDLE"), str(self.server.certificate))
         return self.server

@@ -13,6 +13,9 @@ import mles
 from guide import BLOCKS, GUIDE, NAMED_BLOCK, TESTER, Recipe
 from servers import PATIENCE, ROOT, Process
 
+[KEEP] = re.findall(r"\*\*replace\*\* the line `(.*?)`", GUIDE)
+"""The line of the packaged settings that the reader is told to replace."""
+
 
 class Coverage(unittest.TestCase):
     def test_every_block_has_a_test(self) -> None:
@@ -33,18 +36,18 @@ class Devices(Recipe):
 
     def test_a_sensor_accepts_status_202(self) -> None:
         link = self.invite("sensor-key")
-        self.serve("limit = 0\n")
+        self.serve("limit = 0\n", instead_of=KEEP)
         self.micropython("sensor", link).output_of_success()
 
     def test_the_rule_for_settings_leaves_other_channels_archived(self) -> None:
-        server = self.serve(BLOCKS["config-server"] + "limit = 1\n")
+        server = self.serve(BLOCKS["config-server"] + "limit = 1\n", instead_of=KEEP)
         for text in "first", "second":
             server.post("family", text, TESTER)
         self.assertEqual(server.payloads("family", f"last=2&{TESTER}"), ["first", "second"])
 
     def test_a_device_gets_its_settings_after_60_days(self) -> None:
         writer, device = self.invite("config-writer-key"), self.invite("config-reader-key")
-        server = self.serve(BLOCKS["config-server"].replace("1y", "30d"))
+        server = self.serve(BLOCKS["config-server"].replace("1y", "30d"), instead_of=KEEP)
         self.assertEqual(self.micropython("config-read", device).output_of_success(), ["rpm: 800"])
         server.post("config.pump", '{"rpm": 1}', TESTER)
         self.shell("config-write", writer).output_of_success()

@@ -47,6 +47,14 @@ hot_paths() {
     cargo run --profile dist --locked --package hot-paths
 }
 
+# The manual's recipes for operators, with the real proxies and Alertmanager. In namespaces, so it needs root.
+recipes() {
+    apt ip iproute2
+    local program
+    for program in sudo nginx caddy haproxy prometheus-alertmanager; do apt $program $program; done
+    $venv/bin/python -B tests/recipes/packaged/run.py
+}
+
 # The same requests go to ntfy's server and to ours.
 ntfy_comparison() {
     .ci/ntfy --compare

@@ -163,6 +163,7 @@ mod receipts;
 mod reconnect;
 mod released;
 mod sending;
+mod sent_runs;
 mod session;
 mod storage;
 

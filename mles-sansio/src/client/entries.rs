@@ -47,6 +47,13 @@ impl Entries {
         }
     }
 
+    /// Treats everything that `reached` covers as received.
+    pub(super) fn start_from(&mut self, reached: Advance) {
+        let runs = reached.sent.runs().iter();
+        self.sent.recent = runs.map(|run| (run.first, run.last)).collect();
+        self.reached = reached;
+    }
+
     /// Adds the members for entries to a header; `None` if they do not fit. `first` is the index of
     /// the first unconfirmed message.
     pub(super) fn header(

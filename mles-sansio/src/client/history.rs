@@ -128,7 +128,8 @@ impl Client {
         };
         (self.history.mode, self.history.last) = (mode, last);
         self.history.is_partial = was_member || reached.start.is_some();
-        (self.entries.reached, self.was_member) = (reached, was_member);
+        self.was_member = was_member;
+        self.entries.start_from(reached);
     }
 
     /// Handles the fields of V1.4. `gap` is that field of the answer.
@@ -219,7 +220,7 @@ impl Client {
     /// Advances the position past an entry, after its delivery if it has one.
     pub(super) fn advance_past(&mut self, envelope: &Envelope) {
         if self.history.receives() {
-            self.advance(Advance::past(envelope.id, envelope.ts));
+            self.advance(Advance::past(envelope));
         }
     }
 

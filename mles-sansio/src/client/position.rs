@@ -6,8 +6,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
+use super::sent_runs::SentRuns;
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{EntryId, Name};
+use crate::wire::envelope::Envelope;
 use crate::wire::json::{self, Value};
 
 /// How far a program has read a channel. A client that starts from a position receives the messages
@@ -45,8 +47,8 @@ impl Position {
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let text = Some(text).filter(|text| text.len() <= Self::TEXT_MAX)?;
-        let names = ["channel", "since", "start", "notices"];
-        let [channel, since, start, notices] = json::members(text, names).ok()?;
+        let names = ["channel", "since", "start", "notices", "sent"];
+        let [channel, since, start, notices, sent] = json::members(text, names).ok()?;
         let mut position = Self::new(channel?.into_string()?.into());
         for word in since?.into_string()?.split_ascii_whitespace().rev() {
             position.reached.record(EntryId::parse(word)?, 0);
@@ -56,6 +58,9 @@ impl Position {
         }
         if let Some(notices) = notices {
             position.reached.notices = Some(parse_state(notices)?);
+        }
+        if let Some(sent) = sent.and_then(Value::into_string) {
+            position.reached.sent = SentRuns::parse(&sent);
         }
         Some(position)
     }
@@ -81,7 +86,11 @@ impl fmt::Display for Position {
         if let Some(start) = self.reached.start {
             write!(f, r#","start":{start}"#)?;
         }
-        write!(f, r#","notices":"{}"}}"#, self.reached.state())
+        write!(f, r#","notices":"{}""#, self.reached.state())?;
+        if !self.reached.sent.runs().is_empty() {
+            write!(f, r#","sent":"{}""#, self.reached.sent)?;
+        }
+        f.write_str("}")
     }
 }
 
@@ -94,6 +103,8 @@ pub struct Advance {
     pub(super) start: Option<u64>,
     /// The last STATE of V3.3.
     pub(super) notices: Option<String>,
+    /// Identifies the copies that senders send after a server crash, which have new ids.
+    pub(super) sent: SentRuns,
 }
 
 /// The newest entry of one server.
@@ -106,9 +117,11 @@ struct Origin {
 
 impl Advance {
     /// Covers an entry, and all earlier entries of its server.
-    pub(super) fn past(id: EntryId, ts: u64) -> Self {
+    pub(super) fn past(envelope: &Envelope) -> Self {
+        let (id, ts) = (envelope.id, envelope.ts);
         Self {
             origins: [Origin { id, ts }].into(),
+            sent: SentRuns::of(envelope.sent),
             ..Self::default()
         }
     }
@@ -135,6 +148,7 @@ impl Advance {
         for origin in &later.origins {
             self.record(origin.id, origin.ts);
         }
+        self.sent.merge(&later.sent);
         if later.notices.is_some() {
             self.notices.clone_from(&later.notices);
         }

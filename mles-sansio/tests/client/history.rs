@@ -394,3 +394,39 @@ fn a_position_covers_delivered_and_own_messages() {
     (3..=4).for_each(|number| next.message(1, number, 10 * number));
     assert_eq!(next.mark(), "1.4, live");
 }
+
+impl User {
+    /// A message with this `sent`, whose text is `SENDER.NUMBER`.
+    fn numbered(&mut self, at: &str, sender: u64, number: u64) {
+        let sent = format!("{sender:016x}.{number}");
+        let envelope = json!({"uid": "bob", "ts": 9, "at": at, "sent": sent});
+        self.receive(format!("{envelope}\n{sender}.{number}"));
+    }
+}
+
+/// E4.1, V1.5
+#[test]
+fn a_later_run_drops_only_the_copies_of_taken_messages() {
+    let mut user = User::connect(|_| {});
+    user.envelope(json!({"accepted": 0, "start": 5}));
+    user.mark();
+    for (at, (sender, number)) in (1..).zip([(7, 1), (8, 4), (7, 2), (7, 3)]) {
+        user.numbered(&id(1, at), sender, number);
+    }
+    user.position = user.before_delivery.pop().unwrap();
+    assert_eq!(
+        user.stored()["sent"],
+        "0000000000000007.1-2 0000000000000008.4-4"
+    );
+
+    let mut user = user.restart();
+    user.envelope(json!({"accepted": 0, "start": 5}));
+    for (at, (sender, number)) in (1..).zip([(7, 2), (7, 3), (8, 3), (8, 4)]) {
+        user.numbered(&id(2, at), sender, number);
+    }
+    assert_eq!(user.mark(), "7.3, 8.3, live");
+    assert_eq!(
+        user.stored()["sent"],
+        "0000000000000008.3-4 0000000000000007.1-3"
+    );
+}

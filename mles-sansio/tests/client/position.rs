@@ -36,3 +36,15 @@ fn a_damaged_text_is_no_position() {
         assert_eq!(Position::parse(text), None, "{text}");
     }
 }
+
+#[test]
+fn the_text_keeps_the_first_200_valid_runs() {
+    let text = |sent: &str| format!(r#"{{"channel":"c","since":"","notices":"","sent":"{sent}"}}"#);
+    let runs = Vec::from_iter((1..=201).map(|sender| format!("{sender:016x}.2-5")));
+    let invalid = ["1", "0-1", "3-2", "1-+2", "1-9007199254740992"];
+    let invalid = invalid
+        .map(|numbers| format!("ffffffffffffffff.{numbers} "))
+        .concat();
+    let position = Position::parse(&text(&(invalid + &runs.join(" ")))).unwrap();
+    assert_eq!(position.to_string(), text(&runs[..200].join(" ")));
+}

@@ -227,6 +227,21 @@ mod tests {
         assert_eq!(ages(&mut progress, "a1", 3), [MessageAge::Live]);
     }
 
+    /// E4.1
+    #[test]
+    fn a_copy_with_a_new_id_is_dropped_on_the_same_channel() {
+        let mut progress = progress();
+        for (server, channel, expected) in [(1, "a1", 1), (2, "a1", 0), (2, "a2", 1)] {
+            progress.begin();
+            progress.receive(&CONFIRMATION.into()).unwrap();
+            let text = format!(
+                "{{\"uid\":\"s\",\"ts\":1,\"at\":\"{server:012x}.1\",\"channel\":\"{channel}\",\
+                 \"sent\":\"00000000000000ab.1\",\"cursor\":\"000000001AAA\"}}\non"
+            );
+            assert_eq!(progress.receive(&text.into()).unwrap().len(), expected);
+        }
+    }
+
     /// Z3.3: an older server treats the list as the name of one channel.
     #[test]
     fn a_session_without_the_confirmation_is_no_feed() {

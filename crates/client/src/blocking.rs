@@ -66,6 +66,8 @@ impl Client {
     /// be reached, it goes on trying: [`finish`](Self::finish) and [`next_until`](Self::next_until) have a deadline. After
     /// the end, it returns the reason at once.
     ///
+    /// Like [`Client::close`](crate::Client::close), it also waits until an archive has stored the messages.
+    ///
     /// # Errors
     /// Not everything has arrived: the server has refused the client or a message, or does not confirm the last ones.
     pub fn close(&self) -> Result<(), Error> {
@@ -88,6 +90,12 @@ impl Client {
     #[must_use]
     pub fn confirmed(&self) -> u64 {
         self.0.confirmed()
+    }
+
+    /// Does the same as [`Client::not_stored`](crate::Client::not_stored).
+    #[must_use]
+    pub fn not_stored(&self) -> u64 {
+        self.0.not_stored()
     }
 
     /// The indexes of messages that were omitted since the last call because they are too big for the server; see

@@ -73,6 +73,7 @@ impl Handle {
         }
         if resend {
             machine.resend_after_crash();
+            machine.await_stored();
         }
         adapt(&mut machine);
         let progress = machine.progress();
@@ -316,6 +317,7 @@ impl Driver {
                     self.events.push(Report::Item(Item::Deleted(range)));
                 }
                 Output::Advanced(advance) => self.events.push(Report::Advanced(advance)),
+                Output::NotStored(range) => self.events.push(Report::Item(Item::NotStored(range))),
                 Output::Deleted(_) | _ => {}
             }
         }

@@ -1,6 +1,7 @@
 //! The events that wait for the user, and the position after those that the user has taken.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use mles_common::client::age::{AgeTracker, MessageAge};
 use mles_sansio::client::Advance;
@@ -25,6 +26,7 @@ pub(crate) enum Item {
     /// An event, with the envelope of a received message if the server has entries.
     Event(Event, Option<Envelope>),
     Deleted(IdRange),
+    NotStored(Range<u64>),
 }
 
 struct Queued {
@@ -66,7 +68,7 @@ impl Inbox {
     pub(crate) fn events(&self) -> impl Iterator<Item = &Event> {
         self.queue.iter().filter_map(|queued| match &queued.item {
             Item::Event(event, _) => Some(event),
-            Item::Deleted(_) => None,
+            Item::Deleted(_) | Item::NotStored(_) => None,
         })
     }
 
@@ -75,9 +77,16 @@ impl Inbox {
             Report::Item(item) => item,
             Report::Advanced(advance) => return self.append_advance(Some(advance)),
         };
+        // A program that only sends takes no items, and a full inbox would stall it.
+        if let Item::NotStored(later) = &item
+            && let Some(Item::NotStored(earlier)) = self.queue.back_mut().map(|last| &mut last.item)
+        {
+            earlier.end = later.end;
+            return;
+        }
         let age = match &item {
             Item::Event(event, envelope) => self.ages.observe(event, envelope.as_ref()),
-            Item::Deleted(_) => MessageAge::Live,
+            Item::Deleted(_) | Item::NotStored(_) => MessageAge::Live,
         };
         let advance = None;
         self.queue.push_back(Queued { item, age, advance });

@@ -164,6 +164,8 @@ mod driver;
 mod error;
 pub mod feed;
 mod inbox;
+#[doc(hidden)]
+pub mod internal;
 mod mailbox;
 mod message;
 mod options;
@@ -261,6 +263,9 @@ impl Client {
     /// Sends what is in the queue, waits until the server has accepted it, and ends the client. While the server can't
     /// be reached, it goes on trying. After the end, it returns the reason at once.
     ///
+    /// On a channel with an archive, it also waits until the messages are stored, for up to 5 s without progress. A
+    /// message that was delivered but not stored is no error: check [`not_stored`](Self::not_stored).
+    ///
     /// # Errors
     /// Not everything has arrived: the server has refused the client or a message, or does not confirm the last ones.
     pub async fn close(&self) -> Result<(), Error> {
@@ -284,6 +289,13 @@ impl Client {
     #[must_use]
     pub fn confirmed(&self) -> u64 {
         self.0.progress.confirmed()
+    }
+
+    /// How many sent messages were delivered, but may not be stored, for example because the server's disk is full.
+    /// [`Update::NotStored`] reports each increase. Only a server that archives the channel sends storage reports.
+    #[must_use]
+    pub fn not_stored(&self) -> u64 {
+        self.0.progress.storage().not_stored
     }
 
     /// The indexes of messages that were omitted since the last call because they are too big for the server; see
@@ -352,6 +364,7 @@ impl Client {
         Some(match item {
             Item::Event(event, envelope) => Update::new(event, envelope.as_ref(), age, names),
             Item::Deleted(range) => Update::Deleted(range),
+            Item::NotStored(range) => Update::NotStored(range),
         })
     }
 

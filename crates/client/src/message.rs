@@ -1,5 +1,6 @@
 //! Received messages with their sender, time, id and age.
 
+use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::alert::Alert;
@@ -20,6 +21,10 @@ pub enum Update {
     /// contain messages that you never received, and may be reported again. Requires
     /// [`Options::deletions`](crate::Options::deletions).
     Deleted(IdRange),
+    /// The messages that you have sent with these indexes, from 0, were delivered, but may not be stored. Warnings that
+    /// you have not taken yet are merged into one range. [`Client::not_stored`](crate::Client::not_stored) returns the
+    /// exact number.
+    NotStored(Range<u64>),
 }
 
 /// A received message.

@@ -23,6 +23,7 @@ use crate::{End, Error, Event, Frame, Kind, Options, Trust};
 
 mod connections;
 mod history;
+mod storage;
 mod tasks;
 mod threads;
 

@@ -60,6 +60,11 @@ pub(crate) fn run(
                 TypedCommand::Quit => client.finish(),
                 TypedCommand::Nothing => {}
             },
+            Some(ProgramEvent::NotStored) => {
+                if let Some(warning) = program.take_storage_warning(client.not_stored()) {
+                    chat.note(&format!("{warning}."));
+                }
+            }
             Some(ProgramEvent::InputEnded(_)) => client.finish(),
             Some(ProgramEvent::Interrupted) => {
                 program.leave();

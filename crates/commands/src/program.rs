@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
+use mles_client::internal::{next_event, storage};
 use mles_client::{Envelope, Irregularities, Position};
 use mles_common::client::{Event, Options};
 use mles_common::io::random;
@@ -22,6 +23,8 @@ use crate::say;
 pub(crate) enum ProgramEvent {
     /// An event of the client. With `--state-file`, the position after it follows.
     Client(Event, Option<Envelope>, Option<Box<Position>>),
+    /// Messages were delivered, but may not be stored.
+    NotStored,
     /// SIGINT, SIGTERM or Ctrl-C.
     Interrupted,
     /// A line that was typed, or several pasted ones.
@@ -37,12 +40,18 @@ pub(crate) struct Program {
     receiver: Receiver<ProgramEvent>,
     /// What the user was told of.
     noted: Cell<Irregularities>,
+    /// Number of messages that storage warnings have covered.
+    warned: Cell<u64>,
 }
 
 /// What was noticed after the last event.
 impl Drop for Program {
     fn drop(&mut self) {
         self.say_notes();
+        // After a timeout or an interruption, the client may still await reports.
+        let storage = storage(&self.client);
+        let total = storage.not_stored + storage.awaited.end - storage.awaited.start;
+        warn(self.take_storage_warning(total));
     }
 }
 
@@ -94,11 +103,13 @@ impl Program {
             sender,
             receiver,
             noted: Cell::default(),
+            warned: Cell::default(),
         };
         // If the queue is gone, so is the program.
         let is_invited = config.link.key.is_some();
         program.spawn(move |client, events| {
-            while let Some((mut event, envelope)) = client.next_with_envelope() {
+            let not_stored = || _ = events.send(ProgramEvent::NotStored);
+            while let Some((mut event, envelope)) = next_event(client, not_stored) {
                 if let Event::Ended {
                     end: End::Refused { code: 4001 },
                     why,
@@ -168,6 +179,33 @@ impl Program {
         }
     }
 
+    /// A warning about those of the `total` unstored messages that no earlier warning has covered.
+    pub(crate) fn take_storage_warning(&self, total: u64) -> Option<String> {
+        let messages = match total - self.warned.replace(total) {
+            0 => return None,
+            1 => "1 message was".to_owned(),
+            count => format!("{count} messages were"),
+        };
+        Some(format!("{messages} delivered, but may not be stored"))
+    }
+
+    /// Prints that warning to stderr.
+    pub(crate) fn warn_not_stored(&self) {
+        warn(self.take_storage_warning(self.client.not_stored()));
+    }
+
+    /// Whether a server with storage reports has accepted all `given` messages.
+    pub(crate) fn has_delivered(&self, given: u64) -> bool {
+        given > 0 && storage(&self.client).awaited.end >= given
+    }
+
+    /// Number of messages that are confirmed, or lack only a storage report.
+    pub(crate) fn accepted(&self) -> u64 {
+        self.client
+            .confirmed()
+            .max(storage(&self.client).awaited.end)
+    }
+
     /// Leaves the channel, with a timeout.
     pub(crate) fn leave(&self) {
         self.client.finish();
@@ -179,13 +217,19 @@ impl Program {
 
     /// The exit code after an interruption, if the client was given this many messages.
     pub(crate) fn interrupted_exit(&self, given: u64) -> ExitCode {
-        let what = match given.saturating_sub(self.client.confirmed()) {
+        let what = match given.saturating_sub(self.accepted()) {
             0 => return ExitCode::SUCCESS,
             1 => "message".to_owned(),
             messages => format!("{messages} messages"),
         };
         say(&format!("error: the last {what} may not have been sent"));
         ExitCode::from(3)
+    }
+}
+
+fn warn(warning: Option<String>) {
+    if let Some(warning) = warning {
+        say(&format!("warning: {warning}"));
     }
 }
 

@@ -46,7 +46,7 @@ pub(crate) fn run(
     })?;
     loop {
         let event = program.next(publish.deadline());
-        let (given, accepted) = (lock(&source).given, client.confirmed());
+        let (given, accepted) = (lock(&source).given, program.accepted());
         match event {
             Some(ProgramEvent::Client(event, ..)) => {
                 let mut source = lock(&source);
@@ -55,7 +55,8 @@ pub(crate) fn run(
                     return publish.ended(end, &why, source.outcome());
                 }
                 publish.event(&event, given, accepted);
-                if publish.status.is_blocked() && !waits_for_block {
+                if publish.status.is_blocked() && !waits_for_block && !program.has_delivered(given)
+                {
                     say(
                         "error: the message is not known to be accepted; to wait until the block ends, add --retry",
                     );
@@ -68,6 +69,12 @@ pub(crate) fn run(
                 return Ok(program.interrupted_exit(lock(&source).given));
             }
             Some(ProgramEvent::Typed(_)) => {}
+            Some(ProgramEvent::NotStored) => program.warn_not_stored(),
+            None if publish.input.is_some() && program.has_delivered(given) => {
+                let mut source = lock(&source);
+                source.left_out(&client.take_left_out());
+                return publish.ended(End::Done, "", source.outcome());
+            }
             None => return Ok(publish.gave_up(given, accepted)),
         }
     }

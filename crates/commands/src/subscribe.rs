@@ -135,7 +135,9 @@ impl<W: Write> Subscribe<W> {
                 self.event_at(event, envelope.as_ref(), *position)
             }
             Some(ProgramEvent::Interrupted) => Break(Ok(ExitCode::SUCCESS)),
-            Some(ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_)) => Continue(()),
+            Some(
+                ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_) | ProgramEvent::NotStored,
+            ) => Continue(()),
             None if save_due.is_some() => Continue(()),
             None => Break(self.timed_out()),
         }

@@ -50,6 +50,7 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
                 program.leave();
                 return Ok(program.interrupted_exit(given.load(Ordering::Relaxed)));
             }
+            Some(ProgramEvent::NotStored) => program.warn_not_stored(),
             Some(ProgramEvent::Typed(_)) | None => {}
         }
     }

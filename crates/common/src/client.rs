@@ -1,5 +1,6 @@
 //! The client library without its I/O: options, events, and the state machine that a runtime drives.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -86,8 +87,20 @@ pub struct Progress {
     name: Arc<Mutex<Name>>,
     rights: Arc<Mutex<Rights>>,
     left_out: Arc<Mutex<Vec<u64>>>,
+    storage: Arc<Mutex<StorageProgress>>,
     /// Bytes of the largest message that the queue can hold.
     largest: usize,
+}
+
+/// What a client knows about the storage of its messages. Only for the other crates of Mles.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct StorageProgress {
+    /// See [`Client::awaiting_storage`](mles_sansio::client::Client::awaiting_storage).
+    pub awaited: Range<u64>,
+    /// Number of earlier messages that were delivered, but may not be stored.
+    pub not_stored: u64,
 }
 
 impl Progress {
@@ -99,6 +112,7 @@ impl Progress {
             name: Arc::new(Mutex::new(config.uid.clone())),
             rights: Arc::default(),
             left_out: Arc::default(),
+            storage: Arc::default(),
             largest: config.queue_bytes.saturating_sub(OVERHEAD),
         }
     }
@@ -137,6 +151,13 @@ impl Progress {
     #[must_use]
     pub fn take_left_out(&self) -> Vec<u64> {
         std::mem::take(&mut lock(&self.left_out))
+    }
+
+    /// Only for the other crates of Mles.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn storage(&self) -> StorageProgress {
+        lock(&self.storage).clone()
     }
 
     /// Checks the size of a message.

@@ -1,6 +1,7 @@
 //! Connects the client state machine of the core with its user and its runtime.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -41,7 +42,7 @@ pub enum Action {
     Tell(Event),
 }
 
-/// An action, or an output that [`Machine::set_history`] enables.
+/// An action, or an output that [`Machine::set_history`] or [`Machine::await_stored`] enables.
 #[derive(Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Output {
@@ -51,6 +52,8 @@ pub enum Output {
     Deleted(IdRange),
     /// See [`ClientOutput::Advanced`].
     Advanced(Advance),
+    /// See [`ClientOutput::NotStored`].
+    NotStored(Range<u64>),
 }
 
 /// Set by the reading side when bytes arrive.
@@ -124,6 +127,11 @@ impl Machine {
     /// Sends again what a server may have lost in a crash; see [`ClientOptions::resend_after_crash`].
     pub fn resend_after_crash(&mut self) {
         self.change_options(|options| options.resend_after_crash = true);
+    }
+
+    /// Asks for storage reports; see [`ClientOptions::await_stored`].
+    pub fn await_stored(&mut self) {
+        self.change_options(|options| options.await_stored = true);
     }
 
     /// Chooses the messages of the past, and asks for notices. Call it before the first connection opens.
@@ -308,8 +316,19 @@ impl Machine {
             .accepted
             .fetch_max(accepted, Ordering::Relaxed);
         *lock(&self.progress.rights) = self.machine.rights();
+        self.update_storage(&outputs);
         for output in outputs {
             self.execute(output);
+        }
+    }
+
+    fn update_storage(&self, outputs: &[ClientOutput]) {
+        let mut storage = lock(&self.progress.storage);
+        storage.awaited = self.machine.awaiting_storage();
+        for output in outputs {
+            if let ClientOutput::NotStored(range) = output {
+                storage.not_stored += range.end - range.start;
+            }
         }
     }
 
@@ -337,6 +356,7 @@ impl Machine {
                 why: Refusal::Full,
             } => self.refused = Some(frame),
             ClientOutput::Skipped { number, .. } => lock(&self.progress.left_out).push(number),
+            ClientOutput::NotStored(range) => self.outputs.push_back(Output::NotStored(range)),
             ClientOutput::Room => {
                 if let Some(frame) = self.refused.take() {
                     self.handle(ClientEvent::Send { frame });

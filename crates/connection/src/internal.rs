@@ -3,7 +3,14 @@
 use std::net::TcpStream;
 use std::sync::Arc;
 
+use crate::http::{Head, Health};
 use crate::incoming::{IncomingBudget, Reservation};
+
+/// Lets `wants` choose the requests that go to the web server under
+/// [`has_channels`](crate::pending::AcceptConfig::has_channels). Only the first call counts.
+pub fn set_router(health: &Health, wants: fn(&Head<'_>) -> bool) {
+    health.router.get_or_init(|| wants);
+}
 
 /// Like [`IncomingBudget::for_upload`], for a thread that calls [`Reservation::check`] while it waits. Only the
 /// shutdown of the server shuts the socket down.

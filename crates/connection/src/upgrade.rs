@@ -88,16 +88,16 @@ impl<'c> RequestHead<'c> {
         if let Some(refusal) = self.check.and_then(|check| check(&request)) {
             return Ok(Some(refused(refusal)));
         }
-        if self.web && !request.is_upgrade_to_mles() {
+        let is_for_web = match self.web {
+            true => !request.is_upgrade_to_mles(),
+            false => self.has_channels && !request.is_upgrade() && health.web_wants(&request),
+        };
+        if is_for_web {
             let received = std::mem::take(&mut self.head);
             return Ok(Some(UpgradeOutcome::Web { received }));
         }
         let mut response = match http::respond(&request, availability(), health) {
             Answer::Upgrade { response } => response,
-            Answer::Close { status, .. } if self.has_channels && is_for_web(&request, status) => {
-                let received = std::mem::take(&mut self.head);
-                return Ok(Some(UpgradeOutcome::Web { received }));
-            }
             Answer::Close { response, status } => return Ok(Some(answer(response, status))),
         };
         // Only a valid request occupies a session.
@@ -115,26 +115,6 @@ impl<'c> RequestHead<'c> {
             rest: self.head.split_off(used),
             role,
         }))
-    }
-}
-
-/// Whether the web server has a better response than one with this status: for a channel, or for a browser, which gets
-/// the many files of the page compressed and over few connections.
-fn is_for_web(head: &Head<'_>, status: u16) -> bool {
-    let below = http::below_page(head);
-    // Q1.5, Q1.6: the web server redirects a link to the page that has lost its slash or its `#`.
-    let has_encoded_hash = |part: &str| part.contains("%23") || part.contains("%2523");
-    let may_be_damaged_link = head.path() == "/mles"
-        || has_encoded_hash(head.path())
-        || head.query().is_some_and(has_encoded_hash);
-    match status {
-        200 | 404 if may_be_damaged_link => true,
-        404 | 405 => below.is_some(),
-        200 => {
-            let accepts = |coding| head.encoding_weight(coding).is_some_and(|it| it > 0.0);
-            (accepts("br") || accepts("gzip")) && http::is_page_file(below.unwrap_or(head.path()))
-        }
-        _ => false,
     }
 }
 

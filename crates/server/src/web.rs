@@ -98,6 +98,7 @@ impl Web {
         for line in sites.iter().flat_map(Sites::without_start_page) {
             tracing::info!("{line}");
         }
+        mles_connection::internal::set_router(health, routes::needs_thread);
         Ok(Arc::new(Self {
             health: health.clone(),
             proxies,

@@ -1,8 +1,9 @@
 //! The routing table for all HTTP requests that are not upgrades to Mles.
 
 use mles_connection::admission::{Accepted, Admission};
-use mles_connection::http::{self, Refusal};
+use mles_connection::http::{self, Head, Refusal};
 
+use self::Route::{BuiltIn, Optional, Threaded};
 use super::channels::Channels;
 use super::message::{Request, from_bytes, is_read, redirect_to_folder};
 use super::requests::Reply;
@@ -10,22 +11,43 @@ use super::{Web, changed_link};
 
 /// The first route that returns a reply answers the request (Q1.2).
 const ROUTES: &[Route] = &[
-    exposed_secret, // any path that contains the secret of a private channel
-    proxy,          // the prefixes of --proxy
-    changed_link,   // /%23channel=…
-    website,        // the files of --wwwroot
-    page_folder,    // /mles
-    ntfy_socket,    // /TOPIC/ws, with --ntfy
-    other_upgrade,  // a WebSocket without our subprotocol
-    status,         // /healthz, /favicon.ico
-    push_key,       // /push-key
-    page,           // /, /app.js and the other files of the chat page
-    channels,       // /mles/CHANNEL, /mles/CHANNEL/messages, /mles/LIST/feed
-    ntfy,           // /TOPIC, /TOPIC/json, /v1/…, with --ntfy
-    website_404,    // the website's own error page
+    BuiltIn(has_secret, exposed_secret), // any path with the secret of a private channel
+    Optional(proxy),                     // the prefixes of --proxy
+    Threaded(has_hash, changed_link),    // /%23channel=…
+    Optional(website),                   // the files of --wwwroot
+    Threaded(is_folder, page_folder),    // /mles
+    Optional(page_folder),               // the same for any method, with --wwwroot
+    Optional(ntfy_socket),               // /TOPIC/ws, with --ntfy
+    BuiltIn(is_upgrade, built_in),       // a WebSocket without our subprotocol
+    BuiltIn(is_status, built_in),        // /healthz, /favicon.ico
+    BuiltIn(is_push_key, push_key),      // /push-key
+    Threaded(is_packed_page, page),      // /, /app.js and the other files of the chat page
+    BuiltIn(is_page, page),              // the same without compression
+    Threaded(is_channel, channels),      // /mles/CHANNEL, /mles/CHANNEL/messages, /mles/LIST/feed
+    Optional(ntfy),                      // /TOPIC, /TOPIC/json, /v1/…, with --ntfy
+    Optional(website_404),               // the website's own error page
 ];
 
-type Route = fn(&Context<'_>, &mut Request<'_, '_>) -> Option<Reply>;
+enum Route {
+    /// [`http::built_in`] can answer too, so the route works even if the system has no more threads.
+    BuiltIn(Matcher, Handler),
+    /// Only a web thread can answer.
+    Threaded(Matcher, Handler),
+    /// Requires an option with which every request gets a web thread.
+    Optional(Handler),
+}
+
+type Matcher = fn(&Head<'_>) -> bool;
+type Handler = fn(&Context<'_>, &mut Request<'_, '_>) -> Option<Reply>;
+
+/// Whether the first request of a connection needs a web thread, on a server without optional routes.
+pub(super) fn needs_thread(head: &Head<'_>) -> bool {
+    let first = ROUTES.iter().find(|route| match route {
+        BuiltIn(matches, _) | Threaded(matches, _) => matches(head),
+        Optional(_) => false,
+    });
+    matches!(first, Some(Threaded(..)))
+}
 
 /// What the routes know beside the request.
 struct Context<'a> {
@@ -52,11 +74,14 @@ pub(super) fn respond(
     let cx = Context {
         web,
         admission,
-        path: below.unwrap_or(request.head.path()),
+        path: path(request.head),
         api: below.and(api),
         ntfy: api.filter(|(channels, _)| channels.ntfy.is_some() && !is_ours),
     };
-    let reply = ROUTES.iter().find_map(|route| route(&cx, request));
+    let reply = ROUTES.iter().find_map(|route| match route {
+        BuiltIn(matches, _) | Threaded(matches, _) if !matches(request.head) => None,
+        BuiltIn(_, handle) | Threaded(_, handle) | Optional(handle) => handle(&cx, request),
+    });
     // 404, or 405 for a method other than GET and HEAD.
     reply.unwrap_or_else(|| cx.built_in_reply(request))
 }
@@ -73,9 +98,51 @@ impl Context<'_> {
     }
 }
 
-fn exposed_secret(_: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
-    let refuse = || Reply::Last(from_bytes(Refusal::ChangedLink.into()));
-    request.head.is_changed_link().then(refuse)
+/// See [`Context::path`].
+fn path<'b>(head: &Head<'b>) -> &'b str {
+    http::below_page(head).unwrap_or(head.path())
+}
+
+fn has_secret(head: &Head<'_>) -> bool {
+    head.is_changed_link()
+}
+
+fn has_hash(head: &Head<'_>) -> bool {
+    let contains_hash = |part: &str| part.contains("%23") || part.contains("%2523");
+    is_read(head) && (contains_hash(head.path()) || head.query().is_some_and(contains_hash))
+}
+
+fn is_folder(head: &Head<'_>) -> bool {
+    is_read(head) && head.path() == "/mles"
+}
+
+fn is_upgrade(head: &Head<'_>) -> bool {
+    head.is_upgrade()
+}
+
+fn is_status(head: &Head<'_>) -> bool {
+    is_read(head) && matches!(path(head), "/healthz" | "/favicon.ico")
+}
+
+fn is_push_key(head: &Head<'_>) -> bool {
+    is_read(head) && path(head) == "/push-key"
+}
+
+fn is_packed_page(head: &Head<'_>) -> bool {
+    let accepts = |coding| head.encoding_weight(coding) > Some(0.0);
+    (accepts("br") || accepts("gzip")) && is_page(head)
+}
+
+fn is_page(head: &Head<'_>) -> bool {
+    is_read(head) && http::is_page_file(path(head))
+}
+
+fn is_channel(head: &Head<'_>) -> bool {
+    http::below_page(head).is_some()
+}
+
+fn exposed_secret(_: &Context<'_>, _: &mut Request<'_, '_>) -> Option<Reply> {
+    Some(Reply::Last(from_bytes(Refusal::ChangedLink.into())))
 }
 
 fn proxy(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
@@ -100,33 +167,20 @@ fn page_folder(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply>
     matches.then(|| Reply::Response(redirect_to_folder(head)))
 }
 
-fn other_upgrade(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
-    request
-        .head
-        .is_upgrade()
-        .then(|| cx.built_in_reply(request))
-}
-
-fn status(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
-    let matches = is_read(request.head) && matches!(cx.path, "/healthz" | "/favicon.ico");
-    matches.then(|| cx.built_in_reply(request))
+fn built_in(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
+    Some(cx.built_in_reply(request))
 }
 
 /// Even on a server without push, this path must not lead to a channel (N1.5).
 fn push_key(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     let is_ours = cx.web.health.has_push_key() || cx.api.is_some();
-    let matches = is_read(request.head) && cx.path == "/push-key" && is_ours;
-    matches.then(|| cx.built_in_reply(request))
+    is_ours.then(|| cx.built_in_reply(request))
 }
 
 fn page(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
-    let matches = is_read(request.head) && http::is_page_file(cx.path);
-    let file = || {
-        cx.web
-            .page
-            .respond(request.head, cx.path, cx.built_in(request))
-    };
-    matches.then(file).map(Reply::Response)
+    let plain = cx.built_in(request);
+    let response = cx.web.page.respond(request.head, cx.path, plain);
+    Some(Reply::Response(response))
 }
 
 fn channels(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
@@ -148,4 +202,31 @@ fn ntfy(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
 fn website_404(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     let sites = cx.web.sites.as_ref().filter(|_| is_read(request.head))?;
     Some(Reply::Response(sites.not_found(request)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_channels_redirects_and_compression_need_a_thread() {
+        for (request, coding, expected) in [
+            ("GET /healthz", "gzip", false),
+            ("GET /mles/healthz", "gzip", false),
+            ("GET /favicon.ico", "gzip", false),
+            ("GET /unknown", "gzip", false),
+            ("POST /mles", "gzip", false),
+            ("GET /mles/", "gzip;q=0", false),
+            ("GET /mles/", "br", true),
+            ("GET /mles", "identity", true),
+            ("GET /%23channel=a", "identity", true),
+            ("GET /mles/a/messages", "identity", true),
+            ("POST /mles/healthz", "identity", true),
+        ] {
+            let text =
+                format!("{request} HTTP/1.1\r\nHost: a\r\nAccept-Encoding: {coding}\r\n\r\n");
+            let (head, _) = http::parse_head(text.as_bytes()).unwrap().unwrap();
+            assert_eq!(needs_thread(&head), expected, "{request} {coding}");
+        }
+    }
 }

@@ -37,6 +37,8 @@ pub(crate) struct Context {
     pub(crate) blocks: Blocks,
     /// `None` until the runtime enables [`history`].
     pub(crate) retentions: Option<Arc<Retentions>>,
+    /// Whether the runtime answers [`history::Output::Commit`].
+    pub(crate) reports_storage: bool,
     /// When the expiry timer is due, if it is armed.
     pub(crate) expiry_at: Option<Instant>,
     pub(crate) out: Sink,
@@ -56,6 +58,7 @@ impl Context {
             buckets: Buckets::default(),
             blocks: Blocks::default(),
             retentions: None,
+            reports_storage: false,
             expiry_at: None,
             out: Sink::default(),
         }

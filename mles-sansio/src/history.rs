@@ -30,7 +30,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Arc;
-use crate::api::{ConnId, EntryId, Name, NodeId, Record};
+use crate::api::{ConnId, EntryId, Name, NodeId, Record, Sent};
 use crate::publish::{Caller, Rejection};
 
 mod answer;
@@ -79,6 +79,18 @@ pub enum Input {
     Fetched(Box<Fetched>),
     /// The amount of data that waits for the archive has changed.
     Backlog(Backlog),
+    /// The runtime answers [`Output::Commit`], so the node offers storage reports (V7.1).
+    EnableReports,
+    /// The answer to [`Output::Commit`].
+    Committed {
+        /// That of the request.
+        conn: ConnId,
+        /// The archive has committed the sender's messages from [`Commit::first`] up to this number. `None` if it lacks
+        /// the first one, or has failed.
+        last: Option<u64>,
+    },
+    /// The last message of a sender that the archive contains (V7.4). Restore senders after messages, oldest first.
+    RestoreSender(Name, Sent),
 }
 
 /// What the node asks of the runtime.
@@ -106,6 +118,24 @@ pub enum Output {
     Pause(ConnId),
     /// Continue to read from a paused session or link.
     Unpause(ConnId),
+    /// Wait until the archive has committed the messages of a channel, and answer once with [`Input::Committed`].
+    Commit(Box<Commit>),
+}
+
+/// Asks whether the messages of a sender are stored (V7.2).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Commit {
+    /// The sender's session.
+    pub conn: ConnId,
+    /// Its channel.
+    pub channel: Name,
+    /// As in [`Sent`].
+    pub sender: u64,
+    /// The number of the first message in question.
+    pub first: u64,
+    /// Whether to commit at once. Otherwise the next regular commit is soon enough.
+    pub is_urgent: bool,
 }
 
 /// Why a caller may not delete a message.

@@ -173,6 +173,7 @@ impl Node {
         links.detach_stale_channels(cx);
         self.sessions.start_released_replays(cx);
         self.sessions.start_fetches(cx);
+        self.sessions.request_commits(cx);
         self.peering.write(cx);
         self.settle();
         if !self.subscribers.outputs.is_empty() {

@@ -32,6 +32,7 @@ mod plan;
 mod private_channels;
 mod receipts;
 mod replay;
+mod reports;
 mod slowdown;
 mod watch;
 
@@ -58,6 +59,8 @@ pub(crate) struct Sessions {
     /// Sessions that the current event ended.
     ended: Vec<ConnId>,
     ended_senders: EndedSenders,
+    /// Sessions whose message of the current event needs a storage report.
+    unreported: Vec<ConnId>,
     access: Access,
     catch_ups: CatchUps,
     slowdown: Slowdown,

@@ -215,6 +215,7 @@ fn execute_history(
         history::Output::Deleted(deletion) => recorder.delete(*deletion),
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
+        history::Output::Commit(commit) => recorder.report(*commit),
         history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
         history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),
         history::Output::Evicted(channel) => {

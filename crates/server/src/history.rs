@@ -38,6 +38,7 @@ mod recorder;
 pub(crate) mod remote;
 pub(crate) mod shared;
 pub(crate) mod submission;
+mod waiter;
 
 #[cfg(feature = "history")]
 mod archive;

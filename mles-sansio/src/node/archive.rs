@@ -43,6 +43,13 @@ impl Node {
                 }
                 Purpose::Foreign => {}
             },
+            Input::EnableReports => self.cx.reports_storage = true,
+            Input::Committed { conn, last } => {
+                self.sessions.report_commit(&mut self.cx, conn, last)
+            }
+            Input::RestoreSender(channel, sent) => {
+                self.sessions.remember_sent(&self.cx, &channel, sent)
+            } // V7.4
             Input::Backlog(backlog) => {
                 self.sessions.set_backlog(&mut self.cx, backlog);
                 self.peering.links.set_backlog(&mut self.cx, backlog);

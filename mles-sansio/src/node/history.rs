@@ -74,6 +74,9 @@ impl Node {
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
         let message_ts = (!announces(&entry.frame, &entry.uid, channel)).then_some(entry.ts);
+        if let Some(sent) = message_ts.and(entry.sent) {
+            self.sessions.remember_sent(&self.cx, channel, sent); // E3.5: the window may evict the message.
+        }
         let restored = self.cx.channels.update(group, |channel| {
             if is_wrong && channel.has_accepted(uid, &entry) {
                 return None; // S2.5: the node has corrected its date, or evicted it.

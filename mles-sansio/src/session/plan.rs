@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::Session;
 use super::device::Device;
 use super::receipts::EndedSenders;
+use super::reports::Reports;
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
 use crate::channel::{Channel, Comparison, Form};
@@ -29,6 +30,8 @@ pub(super) struct Plan {
     pub(super) since: Option<Since>,
     /// Whether the header has `sent`, and so gets an answer (E3.2).
     has_answer: bool,
+    /// Present if the answer promises storage reports (V7.1).
+    reports: Option<Reports>,
     request: Option<Box<Request>>,
     /// The replay has no older entry, except for receipts.
     pub(super) floor: u64,
@@ -60,6 +63,14 @@ impl Plan {
         seq_at_join: u64,
         extensions: Extensions,
     ) -> (Self, Option<String>) {
+        let reporting = extensions
+            .entries
+            .as_ref()
+            .filter(|entries| entries.wants_reports && cx.reports_storage);
+        let reporting = reporting.filter(|_| cx.local_retention(session.group).is_some()); // V7.1
+        let reports = reporting
+            .and_then(|entries| entries.sent)
+            .map(Reports::after);
         let (token, since, has_answer) = match extensions.entries {
             Some(it) => (Some(it.token), it.since, it.sent.is_some()),
             None => (None, None, false),
@@ -86,6 +97,7 @@ impl Plan {
             watch: extensions.watch,
             since,
             has_answer,
+            reports,
             request,
             floor: session.hidden_before().max(start.unwrap_or(0)), // V1.2, V4.5
             expired_before: keep.map_or(0, |keep| keep.expired_before(cx.now.unix)),
@@ -267,21 +279,24 @@ impl Plan {
             let accepted = numbering.base(&cx.seed, channel, ended);
             let fields = |_| replay::answer_fields(outlook.start, self.keep, may_moderate);
             let more = self.request.as_ref().map(fields).unwrap_or_default(); // V1.4
-            let more = more + &self.owners;
+            let more = more + &self.owners + self.reports.map_or("", |_| r#","stored":true"#);
+            numbering.reports = self.reports;
             let frames = envelope::answer(accepted, outlook.has_gap, rights, &more).into();
             cx.out.emit(Output::Send { conn, frames }); // E3.2
         }
-        let Some(known_state) = self.notices().filter(|_| rights.may_read()) else {
+        let known_state = self.notices().filter(|_| rights.may_read());
+        numbering.notices_from = known_state.map(|_| outlook.wants_from);
+        session.request_commit(cx, conn); // V7.2
+        let Some(known_state) = known_state else {
             return Vec::new();
         };
-        numbering.notices_from = Some(outlook.wants_from);
-        let state = replay::state(cx.deletions.digest_of(&channel.name));
+        let state = replay::state(cx.deletions.digest_of(&self.channel));
         let mut notices = Vec::new();
         // V3.3
         if state != known_state {
             let missed = cx
                 .deletions
-                .of(&channel.name)
+                .of(&self.channel)
                 .filter(|_| self.since.is_some());
             let ranges: Vec<_> = missed.map(|it| it.range).collect();
             notices = replay::deletion_notices(&ranges, &state);

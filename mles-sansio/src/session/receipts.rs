@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::num::NonZeroU64;
 
+use super::reports::Reports;
 use super::{DeliveryState, Sessions};
 use crate::api::{ConnId, GroupId, NodeId, Output, Record, Seed, Sent};
 use crate::channel::Channel;
@@ -24,6 +25,8 @@ pub(super) struct Numbering {
     pub(super) during_wait: Vec<u64>,
     /// If the session gets notices, the time from which losses concern it (V2.4).
     pub(super) notices_from: Option<u64>,
+    /// Present once the answer has promised storage reports (V7.1).
+    pub(super) reports: Option<Reports>,
 }
 
 impl Numbering {
@@ -35,7 +38,16 @@ impl Numbering {
             count: 0,
             during_wait: Vec::new(),
             notices_from: None,
+            reports: None,
         }
+    }
+
+    /// The last message that the session knows to be accepted.
+    pub(super) fn last_sent(&self) -> Option<Sent> {
+        Some(Sent {
+            sender: self.sender?,
+            number: NonZeroU64::new(self.base + self.count)?,
+        })
     }
 
     /// K of E3.2. The first call decides it.
@@ -101,6 +113,7 @@ impl Sessions {
         let Some(numbering) = &mut session.numbering else {
             return;
         };
+        let needs_request = numbering.reports.is_some_and(Reports::is_idle);
         match session.delivery {
             DeliveryState::Live | DeliveryState::Replaying { .. } => {
                 let number = record
@@ -115,6 +128,9 @@ impl Sessions {
                 }
             }
             DeliveryState::Lagging => {}
+        }
+        if needs_request {
+            self.unreported.push(conn);
         }
     }
 

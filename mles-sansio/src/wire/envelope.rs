@@ -217,11 +217,13 @@ pub(crate) struct Request {
     pub(crate) since: Option<Since>,
     /// How many messages under the token are known to be accepted (E3.2).
     pub(crate) sent: Option<u64>,
+    /// Whether the client asks for storage reports (V7.1).
+    pub(crate) wants_reports: bool,
 }
 
 impl Request {
-    /// From the members `entries`, `since` and `sent`. Those of other types are ignored.
-    pub(crate) fn parse([entries, since, sent]: [Option<Value<'_>>; 3]) -> Option<Self> {
+    /// From the members `entries`, `since`, `sent` and `stored`. Those of other types are ignored.
+    pub(crate) fn parse([entries, since, sent, stored]: [Option<Value<'_>>; 4]) -> Option<Self> {
         let token = entries?.into_string()?;
         let since = match since {
             Some(Value::Text(text)) => Some(Since::parse(text.bytes())),
@@ -230,7 +232,12 @@ impl Request {
         // The limit leaves room to count on.
         let sent = sent.and_then(Value::into_number);
         let sent = sent.filter(|sent| *sent < NUMBER_MAX / 2);
-        Some(Self { token, since, sent })
+        Some(Self {
+            token,
+            since,
+            sent,
+            wants_reports: stored == Some(Value::Bool(true)),
+        })
     }
 }
 

@@ -96,14 +96,14 @@ impl Extensions {
     /// Unknown and reserved fields are ignored (H1.6, H4.1).
     fn parse(header: &str) -> Result<Self, Violation> {
         let names = [
-            "live", "watch", "push", "feed", "cursor", "entries", "since", "sent", "last", "start",
-            "stubs", "notices", "device", "person", "seen", "owners",
+            "live", "watch", "push", "feed", "cursor", "entries", "since", "sent", "stored",
+            "last", "start", "stubs", "notices", "device", "person", "seen", "owners",
         ];
         let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
-        let [token, since, sent, rest @ ..] = rest;
+        let [token, since, sent, stored, rest @ ..] = rest;
         let [replay @ .., device, person, seen, owners] = rest;
         let (entries, watch) = (
-            Request::parse([token, since, sent]),
+            Request::parse([token, since, sent, stored]),
             watch.and_then(Value::into_number),
         );
         let is_feed = feed == Some(Value::Bool(true)) && watch.is_some();

@@ -28,6 +28,7 @@ states! {
     PowerCutLosesCommits,
     ReaderLags,
     SenderIsPaused,
+    SenderIsWarned,
     StopWithFullDisk,
     WindowIsRefilled,
 }

@@ -3,6 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `insert`, `write` | adds and removes messages and holes |
+//! | `senders` | the message numbers that are stored of each sender |
 //! | `files` | payloads that are stored apart |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
@@ -25,6 +26,7 @@ mod guard;
 mod insert;
 pub(crate) mod read;
 pub(crate) mod readers;
+pub(crate) mod senders;
 #[cfg(test)]
 mod tests;
 mod upkeep;
@@ -71,6 +73,7 @@ impl Archive {
         if !exists {
             connection.execute_batch(SCHEMA)?;
         }
+        connection.execute_batch(senders::TABLE)?;
         archive.files.settle(connection)?;
         archive.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
-use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
 
 use mles_sansio::history::{Backlog as Level, Loss};
@@ -10,6 +9,7 @@ use mles_sansio::{Name, NodeId};
 
 use crate::history::platform::Scale;
 use crate::history::queue::Stored;
+use crate::history::waiter::Waiter;
 
 /// The cost in bytes at which all senders are paused (V4.7).
 const FULL: u64 = 32 << 20;
@@ -38,6 +38,7 @@ pub(crate) struct Backlog {
     served: Option<Name>,
     /// Includes the turn that the writer has not committed yet.
     cost: u64,
+    /// The number of urgent waiters.
     waiters: usize,
     missed: BTreeMap<(Name, NodeId), Missed>,
     has_missed_more: bool,
@@ -64,7 +65,7 @@ struct Line {
 enum Item {
     Message(Stored),
     /// Gets a signal when the messages before it are committed.
-    Waiter(SyncSender<()>),
+    Waiter(Waiter),
 }
 
 /// Messages of one channel and origin that found no room.
@@ -136,12 +137,7 @@ impl Backlog {
 
     /// Puts a waiter behind the messages of a channel. Returns it if the channel has none. It is dropped if the
     /// archive lacks a message that it would wait for.
-    pub(crate) fn wait(
-        &mut self,
-        now: Instant,
-        channel: &str,
-        waiter: SyncSender<()>,
-    ) -> Option<SyncSender<()>> {
+    pub(crate) fn wait(&mut self, now: Instant, channel: &str, waiter: Waiter) -> Option<Waiter> {
         if self.has_missed_more || self.missed.keys().any(|(name, _)| **name == *channel) {
             return None;
         }
@@ -150,8 +146,8 @@ impl Backlog {
             return Some(waiter);
         };
         if !has_failed {
+            self.waiters += usize::from(waiter.is_urgent());
             line.items.push_back(Item::Waiter(waiter));
-            self.waiters += 1;
         }
         None
     }
@@ -161,7 +157,7 @@ impl Backlog {
     }
 
     /// Takes an equal share from each channel, and the waiters that have reached the front.
-    pub(crate) fn take_turn(&mut self, waiters: &mut Vec<SyncSender<()>>) -> Turn {
+    pub(crate) fn take_turn(&mut self, waiters: &mut Vec<Waiter>) -> Turn {
         let mut turn = Turn {
             missed: std::mem::take(&mut self.missed).into_values().collect(),
             has_unknown_hole: std::mem::take(&mut self.has_missed_more),
@@ -180,7 +176,10 @@ impl Backlog {
             };
             let known = waiters.len();
             turn.cost += line.take(share, &mut turn.messages, waiters);
-            self.waiters -= waiters.len() - known;
+            self.waiters -= waiters[known..]
+                .iter()
+                .filter(|waiter| waiter.is_urgent())
+                .count();
             if line.items.is_empty() {
                 self.lines.remove(name);
             }
@@ -257,7 +256,7 @@ impl Backlog {
 
 impl Line {
     /// Takes messages up to this cost, and at least one. Returns their cost.
-    fn take(&mut self, share: u64, to: &mut Vec<Stored>, waiters: &mut Vec<SyncSender<()>>) -> u64 {
+    fn take(&mut self, share: u64, to: &mut Vec<Stored>, waiters: &mut Vec<Waiter>) -> u64 {
         let mut cost = 0;
         while let Some(item) = self.items.pop_front() {
             match item {

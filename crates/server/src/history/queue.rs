@@ -1,12 +1,13 @@
 //! The queue from the node's thread to the writer's.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::Node;
 use crate::history::platform::Machine;
+use crate::history::waiter::Waiter;
 use mles_common::io::thread::lock;
 use mles_sansio::history::{Backlog as Level, Input};
 use mles_sansio::{BATCH, Name, NodeId, StoredAt};
@@ -86,7 +87,11 @@ impl Queue {
         if !batch.changes.is_empty() {
             state.apply(std::mem::take(&mut batch.changes));
         }
-        let has_group = state.group.join(batch.publishers.len());
+        let urgent = batch
+            .publishers
+            .iter()
+            .filter(|(_, waiter)| waiter.is_urgent());
+        let has_group = state.group.join(urgent.count());
         for (channel, waiter) in batch.publishers.drain(..) {
             state.add_waiter(now, Some(&channel), waiter);
         }
@@ -137,7 +142,7 @@ impl Queue {
     pub(crate) fn commit(&self, channel: Option<&str>) -> Receiver<()> {
         let (waiter, signal) = sync_channel(1);
         let mut state = lock(&self.state);
-        state.add_waiter(self.machine.now(), channel, waiter);
+        state.add_waiter(self.machine.now(), channel, Waiter::Thread(waiter));
         self.hurry(&mut state);
         signal
     }
@@ -367,16 +372,20 @@ impl State {
     }
 
     fn is_idle_but_for_backlog(&self) -> bool {
-        self.waiting.new.is_empty() && self.waiting.changes.is_empty()
+        self.waiting.new.is_empty()
+            && self.waiting.changes.is_empty()
+            && self.waiting.waiters.is_empty()
     }
 
-    fn add_waiter(&mut self, now: Instant, channel: Option<&str>, waiter: SyncSender<()>) {
+    fn add_waiter(&mut self, now: Instant, channel: Option<&str>, waiter: Waiter) {
         let waiter = match channel {
             Some(channel) => self.backlog.wait(now, channel, waiter),
             None => Some(waiter),
         };
         // A writer that hangs takes none. Those that are dropped learn it at once.
-        if self.waiting.waiters.len() < WAITERS_MAX && !self.backlog.has_failed(now) {
+        let has_room =
+            self.waiting.waiters.len() < WAITERS_MAX || matches!(waiter, Some(Waiter::Session(_)));
+        if has_room && !self.backlog.has_failed(now) {
             self.waiting.waiters.extend(waiter);
         }
     }

@@ -10,6 +10,7 @@ use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
+use crate::history::archive::senders;
 use crate::history::database::{BUSY_TIMEOUT, Trouble, has_column, has_tables, watches};
 use crate::history::queue::Stored;
 
@@ -44,7 +45,7 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     })
 }
 
-/// Passes the deletions to `restore`, then all entries in this order, then the losses and the watches.
+/// Passes the deletions to `restore`, then all entries in this order, then the losses, the senders and the watches.
 pub(crate) fn read(
     connection: &Connection,
     order: &str,
@@ -56,6 +57,7 @@ pub(crate) fn read(
     for loss in read_losses(connection)? {
         restore(history::Input::RestoreLoss(loss).into());
     }
+    senders::read(connection, restore)?;
     watches::read(connection, restore)?;
     deletions
 }

@@ -9,13 +9,14 @@ use crate::Node;
 use crate::history::platform::Machine;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use mles_sansio::history::{Deletion, Fetch, Fetched, Input, Loss, Retentions};
+use mles_sansio::history::{Commit, Deletion, Fetch, Fetched, Input, Loss, Retentions};
 use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
 
 use crate::history::config::ArchiveSettings;
 use crate::history::queue::{Batch, Queue, Stored};
 use crate::history::remote::RemoteArchive;
 use crate::history::shared::{FileReader, History};
+use crate::history::waiter::{Report, Waiter};
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
@@ -272,8 +273,27 @@ impl Recorder {
     /// `stored` gets its signal at once.
     pub(crate) fn confirm(&mut self, channel: Name, stored: SyncSender<()>) {
         match &mut self.writer {
-            Some(writer) => writer.batch.publishers.push((channel, stored)),
+            Some(writer) => writer
+                .batch
+                .publishers
+                .push((channel, Waiter::Thread(stored))),
             None => _ = stored.try_send(()),
+        }
+    }
+
+    /// Answers the node when the archive has committed a sender's messages, or has failed.
+    pub(crate) fn report(&mut self, commit: Commit) {
+        let channel = commit.channel.clone();
+        let report = Report {
+            commit,
+            inbox: self.inbox.clone(),
+            last_stored: None,
+        };
+        if let Some(writer) = &mut self.writer {
+            writer
+                .batch
+                .publishers
+                .push((channel, Waiter::Session(report)));
         }
     }
 

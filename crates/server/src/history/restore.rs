@@ -74,8 +74,8 @@ pub(crate) fn open_first(
     let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
     let mut has_evicted = false;
     let mut restore = |input: Input| {
-        start.get_or_insert_with(|| machine.now());
         if let Input::Restore { record, .. } = &input {
+            start.get_or_insert_with(|| machine.now());
             entries += 1;
             newest = newest.max(record.ts);
         }
@@ -85,6 +85,7 @@ pub(crate) fn open_first(
             has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     };
+    restore(history::Input::EnableReports.into());
     let opened = open(path, HANDOVER_TIMEOUT, machine, &mut restore);
     let opened = opened.and_then(|database| database.drop_forgotten().map(|()| database));
     if let Err(Trouble::InUse | Trouble::Passing(_)) = &opened

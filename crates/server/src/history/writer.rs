@@ -12,6 +12,7 @@ use crate::history::database::{Database, Trouble};
 use crate::history::policy::{Operation, Policy};
 use crate::history::queue::{Changes, Queue, Stored, Waiting};
 use crate::history::restore::replace;
+use crate::history::waiter::Waiter;
 use crate::observe::metrics::HistoryFile;
 use complete::Comparison;
 use marks::Marks;
@@ -52,7 +53,7 @@ struct Pending {
     /// A file that has failed gets these two when it is repaired.
     changes: Changes,
     turn: Turn,
-    waiters: Vec<SyncSender<()>>,
+    waiters: Vec<Waiter>,
     vacuums: Vec<SyncSender<Result<(), String>>>,
 }
 
@@ -223,9 +224,14 @@ impl Writer {
     }
 
     fn signal_waiters(&mut self) {
+        let database = self.database.as_ref().filter(|_| self.policy.is_complete());
         for waiter in self.pending.waiters.drain(..) {
-            if self.policy.is_complete() {
-                let _ = waiter.try_send(()); // It may have given up.
+            match (waiter, database) {
+                (Waiter::Thread(signal), Some(_)) => _ = signal.try_send(()), // It may have given up.
+                (Waiter::Session(mut report), Some(database)) => {
+                    report.last_stored = database.last_stored(&report.commit)
+                }
+                (_, None) => {}
             }
         }
     }

@@ -20,6 +20,8 @@ pub(super) struct Member {
     pub(super) client: Option<Client>,
     pub(super) runs: usize,
     pub(super) offline_until: Time,
+    /// The server of its last connection.
+    server: usize,
     state_file: Option<Position>,
     /// The client's id of its connection, and the pipe.
     connection: Option<(ConnId, usize)>,
@@ -38,6 +40,7 @@ impl World<'_> {
             client: None,
             runs: 0,
             offline_until: 0,
+            server: setup.server,
             state_file: None,
             connection: None,
             unreported: Vec::new(),
@@ -58,7 +61,11 @@ impl World<'_> {
         member.runs += 1;
         member.unreported.clear();
         let (mut options, mut history) = (ClientOptions::default(), HistoryOptions::default());
-        (options.keep_alive, options.resend_after_crash) = (true, true);
+        (
+            options.keep_alive,
+            options.resend_after_crash,
+            options.await_stored,
+        ) = (true, true, true);
         history.send_only = member.setup.kind == Kind::SendOnly;
         history.start = (member.setup.kind == Kind::Everything).then_some(0);
         history.last = (member.setup.kind == Kind::Newest).then_some(2);
@@ -156,6 +163,16 @@ impl World<'_> {
                 self.ledger
                     .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
             }
+            ClientOutput::Stored(range) => {
+                for message in range.filter_map(|number| member.unreported[number as usize].take())
+                {
+                    self.ledger.promise(message, member.server);
+                }
+            }
+            ClientOutput::NotStored(range) => {
+                range.for_each(|number| member.unreported[number as usize] = None);
+                self.count(Rare::SenderIsWarned, true);
+            }
             ClientOutput::Advanced(advance) => {
                 let empty = || Position::new(CHANNELS[member.setup.channel].into());
                 member
@@ -177,7 +194,7 @@ impl World<'_> {
                     .flatten()
                     .filter(|_| end == Ended::Done)
                 {
-                    self.ledger.promise(message, member.setup.server);
+                    self.ledger.promise(message, member.server);
                 }
                 self.quit_member(index);
             }
@@ -203,6 +220,7 @@ impl World<'_> {
         let pipe = self.connect(End::Member(index), process);
         self.opened(process, pipe ^ 1, Role::Accepted);
         self.members[index].connection = Some((conn, pipe));
+        self.members[index].server = self.processes[process].server;
         let mut features = ServerFeatures::default();
         (features.marks_live, features.has_entries) = (true, true);
         self.step_client(index, ClientInput::Opened { conn, features });

@@ -35,6 +35,9 @@ impl Tables<'_> {
         for (row, stored) in messages.iter().enumerate() {
             let (record, channel) = (&stored.record, self.prepare(stored)?);
             bind(&mut insert, row, (channel, stored), None)?;
+            if let Some(sent) = record.sent {
+                self.runs.add(channel, sent, true);
+            }
             sizes.push((
                 channel,
                 (record.uid.len() + record.frame.payload.len()) as i64,
@@ -74,6 +77,9 @@ impl Tables<'_> {
             return Ok(());
         }
         let is_stub = is_apart && !has_file;
+        if let Some(sent) = record.sent {
+            self.runs.add(channel, sent, !is_stub);
+        }
         let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
         *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;
         if is_stub {

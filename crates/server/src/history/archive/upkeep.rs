@@ -113,6 +113,7 @@ impl Upkeep {
             .replace(now)
             .map_or(Duration::ZERO, |at| now - at);
         forget_empty_channels(tables)?;
+        super::senders::prune(tables.connection)?;
         let mut channels = kept_channels(tables)?;
         let waits =
             |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));

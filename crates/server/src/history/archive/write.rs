@@ -7,6 +7,7 @@ use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
 use super::files::{FileId, Files};
+use super::senders::Runs;
 use crate::history::database::Trouble;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
@@ -29,6 +30,7 @@ pub(crate) struct Tables<'a> {
     pub(super) last_origin: Option<NodeId>,
     /// By how many bytes each channel has grown.
     pub(super) growth: BTreeMap<i64, i64>,
+    pub(super) runs: Runs,
 }
 
 /// What a removal needs to know of a row.
@@ -55,6 +57,7 @@ impl<'a> Tables<'a> {
             retentions: rules,
             channels: BTreeMap::new(),
             last_origin: None,
+            runs: Runs::default(),
             growth: BTreeMap::new(),
         }
     }
@@ -68,6 +71,7 @@ impl<'a> Tables<'a> {
                 self.expire_all_but_newest(channel, REPLACED_MAX)?;
             }
         }
+        std::mem::take(&mut self.runs).store(self.connection, self.now)?;
         self.files.sync()?;
         self.store_growth()
     }

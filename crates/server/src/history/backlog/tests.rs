@@ -37,14 +37,21 @@ fn a_quiet_channel_does_not_wait_for_a_busy_one() {
     backlog.push(Instant::now(), message("family", 1, 100), true);
     let [(busy, _), (quiet, signal)] = [sync_channel(1), sync_channel(1)];
     assert!(
-        backlog.wait(Instant::now(), "cam", busy).is_none()
-            && backlog.wait(Instant::now(), "family", quiet).is_none()
+        backlog
+            .wait(Instant::now(), "cam", Waiter::Thread(busy))
+            .is_none()
+            && backlog
+                .wait(Instant::now(), "family", Waiter::Thread(quiet))
+                .is_none()
     );
     let mut waiters = Vec::new();
     let turn = backlog.take_turn(&mut waiters);
     let channels: Vec<_> = turn.messages.iter().map(|it| &*it.channel).collect();
     assert_eq!((channels, waiters.len()), (vec!["cam", "family"], 1));
-    waiters[0].send(()).unwrap();
+    let Waiter::Thread(waiter) = &waiters[0] else {
+        panic!("a thread waits")
+    };
+    waiter.send(()).unwrap();
     assert_eq!(signal.try_recv(), Ok(()));
 }
 
@@ -59,7 +66,11 @@ fn senders_are_paused_only_while_the_writer_makes_progress() {
     backlog.writer = WriterState::Vacuuming;
     assert_eq!(backlog.level(Instant::now()), Level::High);
     let (waiter, signal) = sync_channel(1);
-    assert!(backlog.wait(Instant::now(), "cam", waiter).is_none());
+    assert!(
+        backlog
+            .wait(Instant::now(), "cam", Waiter::Thread(waiter))
+            .is_none()
+    );
     backlog.set_writer(Instant::now(), WriterState::Failed);
     assert_eq!(backlog.level(Instant::now()), Level::Low);
     assert_eq!(signal.try_recv(), Err(TryRecvError::Disconnected));
@@ -72,7 +83,11 @@ fn what_finds_no_room_becomes_a_hole() {
     let mut backlog = flooded(50, false);
     backlog.push(Instant::now(), message("family", 1, 100), false);
     let (waiter, signal) = sync_channel(1);
-    assert!(backlog.wait(Instant::now(), "cam", waiter).is_none());
+    assert!(
+        backlog
+            .wait(Instant::now(), "cam", Waiter::Thread(waiter))
+            .is_none()
+    );
     assert_eq!(signal.try_recv(), Err(TryRecvError::Disconnected));
     let (mut holes, mut stored) = (Vec::new(), 0);
     while !backlog.is_saved() {

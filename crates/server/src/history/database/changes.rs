@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_sansio::history::Deletion;
+use mles_sansio::history::{Commit, Deletion};
 
 use super::{BUSY_TIMEOUT, Database, Trouble, deletions, is_forgotten, vacuum, watches};
-use crate::history::archive::Archive;
 use crate::history::archive::files::Files;
 use crate::history::archive::readers::Readers;
+use crate::history::archive::{Archive, senders};
 use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
 use crate::history::queue::Changes;
@@ -70,6 +70,11 @@ impl Database {
             self.measure_window()?;
         }
         Ok(())
+    }
+
+    /// The answer to a request for a storage report.
+    pub(crate) fn last_stored(&self, commit: &Commit) -> Option<u64> {
+        senders::last_stored(&self.connection, commit).ok()?
     }
 
     /// Adds deletions to the log, whose messages the file does not have.

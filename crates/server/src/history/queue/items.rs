@@ -9,6 +9,7 @@ use mles_sansio::silence::Watch;
 use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
 
 use crate::history::backlog::Turn;
+use crate::history::waiter::Waiter;
 
 /// Limit on the losses that wait for the file. The windows of the default settings have fewer.
 const LOSSES_MAX: usize = 1 << 18;
@@ -42,7 +43,7 @@ pub(crate) struct Waiting {
     pub(crate) changes: Changes,
     pub(crate) turn: Turn,
     /// Each gets a signal after the next commit.
-    pub(crate) waiters: Vec<SyncSender<()>>,
+    pub(crate) waiters: Vec<Waiter>,
     /// Each gets the result of rewriting the file.
     pub(crate) vacuums: Vec<SyncSender<Result<(), String>>>,
     /// A part of the list.
@@ -103,7 +104,7 @@ pub(crate) struct Batch {
     pub(crate) kept: Vec<Stored>,
     pub(crate) changes: Changes,
     /// Each gets a signal when the file has the messages of its channel, as with [`Queue::commit`].
-    pub(crate) publishers: Vec<(Name, SyncSender<()>)>,
+    pub(crate) publishers: Vec<(Name, Waiter)>,
 }
 
 impl Batch {

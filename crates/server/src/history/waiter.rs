@@ -1,0 +1,39 @@
+//! Those who wait for a commit. Dropping a waiter tells it that its messages are not stored.
+
+use std::sync::mpsc::SyncSender;
+
+use mles_sansio::history::{Commit, Input};
+
+use crate::inbox::Inbox;
+
+#[derive(Debug)]
+pub(crate) enum Waiter {
+    Thread(SyncSender<()>),
+    Session(Report),
+}
+
+/// Answers the node when it is dropped.
+#[derive(Debug)]
+pub(crate) struct Report {
+    pub(crate) commit: Commit,
+    pub(crate) inbox: Inbox,
+    pub(crate) last_stored: Option<u64>,
+}
+
+impl Waiter {
+    pub(crate) fn is_urgent(&self) -> bool {
+        match self {
+            Self::Thread(_) => true,
+            Self::Session(report) => report.commit.is_urgent,
+        }
+    }
+}
+
+impl Drop for Report {
+    fn drop(&mut self) {
+        self.inbox.send(Input::Committed {
+            conn: self.commit.conn,
+            last: self.last_stored,
+        });
+    }
+}

@@ -18,6 +18,7 @@ pub(crate) mod accept;
 pub(crate) mod channels;
 mod dates;
 mod eviction;
+pub(crate) mod forgotten;
 mod gaps;
 mod history;
 mod losses;

@@ -39,6 +39,8 @@ pub(crate) struct Context {
     pub(crate) retentions: Option<Arc<Retentions>>,
     /// Whether the runtime answers [`history::Output::Commit`].
     pub(crate) reports_storage: bool,
+    /// Whether the runtime reads its archive for feeds.
+    pub(crate) serves_feeds: bool,
     /// When the expiry timer is due, if it is armed.
     pub(crate) expiry_at: Option<Instant>,
     pub(crate) out: Sink,
@@ -59,6 +61,7 @@ impl Context {
             blocks: Blocks::default(),
             retentions: None,
             reports_storage: false,
+            serves_feeds: false,
             expiry_at: None,
             out: Sink::default(),
         }
@@ -74,6 +77,17 @@ impl Context {
     pub(crate) fn local_retention(&self, group: GroupId) -> Option<Retention> {
         self.retentions.as_ref().filter(|it| !it.is_remote())?;
         self.retention(group)
+    }
+
+    /// Whether feeds can get the older messages of a channel from the archive.
+    pub(crate) fn is_archived_for_feeds(&self, channel: &str) -> bool {
+        let retentions = self
+            .retentions
+            .as_ref()
+            .filter(|rules| self.serves_feeds && !rules.is_remote());
+        retentions
+            .and_then(|rules| rules.kept(channel))
+            .is_some_and(Retention::keeps_older)
     }
 
     /// Emits an output of [`history`], if the runtime has enabled those.

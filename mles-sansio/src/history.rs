@@ -45,6 +45,8 @@ pub(crate) mod view;
 pub use crate::wire::history_frame as wire;
 pub use crate::wire::replay::GAP_NOTICE;
 pub use answer::answer;
+pub use answer::feed::answer_feed;
+pub(crate) use answer::feed::{FeedBatch, FeedFetch, FeedKey};
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
@@ -62,6 +64,9 @@ pub enum Input {
     RestoreDeletion(Deletion),
     /// A loss that an earlier run has reported with [`Node::losses`](crate::Node::losses), or a
     /// message that the runtime did not store. Restore losses after messages.
+    ///
+    /// With an empty channel name, any channel may have lost messages up to that time (V2.5). The origin must then be
+    /// one that no node has.
     RestoreLoss(Loss),
     /// Deletes a message if the caller may do so (V3.2). The answer is [`Output::Answer`].
     Delete {
@@ -81,6 +86,8 @@ pub enum Input {
     Backlog(Backlog),
     /// The runtime answers [`Output::Commit`], so the node offers storage reports (V7.1).
     EnableReports,
+    /// The runtime answers requests with [`answer_feed`], so feeds resume from the archive (Z3.4).
+    EnableFeeds,
     /// The answer to [`Output::Commit`].
     Committed {
         /// That of the request.
@@ -226,6 +233,8 @@ pub struct Window {
     pub deleted: Vec<IdRange>,
     /// The time of the newest message of each of these ranges.
     pub(crate) deleted_times: Vec<u64>,
+    /// Further places where the window may have lost messages.
+    pub(crate) skips: Vec<Position>,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

@@ -105,7 +105,7 @@ impl Node {
         }
         match input {
             Input::Event(event) => self.handle_event(event),
-            Input::Restore { channel, record } => self.restore_entry(now, &channel, record),
+            Input::Restore { channel, record } => self.restore_record(&channel, record),
             Input::SetRules(rules) => {
                 self.subscribers.set_rules(&mut self.cx, rules.clone());
                 let effects = self.sessions.set_rules(&mut self.cx, rules);

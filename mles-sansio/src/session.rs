@@ -20,6 +20,7 @@ mod catch_up;
 mod device;
 mod duplicate;
 mod feed;
+mod feed_catch_up;
 mod feed_replay;
 mod invariants;
 mod join;

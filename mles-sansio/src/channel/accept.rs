@@ -78,6 +78,7 @@ impl Channel {
         if self.has_accepted(own, &record) {
             return None;
         }
+        self.history.losses.recover(&record);
         self.count_as_accepted(own, &mut record.entry, origins);
         Some(self.accept(record, None, config))
     }

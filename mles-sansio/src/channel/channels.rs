@@ -8,7 +8,7 @@ use core::hash::{Hash, Hasher};
 use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
-use crate::channel::observers::Forgotten;
+use crate::channel::forgotten::Forgotten;
 use crate::channel::{Channel, DateCorrection, Noticed, Refill};
 use crate::feed::Scope;
 
@@ -72,7 +72,7 @@ impl Channels {
         }
         let id = GroupId(self.next_id);
         self.next_id += 1;
-        let channel = Channel {
+        let mut channel = Channel {
             name: name.clone(),
             is_personal: ReservedName::of(name) == Some(ReservedName::Personal),
             seq: self.seq_floor,
@@ -83,6 +83,7 @@ impl Channels {
             observers: self.observers_of_new(name),
             ..Channel::default()
         };
+        channel.history.losses.inherited = self.forgotten.inheritance(name);
         self.cost += channel.cost();
         let weights = [Weight::default(), channel.weight()];
         self.evictable.reweigh(id, channel.name_group, weights);

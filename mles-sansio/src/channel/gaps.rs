@@ -152,7 +152,7 @@ impl Channel {
             true => Some((self.seq_at_creation + 1, self.seq)),
             false => self.versions.numbers_of(server),
         };
-        let mut losses = self.history.losses.iter();
+        let mut losses = self.history.losses.own();
         match losses.find(|mark| mark.id().server == server) {
             // A loss stands for all earlier messages too.
             Some(lost) => Some((1, accepted.map_or(0, |(_, high)| high).max(lost.seq))),

@@ -9,7 +9,11 @@ use crate::history::Loss;
 const ORIGINS_MAX: usize = 257;
 
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Losses(Vec<Mark>);
+pub(crate) struct Losses {
+    own: Vec<Mark>,
+    /// Losses from before the channel was last forgotten, and those that concern all channels.
+    pub(crate) inherited: Vec<Mark>,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Mark {
@@ -60,7 +64,7 @@ impl Losses {
     /// Records a loss, unless a later one of its origin is known.
     #[inline]
     pub(crate) fn record(&mut self, mark: Mark) {
-        match self.0.iter_mut().rfind(|it| it.origin == mark.origin) {
+        match self.own.iter_mut().rfind(|it| it.origin == mark.origin) {
             Some(known) if known.seq >= mark.seq => {}
             Some(known) => *known = mark,
             None => self.add_origin(mark),
@@ -69,19 +73,36 @@ impl Losses {
 
     #[cold]
     fn add_origin(&mut self, mark: Mark) {
-        let oldest = (0..self.0.len()).min_by_key(|at| self.0[*at].ts);
-        if let Some(oldest) = oldest.filter(|_| self.0.len() == ORIGINS_MAX) {
-            self.0.remove(oldest);
+        let oldest = (0..self.own.len()).min_by_key(|at| self.own[*at].ts);
+        if let Some(oldest) = oldest.filter(|_| self.own.len() == ORIGINS_MAX) {
+            self.own.remove(oldest);
         }
-        self.0.reserve_exact(1); // Most channels have one origin.
-        self.0.push(mark);
+        self.own.reserve_exact(1); // Most channels have one origin.
+        self.own.push(mark);
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Mark> + Clone {
-        self.0.iter()
+        self.own.iter().chain(&self.inherited)
+    }
+
+    /// The losses that are not inherited. Each origin has at most one.
+    pub(crate) fn own(&self) -> impl Iterator<Item = &Mark> + Clone {
+        self.own.iter()
+    }
+
+    /// A peer supplies a message. It has reported its own losses before (V5.3), so an inherited one is obsolete.
+    #[inline]
+    pub(crate) fn recover(&mut self, entry: &Entry) {
+        if !self.inherited.is_empty() {
+            self.inherited
+                .retain(|mark| (mark.origin, mark.seq) != (entry.origin, entry.seq));
+        }
     }
 
     pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
-        self.0.iter_mut().map(|mark| &mut mark.ts)
+        self.own
+            .iter_mut()
+            .chain(&mut self.inherited)
+            .map(|mark| &mut mark.ts)
     }
 }

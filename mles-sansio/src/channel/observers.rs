@@ -2,18 +2,14 @@
 //!
 //! Each channel lists its observers, so a message costs no search among patterns.
 
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use super::Channel;
 use super::channels::Channels;
-use super::{Channel, Place};
 use crate::access::Channels as Pattern;
 use crate::api::{GroupId, Name};
 use crate::feed::Scope;
-
-/// The number of forgotten channels whose names are remembered.
-const FORGOTTEN_MAX: usize = 256;
 
 /// A group of feeds, or [`GroupId::SILENCE`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -137,52 +133,5 @@ impl Channels {
             }
         }
         observers
-    }
-}
-
-/// What the node has lost by forgetting whole channels, so that feeds can report a gap (Z3.2).
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Forgotten {
-    pub(crate) recent: VecDeque<(Name, LostMessages)>,
-    /// The sum of all earlier ones.
-    pub(crate) earlier: Option<LostMessages>,
-}
-
-/// No lost message has a later place or time.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LostMessages {
-    pub(crate) place: Place,
-    pub(crate) ts: u64,
-    /// Whether they were merely old (L1.3).
-    pub(crate) has_expired: bool,
-}
-
-impl Forgotten {
-    pub(super) fn record(&mut self, channel: &Channel) {
-        let history = &channel.history;
-        let lost = history
-            .losses
-            .iter()
-            .map(|it| (history.latest_loss(), it.ts));
-        let expired = history.newest_messages().map(|(place, it)| (place, it.ts));
-        let latest =
-            |one: (Place, u64), other: (Place, u64)| (one.0.max(other.0), one.1.max(other.1));
-        let Some((place, ts)) = lost.chain(expired).reduce(latest) else {
-            return;
-        };
-        let has_expired = history.messages().next().is_some();
-        let lost = LostMessages {
-            place,
-            ts,
-            has_expired,
-        };
-        self.recent.push_back((channel.name.clone(), lost));
-        if self.recent.len() > FORGOTTEN_MAX
-            && let Some((_, oldest)) = self.recent.pop_front()
-        {
-            let sum = self.earlier.get_or_insert(oldest);
-            (sum.place, sum.ts) = latest((sum.place, sum.ts), (oldest.place, oldest.ts));
-            sum.has_expired &= oldest.has_expired;
-        }
     }
 }

@@ -9,6 +9,7 @@ use super::lookup::Lookup;
 use super::{Archived, Fetch, Fetched, Hole, HoleKind, Position, Progress, Rows, Scan};
 use crate::api::EntryId;
 
+pub(crate) mod feed;
 mod peers;
 
 /// Answers a request. `end` is the progress if no more messages follow.

@@ -1,8 +1,9 @@
 //! Reading from the runtime's archive (spec: V4.3, V4.4, V5.6, V5.7).
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::Loss;
+use super::{FeedBatch, FeedFetch, Loss};
 use crate::api::{ConnId, EntryId, GroupId, Name, Record};
 
 /// Limit on the cost of the messages in one answer, in bytes. A single message may exceed it.
@@ -59,6 +60,7 @@ pub struct Fetch {
     pub losses: Vec<Loss>,
     /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
     pub bytes: u64,
+    pub(crate) feed: Option<Box<FeedFetch>>,
 }
 
 impl Fetch {
@@ -81,6 +83,7 @@ impl Fetch {
             unknown_id: None,
             losses: Vec::new(),
             bytes: FETCH_BYTES,
+            feed: None,
         }
     }
 
@@ -130,6 +133,7 @@ pub struct Fetched {
     pub missing: Vec<(EntryId, u64)>,
     /// The answer to a survey. Without it, the archives of peers do not fill each other.
     pub survey: Option<Survey>,
+    pub(crate) feed: Option<Box<FeedBatch>>,
 }
 
 /// What the archive has of a channel (V5.6). Times are in microseconds since 1970.
@@ -156,6 +160,7 @@ impl Fetched {
             progress,
             missing: Vec::new(),
             survey: None,
+            feed: None,
         }
     }
 
@@ -170,6 +175,7 @@ impl Fetched {
             progress: Progress::Failed,
             missing: Vec::new(),
             survey: None,
+            feed: None,
         }
     }
 }

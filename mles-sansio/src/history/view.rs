@@ -245,13 +245,18 @@ impl<A: Queries> View<A> {
 
     /// The times of the window's losses that may not be in the archive.
     fn unarchived_losses(&self) -> Result<Vec<u64>, A::Error> {
-        let mut losses = Vec::from_iter(&self.window.losses);
+        let mut losses = Vec::from_iter(
+            self.window
+                .losses
+                .iter()
+                .map(|loss| Position::new(loss.ts, loss.id())),
+        );
+        losses.extend(&self.window.skips);
         match (&self.archive, self.coverage) {
             (Some(_), Coverage::Complete) => losses.clear(),
             (Some(archive), Coverage::Remote) => {
-                let unseen =
-                    archive.unseen(&Vec::from_iter(losses.iter().map(|loss| loss.id())))?;
-                losses.retain(|loss| unseen.contains(&loss.id()));
+                let unseen = archive.unseen(&Vec::from_iter(losses.iter().map(|loss| loss.id)))?;
+                losses.retain(|loss| unseen.contains(&loss.id));
             }
             (Some(_), Coverage::Behind) | (None, _) => {}
         }

@@ -1,21 +1,30 @@
 //! The node's side of the archive, and the losses of its windows (spec: V2, V4, V5.3).
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Node;
 use super::deletion::Cause;
 use crate::access::Rights;
-use crate::api::{ConnId, EntryId, GroupId, Now, Output, Record};
+use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
-use crate::history::{self, Archived, Deletion, Fetch, Fetched, Input, Loss, Purpose, Window};
+use crate::history::log::DeletionLog;
+use crate::history::{
+    self, Archived, Deletion, Fetch, Fetched, Input, Loss, Position, Purpose, Window,
+};
 use crate::publish::{Caller, Rejection};
+use crate::wire::header::announces;
 
 impl Node {
     pub(super) fn handle_history(&mut self, input: Input) {
         match input {
-            Input::Enable(retentions) => self.cx.retentions = Some(retentions),
+            Input::Enable(retentions) => {
+                self.cx.retentions = Some(retentions);
+                self.cx.channels.forgotten.is_inherited = true;
+            }
             Input::RestoreDeletion(deletion) => self.delete(deletion, Cause::Restored),
+            Input::RestoreLoss(loss) if loss.channel.is_empty() => self.restore_loss_of_all(&loss),
             Input::RestoreLoss(loss) => self.restore_loss(&loss),
             Input::Delete {
                 caller,
@@ -44,6 +53,7 @@ impl Node {
                 Purpose::Foreign => {}
             },
             Input::EnableReports => self.cx.reports_storage = true,
+            Input::EnableFeeds => self.cx.serves_feeds = true,
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)
             }
@@ -58,10 +68,67 @@ impl Node {
     }
 
     fn restore_loss(&mut self, loss: &Loss) {
-        if let Some(group) = self.cx.channels.id(&loss.channel) {
-            let mark = Mark::of(loss, Noticed::Earlier);
-            let record = |channel: &mut Channel| channel.history.losses.record(mark);
-            self.cx.channels.update(group, record);
+        let mark = Mark::of(loss, Noticed::Earlier);
+        let Some(group) = self.cx.channels.id(&loss.channel) else {
+            return self.cx.channels.forgotten.restore(&loss.channel, mark);
+        };
+        let is_new = self.cx.channels.update(group, |channel| {
+            let is_known = channel
+                .history
+                .losses
+                .iter()
+                .any(|known| known.origin == mark.origin && known.seq >= mark.seq);
+            channel.history.losses.record(mark);
+            !is_known
+        });
+        if is_new == Some(true) {
+            self.report_restored_loss(group, mark);
+        }
+    }
+
+    /// V2.5
+    fn restore_loss_of_all(&mut self, loss: &Loss) {
+        let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
+        let former = channels.forgotten.of_all_channels;
+        if former.is_some_and(|former| former.origin == mark.origin) {
+            return;
+        }
+        channels.forgotten.of_all_channels = Some(mark);
+        for group in Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group)) {
+            self.cx.channels.update(group, |channel| {
+                let inherited = &mut channel.history.losses.inherited;
+                inherited.retain(|known| Some(*known) != former);
+                inherited.push(mark);
+            });
+            self.report_restored_loss(group, mark);
+        }
+    }
+
+    /// A store may become readable only after clients and peers have joined.
+    fn report_restored_loss(&mut self, group: GroupId, mark: Mark) {
+        self.sessions.report_gap(&mut self.cx, group, mark.ts); // V2.6
+        self.peering.links.report_loss(&self.cx, group, None, mark);
+    }
+
+    /// Restores an entry. Readers that have had their replay without it get it now (V2.6).
+    pub(super) fn restore_record(&mut self, name: &Name, record: Record) {
+        let cx = &self.cx;
+        let is_read =
+            |channel: &Channel| channel.members_with_token > 0 || !channel.observers.is_empty();
+        let is_news = cx
+            .channels
+            .by_name(name)
+            .map_or(cx.out.stats.sessions > 0, |channel| {
+                is_read(channel) && !channel.has_accepted(cx.node_id, &record)
+            });
+        let is_news = is_news
+            && cx.retentions.is_some()
+            && cx.deletions.find(name, record.id()).is_none()
+            && !announces(&record.frame, &record.uid, name);
+        let late = is_news.then(|| record.clone());
+        self.restore_entry(cx.now, name, record);
+        if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
+            self.sessions.send_restored(&mut self.cx, group, &record);
         }
     }
 
@@ -75,7 +142,7 @@ impl Node {
         });
         if let Some((mark, was_followed)) = recorded {
             self.sessions.report_gap(cx, group, mark.ts); // V2.4
-            self.peering.links.report_loss(cx, group, link, mark); // V5.3
+            self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
             let loss = Box::new(loss);
             cx.emit_history(history::Output::Hole { loss, was_followed }); // V4.6
         }
@@ -113,7 +180,12 @@ impl Node {
             match message.stub {
                 None => self.restore_entry(self.cx.now, &channel, record),
                 Some(_) if self.holds(&channel, &record) => {}
-                Some(_) => self.restore_loss(&loss),
+                Some(_) => {
+                    let mark = Mark::of(&loss, Noticed::Earlier);
+                    self.cx
+                        .channels
+                        .update(group, |channel| channel.history.losses.record(mark));
+                }
             }
         }
     }
@@ -143,7 +215,14 @@ impl Node {
     /// instead, for [`Input::RestoreLoss`].
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let channels = self.cx.channels.iter_from(GroupId(0));
-        channels.flat_map(|(_, channel)| channel.losses())
+        let forgotten = self
+            .cx
+            .channels
+            .forgotten_losses()
+            .map(|(name, mark)| mark.to_loss(name));
+        channels
+            .flat_map(|(_, channel)| channel.losses())
+            .chain(forgotten)
     }
 
     /// What a caller may read of its channel's window.
@@ -163,6 +242,10 @@ impl Node {
         let visible = messages.filter(|it| it.ts >= from.max(expired_before)); // V4.2, V4.5
         let mut messages: Vec<Record> = visible.cloned().collect();
         messages.sort_unstable_by_key(|it| it.order());
+        let skips = channel
+            .clone()
+            .flat_map(|channel| channel.skips(&self.cx.deletions));
+        let skips = skips.filter(|skip| skip.ts >= from).collect();
         let losses = channel.flat_map(Channel::losses);
         Ok(Window {
             messages,
@@ -179,6 +262,7 @@ impl Node {
                 .of(&caller.channel)
                 .map(|deletion| deletion.newest)
                 .collect(),
+            skips,
             from,
             expired_before,
         })
@@ -192,6 +276,30 @@ impl Node {
 }
 
 impl Channel {
+    /// The place before each message that follows a skipped number, and precedes a loss of its origin. A channel records
+    /// only the newest loss, so earlier ones may be there.
+    fn skips(&self, deletions: &DeletionLog) -> Vec<Position> {
+        let held = BTreeSet::from_iter(self.history.iter().map(|record| record.id()));
+        let precedes_loss = |record: &&Record| {
+            self.history
+                .losses
+                .iter()
+                .any(|mark| mark.origin == record.origin && mark.seq > record.seq)
+        };
+        let before = |record: &Record| {
+            Position::new(record.ts - 1, EntryId::new(record.origin, record.seq - 1))
+        };
+        let is_missing = |Position { id, .. }: &Position| {
+            id.number > 0 && !held.contains(id) && deletions.find(&self.name, *id).is_none()
+        };
+        self.history
+            .messages()
+            .filter(precedes_loss)
+            .map(before)
+            .filter(is_missing)
+            .collect()
+    }
+
     fn losses(&self) -> impl Iterator<Item = Loss> {
         let marks = self.history.losses.iter();
         marks.map(|it| it.to_loss(&self.name))

@@ -8,6 +8,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, EntryId, Frame, Instant, Output, Timer};
@@ -50,6 +51,8 @@ pub(super) struct CatchUp {
     /// When the archive last made progress.
     progress_at: Instant,
     pub(super) stage: Stage,
+    /// Present if the session is a feed.
+    feed: Option<FeedProgress>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -67,15 +70,23 @@ pub(super) enum Stage {
 }
 
 impl Sessions {
-    pub(super) fn begin_catch_up(&mut self, cx: &mut Context, conn: ConnId, it: (Plan, Outlook)) {
+    pub(super) fn begin_catch_up(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        plan: Plan,
+        outlook: Outlook,
+        feed: Option<FeedProgress>,
+    ) {
         let Some(session) = self.session_mut(conn) else {
             return;
         };
         cx.channels
             .update(session.group, |it| it.stop_waiting(conn));
         session.delivery = DeliveryState::CatchingUp(Box::new(CatchUp {
-            plan: it.0,
-            outlook: Some(it.1),
+            plan,
+            feed,
+            outlook: Some(outlook),
             has_gap: false,
             has_new_gap: false,
             progress_at: cx.now.mono,
@@ -98,24 +109,7 @@ impl Sessions {
 
     fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
         let session = self.session_mut(conn)?;
-        let (catch_up, channel) = (session.catch_up()?, cx.channels.get(session.group)?);
-        let (plan, first) = (&catch_up.plan, catch_up.outlook);
-        let window = plan.compare(cx, channel, session);
-        let losses = window.losses().map(|mark| mark.id()).collect();
-        let name = &channel.name;
-        let fetch = Fetch {
-            id: FetchId(Purpose::CatchUp(conn)),
-            channel: name.clone(),
-            losses: window.losses().map(|it| it.to_loss(name)).collect(),
-            start: plan.floor,
-            expired_before: plan.expired_before,
-            since: plan.since.iter().flat_map(|since| since.iter()).collect(),
-            last: plan.last().filter(|_| first.is_some()),
-            stubs: plan.stubs(),
-            bytes: history::FETCH_BYTES,
-            is_first: first.is_some(),
-            unknown_id: first.and_then(|outlook| outlook.unknown_id),
-        };
+        let (fetch, losses) = session.next_fetch(cx, conn)?;
         let deadline = cx.now.mono + FETCH_TIMEOUT;
         session.catch_up_mut()?.stage = Stage::Fetching { deadline, losses };
         self.catch_ups.fetches += 1;
@@ -154,13 +148,27 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        fetched: Fetched,
+        mut fetched: Fetched,
         known_losses: &[EntryId],
     ) -> Option<()> {
         let mut catch_up = self.end_catch_up(cx, conn)?;
         let super::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
             return None;
         };
+        if let (Some(progress), Some(feed)) = (&mut catch_up.feed, &session.feed) {
+            if fetched.progress == Progress::Behind
+                && catch_up.progress_at + FETCH_TIMEOUT <= cx.now.mono
+            {
+                fetched.progress = Progress::Failed;
+            }
+            let (frames, continues) =
+                progress.batch(cx, feed, fetched, known_losses, &mut catch_up.plan.mark);
+            match continues {
+                true => self.send_and_continue(cx, conn, catch_up, frames),
+                false => self.finish_feed_replay(cx, conn, frames),
+            }
+            return Some(());
+        }
         catch_up.plan.floor = catch_up.plan.floor.max(fetched.start); // V1.1
         if !fetched.messages.is_empty() {
             catch_up.progress_at = cx.now.mono;
@@ -186,7 +194,13 @@ impl Sessions {
             Progress::Behind if is_patient => (!lacking.is_empty(), true),                // V4.3
             Progress::Behind | Progress::Failed => (false, lacking.is_empty()),
         };
-        if !continues {
+        // The last batch counts in the budget of the history, so a large one is not the last.
+        let bytes: u64 = fetched
+            .messages
+            .iter()
+            .map(|message| message.record.cost())
+            .sum();
+        if !continues && bytes <= cx.config.history_bytes / 16 {
             // V2.4
             if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
                 catch_up.report_gap(session, &mut frames);
@@ -199,6 +213,17 @@ impl Sessions {
             self.replay_window(cx, conn, catch_up.plan, frames);
             return Some(());
         }
+        self.send_and_continue(cx, conn, catch_up, frames);
+        Some(())
+    }
+
+    fn send_and_continue(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        mut catch_up: Box<CatchUp>,
+        frames: Vec<Frame>,
+    ) {
         if frames.is_empty() {
             catch_up.stage = Stage::Queued;
             self.catch_ups.queue.push_back(conn);
@@ -211,8 +236,9 @@ impl Sessions {
             let frames = frames.into();
             cx.out.emit(Output::Replay { conn, frames });
         }
-        session.delivery = DeliveryState::CatchingUp(catch_up);
-        Some(())
+        if let Some(session) = self.session_mut(conn) {
+            session.delivery = DeliveryState::CatchingUp(catch_up);
+        }
     }
 
     /// Messages up to this time will never arrive. A catch-up that has reported a gap already reports
@@ -320,6 +346,34 @@ impl CatchUp {
 }
 
 impl Session {
+    /// The next request of a catch-up, and the losses of the window that the client lacks.
+    fn next_fetch(&mut self, cx: &Context, conn: ConnId) -> Option<(Fetch, Vec<EntryId>)> {
+        if let (Some(feed), DeliveryState::CatchingUp(catch_up)) = (&self.feed, &mut self.delivery)
+        {
+            return Some(catch_up.feed.as_mut()?.fetch(cx, conn, feed));
+        }
+        let (catch_up, channel) = (self.catch_up()?, cx.channels.get(self.group)?);
+        let (plan, first) = (&catch_up.plan, catch_up.outlook);
+        let window = plan.compare(cx, channel, self);
+        let losses = window.losses().map(|mark| mark.id()).collect();
+        let name = &channel.name;
+        let fetch = Fetch {
+            id: FetchId(Purpose::CatchUp(conn)),
+            channel: name.clone(),
+            losses: window.losses().map(|it| it.to_loss(name)).collect(),
+            start: plan.floor,
+            expired_before: plan.expired_before,
+            since: plan.since.iter().flat_map(|since| since.iter()).collect(),
+            last: plan.last().filter(|_| first.is_some()),
+            stubs: plan.stubs(),
+            feed: None,
+            bytes: history::FETCH_BYTES,
+            is_first: first.is_some(),
+            unknown_id: first.and_then(|outlook| outlook.unknown_id),
+        };
+        Some((fetch, losses))
+    }
+
     pub(super) fn catch_up(&self) -> Option<&CatchUp> {
         let DeliveryState::CatchingUp(catch_up) = &self.delivery else {
             return None;

@@ -3,9 +3,11 @@
 use alloc::vec::Vec;
 
 use super::feed::Feed;
+use super::feed_catch_up::FeedProgress;
+use super::plan::{Outlook, Plan};
 use super::{DeliveryState, Sessions};
 use crate::api::{ConnId, Frame, LagCause, Output, Record, Timer};
-use crate::channel::observers::LostMessages;
+use crate::channel::forgotten::LostMessages;
 use crate::channel::{Channel, Place};
 use crate::context::Context;
 use crate::feed::{self, Cursor, NamesState, REPLAY_MAX};
@@ -20,7 +22,7 @@ struct Candidate<'a> {
 }
 
 /// A matching channel, and the time before which its messages are hidden or expired (V4.2, V4.5).
-type Source<'a> = (&'a Channel, u64);
+pub(super) type Source<'a> = (&'a Channel, u64);
 
 /// Where a replay begins.
 #[derive(Clone, Copy)]
@@ -65,7 +67,10 @@ impl Start {
             _ if losses.peek().is_none() => false,
             Self::Anywhere => {
                 let newest = history.newest_messages().next().map(|(_, it)| it.ts);
-                losses.any(|it| Some(it.ts) > newest)
+                history
+                    .losses
+                    .own()
+                    .any(|mark| mark.ts >= from && Some(mark.ts) > newest)
             }
             Self::After(_, place @ Place::Accepted(_)) => history.latest_loss() > place,
             Self::After(cursor, Place::Restored(..)) | Self::AtTime(cursor) => losses
@@ -90,10 +95,12 @@ struct Replay {
     frames: Vec<Frame>,
     /// The number of messages that were examined.
     work: usize,
+    /// Replaces the frames if the archive may contain more than the windows.
+    catch_up: Option<FeedProgress>,
 }
 
 impl Feed {
-    fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
+    pub(super) fn sources<'a>(&self, cx: &'a Context) -> Vec<Source<'a>> {
         let matching = cx.channels.matching(&self.scope).into_iter();
         let sources = matching.filter_map(|(group, from)| {
             let expired_before = cx.retention(group).map(|it| it.expired_before(cx.now.unix));
@@ -102,7 +109,24 @@ impl Feed {
                 from.max(expired_before.unwrap_or(0)),
             ))
         });
-        let sources: Vec<Source<'_>> = sources.collect();
+        sources.collect()
+    }
+
+    /// Whether the archive may contain one of the feed's channels.
+    fn may_read_archive(&self, cx: &Context) -> bool {
+        let has_archive = cx
+            .retentions
+            .as_ref()
+            .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
+        cx.serves_feeds && has_archive && self.scope.has_prefix()
+            || self
+                .scope
+                .exact_names()
+                .any(|name| cx.is_archived_for_feeds(name))
+    }
+
+    fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
+        let sources = self.sources(cx);
         let start = Start::find(cursor, &sources);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         for (channel, from) in &sources {
@@ -125,18 +149,46 @@ impl Feed {
             }
         }
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
-        let has_lost = || self.has_lost(cx, start, &sources);
+        let has_lost = last > 0 && self.has_lost(cx, start, &sources, |_| true);
         let is_incomplete = self.names != NamesState::Complete; // Z5.6
-        let has_gap = is_cut || is_incomplete || last > 0 && has_lost(); // Z3.2
+        let has_gap = is_cut || is_incomplete || has_lost; // Z3.2
+        let resumed = match start {
+            Start::AtTime(cursor) => Some((cursor, None)),
+            Start::After(cursor, place) => (is_cut || has_lost).then_some((cursor, Some(place))),
+            Start::Anywhere => None,
+        };
+        // Z3.4
+        if let Some((cursor, place)) =
+            resumed.filter(|_| last >= REPLAY_MAX as u64 && self.may_read_archive(cx))
+        {
+            let has_gap = is_incomplete
+                || self.has_lost(cx, start, &sources, |name| !cx.is_archived_for_feeds(name));
+            return Replay {
+                frames: Vec::new(),
+                work,
+                catch_up: Some(FeedProgress::new(cursor, place, has_gap)),
+            };
+        }
         let cursor_of = |it: Candidate<'_>| Cursor::of(it.channel, it.record.id(), it.record.ts);
         let cursor = newest.map_or(Cursor::at_time(cx.now.unix), cursor_of);
         let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));
         let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         let frames = frames.chain(messages).collect();
-        Replay { frames, work }
+        Replay {
+            frames,
+            work,
+            catch_up: None,
+        }
     }
 
-    fn has_lost(&self, cx: &Context, start: Start, sources: &[Source<'_>]) -> bool {
+    /// Whether one of the channels that `counts` has lost a message that the replay would contain.
+    fn has_lost(
+        &self,
+        cx: &Context,
+        start: Start,
+        sources: &[Source<'_>],
+        counts: impl Fn(&str) -> bool,
+    ) -> bool {
         let forgotten = &cx.channels.forgotten;
         let lacks_latest = |name: &str, lost: &LostMessages| {
             let is_kept = cx
@@ -147,10 +199,14 @@ impl Feed {
             let has_message = channel.is_some_and(|it| it.history.messages().next().is_some());
             matches!(start, Start::Anywhere) && !has_message && (is_kept || !lost.has_expired)
         };
-        let mut recent = forgotten.recent.iter().filter(|(name, lost)| {
-            let from = self.scope.hidden_before(name);
-            from.is_some_and(|from| from <= lost.ts)
-        });
+        let mut recent = forgotten
+            .recent
+            .iter()
+            .map(|channel| (&channel.name, &channel.lost))
+            .filter(|(name, lost)| {
+                let from = self.scope.hidden_before(name);
+                from.is_some_and(|from| from <= lost.ts) && counts(name)
+            });
         // The node no longer knows the names of these channels.
         let may_lack_earlier = |lost: &LostMessages| {
             let is_empty = |(it, _): &Source<'_>| it.history.messages().next().is_none();
@@ -160,8 +216,16 @@ impl Feed {
         // Without a store, an earlier run has taken its messages with it.
         let is_of_earlier_run =
             matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started);
+        let is_before = |cursor: Cursor| {
+            forgotten
+                .of_all_channels
+                .is_some_and(|mark| cursor.ts() < mark.ts)
+        };
         is_of_earlier_run && !cx.config.store_history
-            || sources.iter().any(|it| start.has_lost(*it))
+            || matches!(start, Start::AtTime(cursor) | Start::After(cursor, _) if is_before(cursor))
+            || sources
+                .iter()
+                .any(|source| counts(&source.0.name) && start.has_lost(*source))
             || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
             || forgotten.earlier.as_ref().is_some_and(may_lack_earlier)
     }
@@ -189,25 +253,55 @@ fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
 impl Sessions {
     /// Sends a feed its confirmation and its replay. From then on it also gets live messages.
     pub(super) fn start_feed_replay(&mut self, cx: &mut Context, conn: ConnId, asked: Extensions) {
-        let cursor = asked.feed.and_then(|it| it.cursor);
+        let cursor = asked.feed.as_ref().and_then(|it| it.cursor);
         let last = asked.watch.unwrap_or_default();
+        let Some((session, feed)) = self.session(conn).zip(self.feed(conn)) else {
+            return;
+        };
+        let Replay {
+            frames,
+            work,
+            catch_up,
+        } = feed.replay(cx, cursor, last);
+        if catch_up.is_some() {
+            let (plan, token) = Plan::new(cx, session, 0, asked);
+            if let Some(token) = token {
+                cx.out.emit(Output::Send {
+                    conn,
+                    frames: Frame::text(token).into(),
+                });
+            }
+            self.begin_catch_up(cx, conn, plan, Outlook::default(), catch_up);
+        } else {
+            let token = asked.entries.map(|entries| Frame::text(entries.token));
+            self.finish_feed_replay(
+                cx,
+                conn,
+                token.into_iter().chain(frames).chain(asked.mark).collect(),
+            );
+        }
+        self.frames_replayed += work;
+    }
+
+    /// Sends the last frames of a replay, and makes the feed receive live messages.
+    pub(super) fn finish_feed_replay(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        frames: Vec<Frame>,
+    ) {
         let Some(session) = self.session_mut(conn) else {
             return;
         };
-        let Some(Replay { frames, work }) =
-            session.feed.as_ref().map(|it| it.replay(cx, cursor, last))
-        else {
-            return;
-        };
         let (group, deadline) = (session.group, cx.now.mono + cx.config.replay_timeout);
-        session.delivery = DeliveryState::Replaying { id: 0, deadline };
-        cx.out.timers.arm(deadline, Timer::Replay(conn));
-        let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
-        let token = asked.entries.map(|it| Frame::text(it.token));
-        let frames = token.into_iter().chain(frames).chain(asked.mark).collect();
-        cx.out.emit(Output::Replay { conn, frames }); // Z2.1
+        let bytes = frames.iter().map(|frame| frame.payload.len() as u64).sum();
+        if !frames.is_empty() {
+            session.delivery = DeliveryState::Replaying { id: 0, deadline };
+            cx.out.timers.arm(deadline, Timer::Replay(conn));
+            let frames = frames.into();
+            cx.out.emit(Output::Replay { conn, frames }); // Z2.1
+        }
         cx.out.emit(Output::Join { conn, group }); // Z2.1
-        self.frames_replayed += work;
         self.limit_feed_replays(cx, conn, bytes);
     }
 

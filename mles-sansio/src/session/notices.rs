@@ -23,6 +23,33 @@ impl Sessions {
         });
     }
 
+    /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
+    /// recognize a duplicate by its number, so it gets a gap notice instead.
+    pub(crate) fn send_restored(&self, cx: &mut Context, group: GroupId, record: &Record) {
+        let has_expired = cx
+            .retention(group)
+            .is_some_and(|keep| record.ts < keep.expired_before(cx.now.unix));
+        let node = cx.node_id;
+        send_to_feeds(cx, group, record.ts, |_| Frame::text(GAP_NOTICE));
+        self.send_to_members(cx, group, |_, session| {
+            let numbering = session
+                .numbering
+                .as_ref()
+                .filter(|_| session.is_live() && !session.is_report)?;
+            let is_wanted = numbering.notices_from?.max(session.hidden_before()) <= record.ts;
+            let has_it =
+                numbering.number_of(record, node).is_some() || numbering.since.covers(record.id());
+            let frame = || {
+                if has_expired {
+                    Frame::text(GAP_NOTICE)
+                } else {
+                    envelope::entry(record)
+                }
+            };
+            (is_wanted && !has_it).then(|| frame().into()) // V2.6
+        });
+    }
+
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
         let channel = cx.channels.get(group).map_or("", |it| &it.name);
         let state = replay::state(cx.deletions.digest_of(channel));

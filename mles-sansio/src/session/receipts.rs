@@ -9,7 +9,7 @@ use super::{DeliveryState, Sessions};
 use crate::api::{ConnId, GroupId, NodeId, Output, Record, Seed, Sent};
 use crate::channel::Channel;
 use crate::context::Context;
-use crate::wire::envelope::{self, Request};
+use crate::wire::envelope::{self, Request, Since};
 
 /// Counts the messages of a session with a token.
 #[derive(Clone, Debug, Hash)]
@@ -27,6 +27,8 @@ pub(super) struct Numbering {
     pub(super) notices_from: Option<u64>,
     /// Present once the answer has promised storage reports (V7.1).
     pub(super) reports: Option<Reports>,
+    /// The ids of the header that were beyond the window at the end of the replay.
+    pub(super) since: Since,
 }
 
 impl Numbering {
@@ -39,6 +41,7 @@ impl Numbering {
             during_wait: Vec::new(),
             notices_from: None,
             reports: None,
+            since: Since::default(),
         }
     }
 

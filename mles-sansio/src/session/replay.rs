@@ -53,7 +53,7 @@ impl Sessions {
         let outlook: Outlook = outlook.unwrap_or_default();
         // V4.3
         if outlook.needs_archive {
-            return self.begin_catch_up(cx, conn, (plan, outlook));
+            return self.begin_catch_up(cx, conn, plan, outlook, None);
         }
         let notices = plan.greet(cx, (conn, session), &self.ended_senders, &outlook);
         self.replay_window(cx, conn, plan, notices);
@@ -93,6 +93,10 @@ impl Sessions {
         });
         if let Some(numbering) = &mut session.numbering {
             numbering.during_wait = Vec::new();
+            let seen = |server| cx.channels.get(group)?.numbers_seen(node, server);
+            let ids = plan.since.iter().flat_map(|since| since.iter());
+            ids.filter(|id| seen(id.server).is_none_or(|(_, high)| high < id.number))
+                .for_each(|id| numbering.since.add(id));
         }
         if let Some(device) = &mut session.device {
             device.sent_early = Vec::new();

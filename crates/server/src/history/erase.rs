@@ -132,7 +132,7 @@ impl Eraser {
         let mut selection = selection.ok_or(STOPPING)?;
         let mut is_complete = true;
         if let Some((queue, reader)) = &self.0.file {
-            let commits = queue.commit_all();
+            let commits = queue.commit_all(|_| true);
             is_complete = commits
                 .iter()
                 .all(|it| self.0.machine.receive(it, COMMIT_TIMEOUT).is_ok());

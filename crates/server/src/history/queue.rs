@@ -51,8 +51,12 @@ struct State {
     last_listed: Option<StoredAt>,
     /// Whether there is something that the writer should not wait with.
     is_urgent: bool,
+    /// Whether holes or new dates wait for the archive.
+    has_archive_changes: bool,
     /// Whether the writer has to be woken.
     has_changed: bool,
+    /// Whether the writer has taken messages since its last commit.
+    is_writer_behind: bool,
     is_closed: bool,
 }
 
@@ -147,10 +151,14 @@ impl Queue {
         signal
     }
 
-    /// The same for every channel.
-    pub(crate) fn commit_all(&self) -> Vec<Receiver<()>> {
+    /// The same for every channel that `matches`.
+    pub(crate) fn commit_all(&self, matches: impl Fn(&str) -> bool) -> Vec<Receiver<()>> {
         let channels: Vec<Name> = lock(&self.state).backlog.channels().cloned().collect();
-        let channels = channels.iter().map(|channel| Some(&**channel));
+        let channels = channels
+            .iter()
+            .map(|channel| &**channel)
+            .filter(|channel| matches(channel))
+            .map(Some);
         channels.chain([None]).map(|it| self.commit(it)).collect()
     }
 
@@ -251,6 +259,7 @@ impl Queue {
         state.group.begin_transaction();
         let mut taken = std::mem::take(&mut state.waiting);
         (state.cost, state.thinned_cost, state.is_urgent) = (0, 0, false);
+        state.is_writer_behind |= taken.has_messages();
         taken.is_closed = state.is_closed;
         if with_turn {
             taken.turn = state.backlog.take_turn(&mut taken.waiters);
@@ -293,6 +302,8 @@ impl Queue {
         let mut state = lock(&self.state);
         let now = self.machine.now();
         state.backlog.finish_turn(now, cost);
+        state.has_archive_changes = state.waiting.changes.concerns_archive();
+        state.is_writer_behind = false;
         state.group.end_transaction(now);
         self.announce_level(now, &mut state);
     }
@@ -304,9 +315,16 @@ impl Queue {
         self.announce_level(now, &mut state);
     }
 
-    /// Whether the archive has all messages so far.
+    /// Whether the archive has all messages and holes so far.
     pub(crate) fn is_saved(&self) -> bool {
-        lock(&self.state).backlog.is_saved()
+        let state = lock(&self.state);
+        state.backlog.is_saved() && !state.has_archive_changes
+    }
+
+    /// Whether the end of the process would lose messages.
+    pub(crate) fn has_unsaved(&self) -> bool {
+        let state = lock(&self.state);
+        state.is_writer_behind || state.waiting.has_messages() || !state.backlog.is_saved()
     }
 
     /// Whether the writer can't write, or hangs.
@@ -419,6 +437,7 @@ impl State {
             .flatten()
             .any(|it| it.silent_since.is_some());
         self.is_urgent |= !changes.corrections.is_empty() || !changes.deletions.is_empty();
+        self.has_archive_changes |= changes.concerns_archive();
         self.waiting.changes.append(changes);
     }
 }

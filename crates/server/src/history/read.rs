@@ -80,7 +80,7 @@ pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble>
     if !connection.table_exists(None, "lost")? {
         return Ok(Vec::new());
     }
-    let mut select = connection.prepare("SELECT channel, origin, seq, ts FROM lost")?;
+    let mut select = connection.prepare("SELECT channel, origin, seq, ts FROM lost ORDER BY ts")?;
     let losses = select.query_map([], |row| {
         let parse = || {
             let (channel, origin): (String, _) = (row.get(0).ok()?, row.get(1).ok()?);

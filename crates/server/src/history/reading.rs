@@ -120,7 +120,8 @@ impl History {
             .map(|last| last.min((1 << 53) - 1));
         let numbers = [("last", last), ("start", start), ("stubs", stubs)].into_iter();
         let numbers = numbers.filter_map(|(name, number)| Some(format!(r#""{name}":{}"#, number?)));
-        let notices = is_kept.then(|| r#""notices":"""#.to_owned());
+        let notices =
+            (is_kept || start.is_some() || !since.is_empty()).then(|| r#""notices":"""#.to_owned());
         Ok(numbers.chain(notices).collect::<Vec<_>>().join(","))
     }
 }

@@ -43,8 +43,8 @@ pub(crate) struct WriterHandle {
     pub(crate) batch: Batch,
     pub(crate) node_id: NodeId,
     pub(crate) retentions: Arc<Retentions>,
-    /// The file that marks the archive as incomplete, if a channel is kept.
-    pub(crate) mark: Option<PathBuf>,
+    /// The file that marks the history as incomplete.
+    pub(crate) mark: PathBuf,
     pub(crate) no_warning_before: Option<Instant>,
     /// The node's settings, which decide what the history admits.
     pub(crate) config: Config,
@@ -370,17 +370,19 @@ impl Recorder {
             // It may want a last list.
             writer.queue.list(node);
         }
-        if let Some(mark) = writer.mark.clone().filter(|_| !writer.queue.is_saved()) {
-            mark_incomplete(mark, &self.machine);
+        if !writer.queue.is_saved() && !writer.retentions.keeps_nothing() {
+            tracing::warn!(
+                "--keep: the archive lacks the latest messages, because the disk has failed or is too slow"
+            );
+        }
+        if writer.queue.has_unsaved() {
+            mark_incomplete(writer.mark.clone(), &self.machine);
         }
     }
 }
 
 /// Makes the next start record a hole. A disk that hangs must not keep the server from ending.
 fn mark_incomplete(mark: PathBuf, machine: &Machine) {
-    tracing::warn!(
-        "--keep: the archive lacks the latest messages, because the disk has failed or is too slow"
-    );
     let (done, created) = std::sync::mpsc::channel();
     let _ = machine.in_background(Box::new(move || _ = done.send(std::fs::File::create(mark))));
     let _ = machine.receive(&created, MARK_TIMEOUT);

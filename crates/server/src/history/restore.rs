@@ -85,6 +85,7 @@ pub(crate) fn open_first(
             has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     };
+    restore(history::Input::EnableFeeds.into());
     restore(history::Input::EnableReports.into());
     let opened = open(path, HANDOVER_TIMEOUT, machine, &mut restore);
     let opened = opened.and_then(|database| database.drop_forgotten().map(|()| database));

@@ -163,7 +163,7 @@ impl History {
         };
         loop {
             let start = self.machine.now();
-            for commit in queue.commit_all() {
+            for commit in queue.commit_all(|_| true) {
                 match self.machine.receive(
                     &commit,
                     deadline.saturating_duration_since(self.machine.now()),
@@ -200,10 +200,33 @@ pub(crate) fn flush(queue: &Queue, channel: &str) -> Progress {
     if queue.is_saved() {
         return Progress::End;
     }
-    match queue
-        .machine
-        .receive(&queue.commit(Some(channel)), FLUSH_TIMEOUT)
-    {
+    await_commit(queue, &queue.commit(Some(channel)), FLUSH_TIMEOUT)
+}
+
+/// The same for all channels of a feed.
+#[cfg(feature = "history")]
+pub(crate) fn flush_feed(queue: &Queue, fetch: &Fetch) -> Progress {
+    if queue.is_saved() {
+        return Progress::End;
+    }
+    let (commits, deadline) = (
+        queue.commit_all(|channel| fetch.reads(channel)),
+        queue.machine.now() + FLUSH_TIMEOUT,
+    );
+    let mut results = commits.iter().map(|commit| {
+        await_commit(
+            queue,
+            commit,
+            deadline.saturating_duration_since(queue.machine.now()),
+        )
+    });
+    results
+        .find(|progress| *progress != Progress::End)
+        .unwrap_or(Progress::End)
+}
+
+fn await_commit(queue: &Queue, commit: &Receiver<()>, timeout: Duration) -> Progress {
+    match queue.machine.receive(commit, timeout) {
         Ok(()) => Progress::End,
         Err(RecvTimeoutError::Timeout) => Progress::Behind,
         Err(RecvTimeoutError::Disconnected) => Progress::Failed,

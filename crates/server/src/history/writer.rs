@@ -187,7 +187,7 @@ impl Writer {
         database.commit()?;
         (self.pending.new, self.pending.changes) = Default::default();
         let turn = std::mem::take(&mut self.pending.turn);
-        if turn.has_hole() {
+        if turn.has_hole() && !self.settings.retentions.keeps_nothing() {
             tracing::warn!(
                 "--keep: the archive lacks some messages, because the disk has failed or was too slow; clients that \
                  ask for them get a gap notice"
@@ -238,9 +238,7 @@ impl Writer {
 
     fn vacuum(&mut self) -> Result<(), String> {
         // A kill during the rewrite loses the messages that wait.
-        if !self.settings.retentions.keeps_nothing() {
-            self.marks.set();
-        }
+        self.marks.set();
         let database = self.database.as_mut().filter(|_| self.policy.is_complete());
         let database = database.ok_or("the server can't write to the history file")?;
         self.queue.set_writer(WriterState::Vacuuming);

@@ -6,7 +6,7 @@ use crate::channel::{Mark, Noticed};
 
 /// The place of a message in the order of arrival. Times cannot give that order, because channels
 /// share times, and a peer may deliver a message late.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Place {
     /// From a store, with its time and the logical time of its insertion.
     Restored(u64, u64),

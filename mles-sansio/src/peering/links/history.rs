@@ -97,7 +97,7 @@ impl Links {
         let is_counted = channel.versions.contains(loss.origin, loss.seq, loss.ts);
         let is_accepted = loss.origin == cx.node_id || is_counted; // V5.3
         // This is decided before the next message is accepted, which may become a newer loss itself.
-        let mut known = channel.history.losses.iter();
+        let mut known = channel.history.losses.own();
         let is_known = known.any(|it| it.origin == loss.origin && it.seq >= loss.seq);
         if !is_accepted && !is_known {
             let effect = Effect::Hole(conn, group, Box::new(loss));
@@ -124,9 +124,15 @@ impl Links {
     }
 
     /// Passes a hole on to the other links of its channel.
-    pub(crate) fn report_loss(&mut self, cx: &Context, group: GroupId, from: ConnId, mark: Mark) {
+    pub(crate) fn report_loss(
+        &mut self,
+        cx: &Context,
+        group: GroupId,
+        from: Option<ConnId>,
+        mark: Mark,
+    ) {
         let add = |sync: &mut ChannelSync| sync.add_loss(mark, false);
-        self.queue_on_links(cx, group, Some(from), add);
+        self.queue_on_links(cx, group, from, add);
     }
 
     /// The log has a new record.

@@ -134,8 +134,10 @@ impl Links {
                         sync.add_loss(Mark::of_entry(entry, Noticed::Earlier), false); // V5.3
                     }
                 } else {
-                    link.retained_bytes += entry.cost();
+                    // A refilled window can evict the same entry again.
+                    link.retained_bytes -= sync.retained();
                     sync.retain(entry.clone());
+                    link.retained_bytes += sync.retained();
                 }
             }
         }

@@ -68,7 +68,8 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         }
     }
     for loss in read_losses(connection)? {
-        if adds_holes && tables.retentions.kept(&loss.channel).is_some() {
+        if adds_holes && !loss.channel.is_empty() && tables.retentions.kept(&loss.channel).is_some()
+        {
             tables.add_hole(&loss)?;
         }
     }

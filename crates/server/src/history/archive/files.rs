@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::{EntryId, NodeId};
+use mles_sansio::EntryId;
 use rusqlite::Connection;
 
 use crate::history::database::Trouble;
@@ -23,10 +23,7 @@ pub(crate) const INLINE_MAX: usize = 16 << 10;
 /// With less free disk space, no further file is written, in bytes.
 const FREE_MIN: u64 = 256 << 20;
 
-const PENDING: &str = "pending";
-
-/// The start of the name of an empty file. It says that a server has messages that the archive lacks.
-const INCOMPLETE: &str = "incomplete-";
+pub(crate) const PENDING: &str = "pending";
 
 /// Identifies a file by the id of its channel and of its message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -170,21 +167,6 @@ pub(crate) fn remove_channel(folder: &Path, channel: i64) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-/// The file that marks the archive as incomplete. It is empty, so that a full disk can still take it.
-pub(crate) fn incomplete_mark(path: &Path, server: NodeId) -> PathBuf {
-    super::folder_of(path)
-        .join(PENDING)
-        .join(format!("{INCOMPLETE}{server}"))
-}
-
-/// The marks of all servers that have used the history file.
-pub(crate) fn incomplete_marks(path: &Path) -> io::Result<Vec<PathBuf>> {
-    let files = fs::read_dir(super::folder_of(path).join(PENDING))?;
-    let mut files: Vec<_> = files.collect::<Result<_, _>>()?;
-    files.retain(|file| file.file_name().to_string_lossy().starts_with(INCOMPLETE));
-    Ok(files.iter().map(fs::DirEntry::path).collect())
 }
 
 fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {

@@ -23,6 +23,12 @@ pub(crate) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i
     Ok(select.query_row([name], |row| row.get(0)).optional()?)
 }
 
+pub(super) fn channel_names(connection: &Connection) -> Result<Vec<Name>, Trouble> {
+    let mut select = connection.prepare_cached("SELECT name FROM kept")?;
+    let names = select.query_map([], |row| row.get::<_, String>(0).map(Name::from))?;
+    Ok(names.collect::<Result<_, _>>()?)
+}
+
 /// One channel, which the archive may not have.
 pub(crate) struct Channel<'a> {
     connection: &'a Connection,
@@ -124,8 +130,8 @@ impl Rows for Channel<'_> {
             "",
         )?;
         let mut rows = select.raw_query();
-        // Only a backward scan supplies messages that stay in memory.
-        let copy = |payload: &[u8]| match scan.is_backward {
+        // Only a catch-up reads many messages of one channel, and drops them soon.
+        let copy = |payload: &[u8]| match scan.is_backward || !scan.is_by_id {
             true => Bytes::copy_from_slice(payload),
             false => copy_to_block(payload, &mut self.block.borrow_mut()),
         };

@@ -10,17 +10,19 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Rows, answer};
+use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Rows, answer, answer_feed};
 use mles_sansio::internal::{Queries, Visitor};
 use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
-use super::read::Channel;
+use super::read::{Channel, channel_names};
 use crate::history::database::{Trouble, connect};
 use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
 use crate::history::read::stored;
-use crate::history::shared::{FileReader, Found, Payload, Position, Unavailable, flush};
+use crate::history::shared::{
+    FileReader, Found, Payload, Position, Unavailable, flush, flush_feed,
+};
 
 /// Limit on the connections, and so on the queries that run at the same time.
 pub(crate) const READERS: usize = 2;
@@ -148,9 +150,18 @@ impl Readers {
         fetch.bytes = queue.machine.scale().of(fetch.bytes);
         let end = match fetch.is_refill() || fetch.is_survey() {
             true => Progress::End,
+            false if fetch.is_for_feed() => flush_feed(queue, &fetch),
             false => flush(queue, &fetch.channel),
         };
         let query = |connection: &Connection| {
+            if fetch.is_for_feed() {
+                let mut names = channel_names(connection)?;
+                names.retain(|name| fetch.reads(name));
+                let channels = names
+                    .iter()
+                    .map(|name| Ok((name.clone(), Channel::open(connection, &self.folder, name)?)));
+                return answer_feed(&channels.collect::<Result<Vec<_>, Trouble>>()?, &fetch, end);
+            }
             answer(
                 &Channel::open(connection, &self.folder, &fetch.channel)?,
                 &fetch,

@@ -182,7 +182,20 @@ impl<'a> Tables<'a> {
         ts: i64,
     ) -> Result<(), Trouble> {
         let [channel, server, seq] = key(channel, id);
-        let values = [channel, kind as i64, server, seq, ts, self.now as i64];
+        // A client with a message from after this time has been told. The clock of a peer may be ahead.
+        let newest = "SELECT ifnull(max(ts), 0) FROM archived WHERE channel = ?";
+        let newest: i64 = self
+            .connection
+            .prepare_cached(newest)?
+            .query_row([channel], |row| row.get(0))?;
+        let values = [
+            channel,
+            kind as i64,
+            server,
+            seq,
+            ts,
+            newest.max(ts).max(self.now as i64),
+        ];
         self.execute(
             "INSERT OR IGNORE INTO hole VALUES (?, ?, ?, ?, ?, ?)",
             values,

@@ -74,7 +74,9 @@ impl Database {
         if self.dropped.is_empty() {
             let unused = "DELETE FROM channel WHERE id NOT IN (SELECT channel FROM entry)";
             self.connection.execute(unused, [])?;
-            let unused = "DELETE FROM lost WHERE channel NOT IN (SELECT name FROM channel)";
+            // The node remembers the losses of fewer forgotten channels than this.
+            let unused = "DELETE FROM lost WHERE (channel, origin) IN (SELECT channel, origin FROM lost \
+                WHERE channel != '' AND channel NOT IN (SELECT name FROM channel) ORDER BY ts DESC LIMIT -1 OFFSET 1024)";
             self.connection.execute(unused, [])?;
             self.channels.clear();
         }

@@ -70,7 +70,17 @@ pub(crate) struct Changes {
     pub(crate) watches: HashMap<Name, Option<Watch>>,
 }
 
+impl Waiting {
+    pub(super) fn has_messages(&self) -> bool {
+        !self.changes.losses.is_empty() || self.new.iter().any(|stored| !stored.is_announcement())
+    }
+}
+
 impl Changes {
+    pub(super) fn concerns_archive(&self) -> bool {
+        !self.holes.is_empty() || !self.corrections.is_empty()
+    }
+
     pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
         let key = (channel, origin);
         if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {

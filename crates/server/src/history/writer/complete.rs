@@ -112,6 +112,9 @@ impl Writer {
             }
             self.database = Some(self.open()?);
         }
+        if let Some(loss) = self.inherit_loss() {
+            self.queue.inbox.send(loss);
+        }
         self.open_archive()
     }
 

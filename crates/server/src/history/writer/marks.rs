@@ -1,55 +1,110 @@
-//! Empty files that tell the next run that this run has lost messages (spec: V4.6).
+//! Files that tell the next run that this run has lost messages (spec: V2.5, V4.6). They are empty, so that a full disk
+//! can still take them.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use mles_common::io::file::with_suffix;
+use mles_sansio::history::{self, Loss};
+use mles_sansio::{Name, NodeId};
 
 use super::{Writer, opened};
-use crate::history::archive::files::incomplete_marks;
+use crate::history::archive::files::PENDING;
+use crate::history::archive::folder_of;
 use crate::history::database::Trouble;
 
 #[derive(Debug)]
 pub(super) struct Marks {
+    node: NodeId,
     pub(super) own: PathBuf,
-    /// The marks to remove when the archive has all messages, and the hole of earlier runs.
-    pub(super) existing: Vec<PathBuf>,
+    /// The marks to remove when the file contains all messages, and the loss of earlier runs.
+    existing: Vec<PathBuf>,
 }
 
 impl Marks {
+    pub(super) fn new(path: &Path, node: NodeId) -> Self {
+        Self {
+            node,
+            own: with_suffix(path, &format!("-incomplete-{node}")),
+            existing: Vec::new(),
+        }
+    }
+
     pub(super) fn set(&mut self) {
         if !self.existing.contains(&self.own) && File::create(&self.own).is_ok() {
             self.existing.push(self.own.clone());
         }
     }
+
+    /// Returns whether there are marks that this run has not seen.
+    fn find(&mut self, path: &Path) -> bool {
+        let known = self.existing.len();
+        // The second place is that of version 0.2.
+        for start in [
+            with_suffix(path, "-incomplete-"),
+            folder_of(path).join(PENDING).join("incomplete-"),
+        ] {
+            let prefix = start.file_name().unwrap_or_default().as_encoded_bytes();
+            for file in fs::read_dir(start.with_file_name("."))
+                .into_iter()
+                .flatten()
+                .flatten()
+            {
+                let mark = start.with_file_name(file.file_name());
+                if file.file_name().as_encoded_bytes().starts_with(prefix)
+                    && !self.existing.contains(&mark)
+                {
+                    self.existing.push(mark);
+                }
+            }
+        }
+        self.existing.len() > known
+    }
 }
 
 impl Writer {
-    /// Marks the archive as incomplete while the end of the process would lose messages without a trace.
+    /// Keeps this run's mark in place while the end of the process would lose messages without a trace.
     pub(super) fn update_marks(&mut self) {
         let is_current = self.policy.is_complete() && !self.pending.turn.has_unknown_hole;
         if !self.marks.existing.is_empty() && is_current && self.queue.is_saved() {
             for mark in self.marks.existing.drain(..) {
-                let _ = fs::remove_file(mark); // Otherwise the next start reports a hole.
+                let _ = fs::remove_file(mark); // Otherwise the next start reports a gap.
             }
-        } else if !self.policy.is_complete() && !self.queue.is_saved() {
+        } else if !self.policy.is_complete() && self.queue.has_unsaved() {
             self.marks.set();
         }
     }
 
-    /// Opens the archive of a file that was just opened, and records what an earlier run could not store.
+    /// If another run has lost messages, the next commit records that. Returns the same news for the node.
+    pub(super) fn inherit_loss(&mut self) -> Option<history::Input> {
+        let is_replacement = self
+            .database
+            .as_mut()
+            .is_some_and(|database| std::mem::take(&mut database.is_replacement));
+        if !self.marks.find(&self.path) && !is_replacement {
+            return None;
+        }
+        // No node has this origin, so no client covers the loss.
+        let loss = Loss::new(
+            Name::default(),
+            NodeId(!self.marks.node.0),
+            1,
+            self.queue.machine.unix(),
+        );
+        self.pending.turn.has_unknown_hole = true;
+        self.pending
+            .changes
+            .add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));
+        Some(history::Input::RestoreLoss(loss))
+    }
+
+    /// Opens the archive of a file that was just opened.
     pub(super) fn open_archive(&mut self) -> Result<(), Trouble> {
         let database = opened(&mut self.database)?;
         database.open_archive(&self.settings, &self.readers)?;
-        let is_replacement = std::mem::take(&mut database.is_replacement);
-        if self.settings.retentions.keeps_nothing() {
-            return Ok(());
-        }
-        if database.is_new() {
+        if database.is_new() && !self.settings.retentions.keeps_nothing() {
             self.missed_kept.get_or_insert_default();
         }
-        let mut marks = incomplete_marks(&self.path)?;
-        marks.retain(|mark| !self.marks.existing.contains(mark));
-        self.pending.turn.has_unknown_hole |= !marks.is_empty() || is_replacement;
-        self.marks.existing.extend(marks);
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 
 use mles_common::io::thread::{SERVICE, spawn};
+use mles_sansio::Now;
 use mles_sansio::history::Fetch;
 
 use super::complete::Comparison;
@@ -12,7 +13,6 @@ use super::log::LOG_MAX;
 use super::marks::Marks;
 use super::{Next, Pending, TRIM_MIN, Writer};
 use crate::Node;
-use crate::history::archive::files::incomplete_mark;
 use crate::history::archive::readers::{READERS, Readers};
 use crate::history::config::ArchiveSettings;
 use crate::history::database::Trouble;
@@ -46,7 +46,7 @@ impl Storage {
         let was_in_use = matches!(opened, Err(Trouble::InUse));
         let readers = Arc::new(Readers::new(&path));
         let is_keeping = !settings.retentions.keeps_nothing();
-        let mark = incomplete_mark(&path, node.uid());
+        let marks = Marks::new(&path, node.uid());
         let mut writer = Writer {
             path,
             settings: settings.clone(),
@@ -57,10 +57,7 @@ impl Storage {
             policy: Policy::new(machine.now()),
             pending: Pending::default(),
             comparison: Comparison::default(),
-            marks: Marks {
-                own: mark.clone(),
-                existing: Vec::new(),
-            },
+            marks,
             delayed: 0,
             missed_kept: None,
             log_limit: LOG_MAX,
@@ -92,6 +89,14 @@ impl Storage {
             }
             Err(trouble) => writer.fail(trouble),
         }
+        // A server that still runs may yet store its messages.
+        if !was_in_use && let Some(loss) = writer.inherit_loss() {
+            let now = Now {
+                unix: machine.unix(),
+                ..Now::default()
+            };
+            node.step(now, loss).for_each(drop);
+        }
         counters.set_open(true);
         let (requests, fetches) = channel();
         let recorder = Recorder::with(WriterHandle {
@@ -104,7 +109,7 @@ impl Storage {
             no_warning_before: None,
             config: node.config().clone(),
             retentions: settings.retentions.clone(),
-            mark: is_keeping.then_some(mark),
+            mark: writer.marks.own.clone(),
         });
         Ok(Some(Self {
             recorder,

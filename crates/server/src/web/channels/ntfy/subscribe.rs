@@ -155,7 +155,7 @@ fn parse_since(text: &str, now: u64) -> Option<Start> {
     let from = |ts| Some((None, Some(Cursor::at_time(ts))));
     let is_id = text.len() == 12 && text.bytes().all(|it| it.is_ascii_alphanumeric());
     match (text, text.parse::<u64>()) {
-        ("all", _) => Some((None, None)),
+        ("all", _) => from(0),
         ("latest", _) => Some((Some(1), None)),
         ("none", _) => Some((Some(0), None)),
         (_, Ok(seconds)) => from(seconds.saturating_mul(1_000_000)),

@@ -1,0 +1,232 @@
+//! The replay of a feed that resumes from the archive (spec: Z3.4).
+//!
+//! The feed takes turns with the other [catch-ups](super::catch_up). Each batch merges the archive's answer with the
+//! windows in the order of time, so the cursor of any message is a valid place to resume.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use super::feed::Feed;
+use super::feed_replay::Source;
+use crate::api::{ConnId, EntryId, Frame, Name};
+use crate::channel::Place;
+use crate::context::Context;
+use crate::feed::{self, Cursor};
+use crate::history::{
+    Archived, FETCH_BYTES, FeedBatch, FeedFetch, FeedKey, Fetch, Fetched, GAP_NOTICE, Position,
+    Progress, Purpose,
+};
+
+/// How far a feed has got.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct FeedProgress {
+    cursor: Cursor,
+    has_passed_cursor: bool,
+    /// The place of the cursor's message, if a window contains it. The feed has every message that arrived earlier.
+    cursor_place: Option<Place>,
+    /// The feed has all messages up to this key, unless they have arrived after `seen`.
+    after: FeedKey,
+    seen: Option<Place>,
+    /// The date of the last request.
+    asked_at: u64,
+    /// The newest message at the time of the confirmation. The mark follows that message.
+    end: Option<FeedKey>,
+    /// A gap that the next batch has to report.
+    pub(super) has_gap: bool,
+    /// The latest losses of the archive and of the windows that the feed was told of.
+    told: [Option<u64>; 2],
+}
+
+impl FeedProgress {
+    pub(super) fn new(cursor: Cursor, place: Option<Place>, has_gap: bool) -> Self {
+        Self {
+            cursor,
+            has_passed_cursor: false,
+            cursor_place: place,
+            after: FeedKey::before_time(cursor.ts()),
+            seen: place,
+            asked_at: 0,
+            end: None,
+            has_gap,
+            told: [None; 2],
+        }
+    }
+
+    /// The next request, and the losses of the windows that its answer has to contain.
+    pub(super) fn fetch(
+        &mut self,
+        cx: &Context,
+        conn: ConnId,
+        feed: &Feed,
+    ) -> (Fetch, Vec<EntryId>) {
+        self.asked_at = cx.now.unix;
+        let mut fetch = Fetch::with_purpose(Purpose::CatchUp(conn), Name::default());
+        fetch.feed = Some(Box::new(FeedFetch {
+            scope: feed.scope.clone(),
+            retentions: cx.retentions.clone().unwrap_or_default(),
+            now: cx.now.unix,
+            cursor: self.cursor,
+            after: self.after.clone(),
+        }));
+        let losses = self.losses(cx, feed, &feed.sources(cx), true);
+        (fetch, losses.iter().map(|loss| loss.id).collect())
+    }
+
+    /// The lost messages that the feed lacks, either of the archived channels or of the others.
+    fn losses(
+        &self,
+        cx: &Context,
+        feed: &Feed,
+        sources: &[Source<'_>],
+        are_archived: bool,
+    ) -> Vec<Position> {
+        let held = sources.iter().flat_map(|(channel, _)| {
+            channel
+                .history
+                .losses
+                .iter()
+                .map(|mark| (&channel.name, mark))
+        });
+        let lacking = held
+            .chain(cx.channels.forgotten_losses())
+            .filter_map(|(name, mark)| {
+                let key = FeedKey::new(Position::new(mark.ts, mark.id()), name);
+                let is_wanted = key > self.after
+                    && key.cursor() != self.cursor
+                    && mark.ts >= feed.scope.hidden_before(name)?;
+                (is_wanted && cx.is_archived_for_feeds(name) == are_archived)
+                    .then_some(key.position)
+            });
+        lacking.collect()
+    }
+
+    /// Returns the frames for an answer, and whether another batch follows. `known_losses` is from [`fetch`](Self::fetch).
+    pub(super) fn batch(
+        &mut self,
+        cx: &Context,
+        feed: &Feed,
+        fetched: Fetched,
+        known_losses: &[EntryId],
+        mark: &mut Option<Frame>,
+    ) -> (Vec<Frame>, bool) {
+        let sources = feed.sources(cx);
+        let evicted = self.losses(cx, feed, &sources, true);
+        if fetched.progress == Progress::Behind && !evicted.is_empty() {
+            return (Vec::new(), true);
+        }
+        let has_failed = fetched.progress == Progress::Failed;
+        let archive = fetched.feed.map(|batch| *batch).unwrap_or_default();
+        let lost = self
+            .losses(cx, feed, &sources, false)
+            .into_iter()
+            .chain(evicted.iter().copied().filter(|_| has_failed));
+        self.has_gap |= fetched.has_hole;
+        for (told, lost_at) in self
+            .told
+            .iter_mut()
+            .zip([archive.lost_at, lost.map(|loss| loss.ts).max()])
+        {
+            self.has_gap |= lost_at > *told; // Z3.4
+            *told = lost_at.max(*told);
+        }
+        let mut frames = Vec::from_iter(self.opening(cx, &sources, &archive));
+        // The answer may lack a message that was both accepted and evicted after the request.
+        let is_outdated = !has_failed && !evicted.iter().map(|loss| &loss.id).eq(known_losses);
+        let last = archive
+            .messages
+            .last()
+            .filter(|_| archive.has_more)
+            .map(|(key, _)| key.clone());
+        let horizon = last
+            .into_iter()
+            .chain(is_outdated.then(|| FeedKey::before_time(self.asked_at)))
+            .min();
+        let mut bytes = 0;
+        for (key, message) in self.merge(&sources, archive) {
+            if key > self.after
+                && (bytes > FETCH_BYTES || horizon.as_ref().is_some_and(|horizon| key > *horizon))
+            {
+                return (frames, true);
+            }
+            frames.extend(mark.take_if(|_| Some(&key) > self.end.as_ref()));
+            let is_cursor = self
+                .cursor
+                .is_of(&key.channel, key.position.id, key.position.ts)
+                && !core::mem::replace(&mut self.has_passed_cursor, true);
+            let is_deleted = cx.deletions.find(&key.channel, key.position.id).is_some(); // V3.1
+            if let Some(message) = message.filter(|_| !is_cursor && !is_deleted) {
+                bytes += message.record.cost();
+                frames.push(match message.stub {
+                    Some(_) => Frame::text(GAP_NOTICE),
+                    None => feed::entry(&key.channel, &message.record),
+                });
+            }
+            if key > self.after {
+                self.after = key;
+            }
+        }
+        frames.extend(mark.take_if(|_| horizon.is_none()));
+        (frames, horizon.is_some())
+    }
+
+    /// The confirmation before the first batch, or a gap notice before a later one.
+    fn opening(
+        &mut self,
+        cx: &Context,
+        sources: &[Source<'_>],
+        archive: &FeedBatch,
+    ) -> Option<Frame> {
+        let has_gap = core::mem::take(&mut self.has_gap);
+        if self.end.is_some() {
+            return has_gap.then(|| Frame::text(GAP_NOTICE));
+        }
+        let held = sources.iter().filter_map(|(channel, from)| {
+            let (_, newest) = channel.history.newest_messages().next()?;
+            (newest.ts >= *from).then(|| FeedKey::new(Position::of(newest), &channel.name))
+        });
+        let newest = held
+            .chain(archive.newest.clone())
+            .max()
+            .filter(|newest| *newest > self.after);
+        let cursor = newest.as_ref().map_or(
+            Cursor::at_time(self.asked_at.min(cx.now.unix)),
+            FeedKey::cursor,
+        );
+        self.end = Some(newest.unwrap_or_else(|| self.after.clone()));
+        Some(feed::confirmation(cursor, has_gap))
+    }
+
+    /// The messages of the answer and of the windows. `None` stands for a message that the feed has received before.
+    fn merge(
+        &mut self,
+        sources: &[Source<'_>],
+        archive: FeedBatch,
+    ) -> BTreeMap<FeedKey, Option<Archived>> {
+        let mut merged = BTreeMap::from_iter(
+            archive
+                .messages
+                .into_iter()
+                .map(|(key, message)| (key, Some(message))),
+        );
+        let seen = self.seen;
+        for (channel, from) in sources {
+            for (place, record) in channel
+                .history
+                .newest_messages()
+                .take_while(|(_, record)| record.ts >= *from)
+            {
+                let key = FeedKey::new(Position::of(record), &channel.name);
+                if key > self.after || seen.is_some_and(|seen| place > seen) {
+                    merged.insert(
+                        key,
+                        (Some(place) > self.cursor_place).then(|| record.clone().into()),
+                    );
+                }
+                self.seen = self.seen.max(Some(place));
+            }
+        }
+        self.seen = self.seen.max(Some(Place::Accepted(0)));
+        merged
+    }
+}

@@ -357,17 +357,20 @@ impl Channel {
         }
     }
 
-    /// Moves dates that are too far ahead of the clock back to it (S2.5).
-    fn correct_dates(&mut self, now: Now) -> DateCorrection {
+    /// The correction that moves dates that are too far ahead of the clock back to it (S2.5).
+    pub(crate) fn date_correction(&self, now: Now) -> DateCorrection {
         let latest_right = now.unix.saturating_add(AHEAD_MAX);
         let dates = self.history.iter().map(|entry| entry.ts);
         let floor = dates.take_while(|ts| *ts <= latest_right).last();
-        let correction = DateCorrection {
+        DateCorrection {
             channel: self.name.clone(),
             latest_right,
             ahead: self.last_ts.saturating_sub(now.unix),
             floor: floor.unwrap_or(0),
-        };
+        }
+    }
+
+    fn correct_dates(&mut self, correction: &DateCorrection) {
         let correct = |ts: &mut u64| *ts = correction.apply(*ts);
         correct(&mut self.last_ts);
         correct(&mut self.own_ts);
@@ -376,13 +379,15 @@ impl Channel {
         }
         self.versions.dates().for_each(correct);
         self.history.losses.dates().for_each(correct);
-        self.history.correct_dates(&correction);
+        self.history.correct_dates(correction);
+        if let SurveyState::Done { created, first_use } = &mut self.survey {
+            [created, first_use].into_iter().for_each(correct);
+        }
         let evicted = core::mem::take(&mut self.evicted_meanwhile).into_iter();
         let evicted = evicted.map(|((ts, origin, seq), (before, mut record))| {
             record.iter_mut().for_each(|it| correct(&mut it.entry.ts));
             ((correction.apply(ts), origin, seq), (before, record))
         });
         self.evicted_meanwhile = evicted.collect();
-        correction
     }
 }

@@ -1,13 +1,16 @@
 //! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
 //! nothing of each other.
 
+use alloc::boxed::Box;
+
 use crate::Arc;
 use crate::api::{Config, GroupId, Instant, NodeId, Now, Output, Seed};
 use crate::channel::channels::Channels;
 use crate::control::blocks::Blocks;
 use crate::control::buckets::Buckets;
+use crate::history::calendar::Calendar;
 use crate::history::log::DeletionLog;
-use crate::history::{self, Retention, Retentions};
+use crate::history::{self, Retention, Retentions, TrustedTime};
 
 mod conn_event;
 mod expiry;
@@ -27,6 +30,8 @@ pub(crate) struct Context {
     /// The time of the current event.
     pub(crate) now: Now,
     pub(crate) wall_clock: WallClock,
+    /// `None` until the runtime passes [`history::Input::RestoreTime`].
+    pub(crate) calendar: Option<Calendar>,
     pub(crate) config: Config,
     pub(crate) seed: Seed,
     pub(crate) node_id: NodeId,
@@ -62,6 +67,7 @@ impl Context {
             retentions: None,
             reports_storage: false,
             serves_feeds: false,
+            calendar: None,
             expiry_at: None,
             out: Sink::default(),
         }
@@ -88,6 +94,33 @@ impl Context {
         retentions
             .and_then(|rules| rules.kept(channel))
             .is_some_and(Retention::keeps_older)
+    }
+
+    /// The time for a new entry.
+    #[inline]
+    pub(crate) fn time_of_entry(&mut self) -> Now {
+        let Some(calendar) = &mut self.calendar else {
+            return self.now;
+        };
+        let unix = calendar.next_date(self.now);
+        if let Some(trusted) = calendar.take_unstored(true) {
+            self.emit_history(history::Output::TrustedTime(Box::new(trusted)));
+        }
+        Now { unix, ..self.now }
+    }
+
+    /// The operator or a peer confirms the clock (V8.4).
+    pub(crate) fn trust_clock(&mut self) {
+        if let Some(calendar) = &mut self.calendar {
+            calendar.trust(self.now, TrustedTime::at(self.now.unix));
+        }
+    }
+
+    /// Whether a client can have this date only from a clock that was wrong (V8.5). Peers differ by ten minutes at most.
+    pub(crate) fn is_in_future(&self, date: u64) -> bool {
+        self.calendar.is_some()
+            && date.saturating_sub(10 * 60 * 1_000_000)
+                > self.now.unix.max(self.channels.latest_date)
     }
 
     /// Emits an output of [`history`], if the runtime has enabled those.

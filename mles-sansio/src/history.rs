@@ -34,6 +34,7 @@ use crate::api::{ConnId, EntryId, Name, NodeId, Record, Sent};
 use crate::publish::{Caller, Rejection};
 
 mod answer;
+pub(crate) mod calendar;
 mod deletion;
 mod fetch;
 pub(crate) mod log;
@@ -47,6 +48,7 @@ pub use crate::wire::replay::GAP_NOTICE;
 pub use answer::answer;
 pub use answer::feed::answer_feed;
 pub(crate) use answer::feed::{FeedBatch, FeedFetch, FeedKey};
+pub use calendar::TrustedTime;
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
@@ -88,6 +90,16 @@ pub enum Input {
     EnableReports,
     /// The runtime answers requests with [`answer_feed`], so feeds resume from the archive (Z3.4).
     EnableFeeds,
+    /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages. The runtime then also gets
+    /// a [`DateCorrection`](crate::DateCorrection) with an empty channel name, which applies to all channels.
+    RestoreTime {
+        /// The last [`Output::TrustedTime`], if an earlier run has emitted one.
+        trusted: Option<TrustedTime>,
+        /// The latest date in the archive, or 0.
+        newest: u64,
+    },
+    /// The operator confirms that the clock is right. Dates that are far ahead of it are corrected.
+    TrustClock,
     /// The answer to [`Output::Commit`].
     Committed {
         /// That of the request.
@@ -127,6 +139,8 @@ pub enum Output {
     Unpause(ConnId),
     /// Wait until the archive has committed the messages of a channel, and answer once with [`Input::Committed`].
     Commit(Box<Commit>),
+    /// Store this for [`Input::RestoreTime`].
+    TrustedTime(Box<TrustedTime>),
 }
 
 /// Asks whether the messages of a sender are stored (V7.2).

@@ -18,6 +18,7 @@ use crate::session::{Effect, Sessions};
 use crate::silence::Watches;
 
 mod archive;
+mod clock;
 mod control;
 mod deletion;
 mod effects;
@@ -83,8 +84,8 @@ impl Node {
     ///
     /// The work of a step is bounded: one pass over the history of a channel, and [`BATCH`] each of
     /// timers, evictions and headers that wait (A4.5). Remaining work is due at once, as a timeout.
-    /// Only a shutdown, new rules or rates, a kick, the expiry of a session's key (A6.1) and a change
-    /// of the node id (S1.4) visit every connection.
+    /// Only a shutdown, new rules or rates, a kick, the expiry of a session's key (A6.1), a correction
+    /// of dates (V8.3) and a change of the node id (S1.4) visit every connection.
     pub fn step(&mut self, now: Now, input: impl Into<Input>) -> Outputs<'_> {
         self.handle_input(now, input.into());
         Outputs(&mut self.cx.out.queue)
@@ -98,6 +99,13 @@ impl Node {
         self.cx.now = now;
         self.cx.wall_clock.observe(now);
         self.sessions.begin_event();
+        // A store passes its dates one by one, and they have to be corrected together.
+        if !matches!(
+            input,
+            Input::Restore { .. } | Input::History(_) | Input::Silence(_)
+        ) {
+            self.check_dates();
+        }
         // New rules may extend a key that has just expired.
         if self.sessions.has_expired_grant(now.unix) && !matches!(input, Input::SetRules(_)) {
             let effects = self.sessions.check_all(&mut self.cx); // A6.1

@@ -90,16 +90,10 @@ impl<'a> Driver<'a> {
     /// [`Connections::execute`](mles_connection::connections::Connections::execute) on the thread of each session.
     fn step(
         &mut self,
-        mut now: Now,
+        now: Now,
         input: Input,
         execute: &mut impl FnMut(Instruction),
     ) -> Option<Output> {
-        if matches!(
-            input,
-            Input::Event(Event::Frame { .. }) | Input::Publish { .. }
-        ) {
-            now.unix = self.history.date_of_message(now.unix);
-        }
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let (mut answer, mut for_push) = (None, Vec::new());
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);
@@ -216,6 +210,7 @@ fn execute_history(
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
         history::Output::Commit(commit) => recorder.report(*commit),
+        history::Output::TrustedTime(time) => recorder.record_time(*time),
         history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
         history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),
         history::Output::Evicted(channel) => {

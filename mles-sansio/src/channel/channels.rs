@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::access::ReservedName;
-use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Now, Record};
+use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
 use crate::channel::forgotten::Forgotten;
 use crate::channel::{Channel, DateCorrection, Noticed, Refill};
@@ -39,6 +39,8 @@ pub(crate) struct Channels {
     /// remember those of deleted channels (S2.3).
     seq_floor: u64,
     ts_floor: u64,
+    /// The latest time stamp of any channel.
+    pub(crate) latest_date: u64,
     /// The logical clock of all histories, which orders their messages by arrival.
     clock: u64,
     /// The observers whose scope has a prefix. A new channel may match it.
@@ -119,6 +121,7 @@ impl Channels {
         let waited = !channel.awaiting_history.is_empty();
         channel.history.changes = self.clock;
         let result = change(channel);
+        self.latest_date = self.latest_date.max(channel.last_ts);
         self.clock = channel.history.changes;
         match (waited, !channel.awaiting_history.is_empty()) {
             (false, true) => _ = self.awaiting_history.insert(id),
@@ -259,11 +262,24 @@ impl Channels {
     }
 
     /// Moves dates of a channel that are too far ahead of the clock back to it (S2.5).
-    pub(crate) fn correct_dates(&mut self, id: GroupId, now: Now) -> Option<DateCorrection> {
-        let channel = self.by_id.get_mut(&id)?;
+    pub(crate) fn correct_dates(&mut self, id: GroupId, correction: &DateCorrection) {
+        let Some(channel) = self.by_id.get_mut(&id) else {
+            return;
+        };
         // `update` adds the channel to the index again, with its new activity.
         self.evictable.remove(id, channel);
-        self.update(id, |channel| channel.correct_dates(now))
+        self.update(id, |channel| channel.correct_dates(correction));
+    }
+
+    /// Completes a correction of all channels.
+    pub(crate) fn correct_own_dates(&mut self, correction: &DateCorrection) {
+        for date in self
+            .forgotten
+            .dates()
+            .chain([&mut self.ts_floor, &mut self.latest_date])
+        {
+            *date = correction.apply(*date);
+        }
     }
 
     /// The unused channel that expires first, with the time from which its expiry is counted.

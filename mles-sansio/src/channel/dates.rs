@@ -6,7 +6,8 @@ use crate::api::Name;
 /// microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DateCorrection {
-    /// The channel of the messages.
+    /// The channel of the messages. It is empty for all channels, but only after
+    /// [`RestoreTime`](crate::history::Input::RestoreTime).
     pub channel: Name,
     /// Later dates are wrong.
     pub latest_right: u64,

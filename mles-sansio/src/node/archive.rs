@@ -54,6 +54,17 @@ impl Node {
             },
             Input::EnableReports => self.cx.reports_storage = true,
             Input::EnableFeeds => self.cx.serves_feeds = true,
+            Input::RestoreTime { trusted, newest } => {
+                let newest = newest.max(self.cx.channels.latest_date);
+                self.cx
+                    .calendar
+                    .get_or_insert_default()
+                    .restore(self.cx.now, trusted, newest);
+            }
+            Input::TrustClock => {
+                self.cx.trust_clock();
+                self.check_dates();
+            }
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)
             }

@@ -177,8 +177,9 @@ impl Node {
     /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
     fn accept(&mut self, group: GroupId, message: NewMessage, sender: Sender) {
         let cx = &mut self.cx;
+        let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_own(cx.now, cx.node_id, message, &cx.config)
+            channel.accept_own(now, cx.node_id, message, &cx.config)
         });
         match accepted {
             Some(Ok(accepted)) => self.distribute(group, accepted, sender),

@@ -68,7 +68,12 @@ impl Node {
         // S2.3: an entry may be ahead of the wall clock by any time. The clock of a machine without a
         // battery starts in the past.
         let is_wrong = entry.ts > now.unix.saturating_add(AHEAD_MAX)
-            && self.cx.wall_clock.trusted_in(now) == 0;
+            && self.cx.wall_clock.trusted_in(now) == 0
+            || self
+                .cx
+                .calendar
+                .as_ref()
+                .is_some_and(|calendar| calendar.is_wrong(entry.ts, now));
         let (config, uid) = (&self.cx.config, self.cx.node_id);
         let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some();
         let group = self.cx.channels.get_or_create(channel);

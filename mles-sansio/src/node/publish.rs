@@ -129,8 +129,9 @@ impl Node {
             sent,
             who,
         };
+        let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
-            let accepted = channel.accept_own(cx.now, cx.node_id, message, &cx.config)?;
+            let accepted = channel.accept_own(now, cx.node_id, message, &cx.config)?;
             Ok((accepted, channel.seq, channel.last_ts))
         });
         match accepted {

@@ -315,6 +315,14 @@ impl CatchUps {
 }
 
 impl CatchUp {
+    /// A batch may have been selected by dates that no longer hold.
+    pub(super) fn note_new_dates(&mut self) {
+        self.has_new_gap = true;
+        if let Some(feed) = &mut self.feed {
+            feed.has_gap = true;
+        }
+    }
+
     /// Adds the frames for one archived message.
     fn add(&mut self, cx: &Context, session: &Session, it: &Archived, frames: &mut Vec<Frame>) {
         let (record, plan) = (&it.record, &mut self.plan);

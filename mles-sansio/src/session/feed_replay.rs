@@ -127,7 +127,10 @@ impl Feed {
 
     fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
         let sources = self.sources(cx);
-        let start = Start::find(cursor, &sources);
+        // V8.5: the date of the cursor's message has been corrected.
+        let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
+        let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
+        let start = Start::find(cursor.filter(is_usable), &sources);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         for (channel, from) in &sources {
             let visible = channel.history.newest_messages();
@@ -150,10 +153,10 @@ impl Feed {
         }
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
         let has_lost = last > 0 && self.has_lost(cx, start, &sources, |_| true);
-        let is_incomplete = self.names != NamesState::Complete; // Z5.6
+        let is_incomplete = self.names != NamesState::Complete || is_misdated; // Z5.6
         let has_gap = is_cut || is_incomplete || has_lost; // Z3.2
         let resumed = match start {
-            Start::AtTime(cursor) => Some((cursor, None)),
+            Start::AtTime(cursor) => (!is_misdated).then_some((cursor, None)),
             Start::After(cursor, place) => (is_cut || has_lost).then_some((cursor, Some(place))),
             Start::Anywhere => None,
         };

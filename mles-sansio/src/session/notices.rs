@@ -4,6 +4,7 @@
 use super::feed::send_to_feeds;
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
+use crate::channel::DateCorrection;
 use crate::context::Context;
 use crate::history::IdRange;
 use crate::wire::envelope;
@@ -48,6 +49,32 @@ impl Sessions {
             };
             (is_wanted && !has_it).then(|| frame().into()) // V2.6
         });
+    }
+
+    /// Moves the starts of sessions that have joined while the clock was wrong to the time before the error.
+    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
+        let correct = |date: &mut u64, earliest: u64| {
+            if *date > correction.latest_right {
+                *date = correction.floor.max(earliest)
+            }
+        };
+        for conn in self.conns.values_mut() {
+            let super::Conn::Joined(session) = conn else {
+                continue;
+            };
+            let hidden_before = session.hidden_before();
+            if let Some(from) = session
+                .numbering
+                .as_mut()
+                .and_then(|numbering| numbering.notices_from.as_mut())
+            {
+                correct(from, hidden_before);
+            }
+            if let DeliveryState::CatchingUp(catch_up) = &mut session.delivery {
+                correct(&mut catch_up.plan.floor, hidden_before);
+                catch_up.note_new_dates();
+            }
+        }
     }
 
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {

@@ -202,6 +202,22 @@ impl Plan {
         }
     }
 
+    /// A resuming client can have its `start` from a clock that was ahead. Its ids still say where it is (V8.5).
+    fn repair_start(&mut self, cx: &Context, channel: &Channel, session: &Session) {
+        const DAY: u64 = 24 * 60 * 60 * 1_000_000;
+        if let Some(since) = self
+            .since
+            .as_ref()
+            .filter(|_| self.start().is_some_and(|start| cx.is_in_future(start)))
+        {
+            let left_at = since.first().map_or(cx.now.unix, |_| {
+                self.compare(cx, channel, session).left_at()
+            });
+            // Peers deliver their messages late, because a wrong clock cuts their links.
+            self.floor = session.hidden_before().max(left_at.saturating_sub(DAY));
+        }
+    }
+
     /// Applies `last` to the window, and compares the result with what the client has.
     pub(super) fn outlook(
         &mut self,
@@ -209,6 +225,7 @@ impl Plan {
         channel: &Channel,
         session: &Session,
     ) -> Outlook {
+        self.repair_start(cx, channel, session);
         let mut window = self.compare(cx, channel, session);
         let times = window.message_times();
         let after_all = match channel.last_ts {

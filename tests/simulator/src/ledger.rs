@@ -82,6 +82,7 @@ pub(crate) struct Ledger<'a> {
     steps: Vec<Step>,
     messages: Vec<Message>,
     readers: Vec<Reader>,
+    pub(crate) has_started_with_wrong_clock: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
     pub(crate) audit_at: Option<Time>,
@@ -177,6 +178,7 @@ impl<'a> Ledger<'a> {
             steps: Vec::new(),
             messages: Vec::new(),
             readers: Vec::new(),
+            has_started_with_wrong_clock: false,
             revoked_at: None,
             audit_at: None,
         }

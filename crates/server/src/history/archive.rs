@@ -17,7 +17,7 @@ use rusqlite::Connection;
 
 use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
-use crate::history::database::Trouble;
+use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
@@ -117,7 +117,7 @@ impl Archive {
             }
             let messages = turn.messages.iter().filter(|it| !is_forgotten(it));
             tables.insert_all(&Vec::from_iter(messages))?;
-            let correct = |it: &DateCorrection| tables.correct_dates(it);
+            let correct = |it: &DateCorrection| dates::correct_archive(connection, it);
             changes.corrections.iter().try_for_each(correct)
         })
     }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use mles_common::io::file::with_suffix;
 use mles_sansio::{DateCorrection, Input, Kind, Name};
 use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
-use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension};
 
 use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
@@ -22,6 +22,7 @@ use crate::history::platform::Machine;
 use crate::history::queue::Stored;
 
 mod changes;
+pub(crate) mod dates;
 pub(crate) mod deletions;
 mod trim;
 mod vacuum;
@@ -270,17 +271,7 @@ impl Database {
 
     /// Corrects the dates of a channel as [`DateCorrection::apply`] does.
     pub(crate) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
-        let [ahead, latest, floor] = [correction.ahead, correction.latest_right, correction.floor]
-            .map(|micros| micros as i64);
-        let id = "(SELECT id FROM channel WHERE name = ?4)";
-        for (table, channel) in [("entry", id), ("forgotten", "?4")] {
-            let update = format!(
-                "UPDATE {table} SET ts = max(min(ts - ?1, ?2), ?3) WHERE ts > ?2 AND channel = {channel}"
-            );
-            let values = params![ahead, latest, floor, &*correction.channel];
-            self.connection.execute(&update, values)?;
-        }
-        Ok(())
+        dates::correct_window(&self.connection, correction)
     }
 
     /// Identifies an entry: a hash of the id of its channel, its origin and its sequence number.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mles_sansio::history::{Deletion, IdRange};
-use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
+use mles_sansio::{EntryId, Event, Kind, Name, Record, Sent, header};
 
 use crate::Node;
 use crate::history::shared::History;
@@ -126,9 +126,10 @@ impl Eraser {
             );
         }
         let copy = filter.clone();
-        let selection = self
-            .0
-            .ask(move |thread| Selection::of_window(thread.node(), &copy));
+        let selection = self.0.ask(move |thread| {
+            thread.step(Event::Timeout.into()); // It corrects dates if the clock has been set.
+            Selection::of_window(thread.node(), &copy)
+        });
         let mut selection = selection.ok_or(STOPPING)?;
         let mut is_complete = true;
         if let Some((queue, reader)) = &self.0.file {

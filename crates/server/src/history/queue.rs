@@ -413,14 +413,21 @@ impl State {
         let Waiting { new, listed, .. } = &mut self.waiting;
         for correction in &changes.corrections {
             let correct = |it: &mut Stored| {
-                if it.channel == correction.channel {
+                if items::applies(correction, &it.channel) {
                     it.record.entry.ts = correction.apply(it.record.ts);
                 }
                 true
             };
             new.retain_mut(correct);
             listed.retain_mut(correct);
-            self.backlog.retain(&correction.channel, correct);
+            for channel in Vec::from_iter(
+                self.backlog
+                    .channels()
+                    .filter(|channel| items::applies(correction, channel))
+                    .cloned(),
+            ) {
+                self.backlog.retain(&channel, correct);
+            }
             self.last_listed = None; // The order of the history has changed.
         }
         for deletion in &changes.deletions {
@@ -436,7 +443,9 @@ impl State {
             .values()
             .flatten()
             .any(|it| it.silent_since.is_some());
-        self.is_urgent |= !changes.corrections.is_empty() || !changes.deletions.is_empty();
+        self.is_urgent |= changes.time.is_some()
+            || !changes.corrections.is_empty()
+            || !changes.deletions.is_empty();
         self.has_archive_changes |= changes.concerns_archive();
         self.waiting.changes.append(changes);
     }

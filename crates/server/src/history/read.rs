@@ -11,7 +11,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
 use crate::history::archive::senders;
-use crate::history::database::{BUSY_TIMEOUT, Trouble, has_column, has_tables, watches};
+use crate::history::database::{BUSY_TIMEOUT, Trouble, dates, has_column, has_tables, watches};
 use crate::history::queue::Stored;
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
@@ -59,6 +59,7 @@ pub(crate) fn read(
     }
     senders::read(connection, restore)?;
     watches::read(connection, restore)?;
+    restore(dates::read(connection)?);
     deletions
 }
 

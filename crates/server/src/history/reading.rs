@@ -70,8 +70,10 @@ impl History {
         caller.user = None; // A reader takes no name.
         let (reader, channel) = (caller.clone(), caller.channel.clone());
         let window = self.ask(move |thread| {
+            // This step corrects dates if the clock has been set.
+            let identity = thread.identify(reader.clone(), Rights::Read)?;
+            thread.count_use(Ok(&identity));
             let (node, now) = (thread.node(), thread.now());
-            thread.count_use(node.identify(now, &reader, Rights::Read).as_ref());
             node.window(now, &reader)
         });
         let window = window.ok_or(Rejection::ShuttingDown)??;

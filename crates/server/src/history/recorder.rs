@@ -9,8 +9,10 @@ use crate::Node;
 use crate::history::platform::Machine;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use mles_sansio::history::{Commit, Deletion, Fetch, Fetched, Input, Loss, Retentions};
-use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
+use mles_sansio::history::{
+    Commit, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
+};
+use mles_sansio::{Config, DateCorrection, Name, NodeId, Now, Record, silence};
 
 use crate::history::config::ArchiveSettings;
 use crate::history::queue::{Batch, Queue, Stored};
@@ -30,8 +32,6 @@ pub struct Recorder {
     machine: Machine,
     /// The log mentions no further hole before this time.
     quiet_until: Option<Instant>,
-    /// What [`date_of_message`](Self::date_of_message) has returned last.
-    last_date: u64,
 }
 
 #[derive(Debug)]
@@ -99,6 +99,18 @@ impl Recorder {
         inbox: &Inbox,
     ) -> Result<Self, String> {
         let Some(path) = ready.config.history_file.clone() else {
+            // Without stored messages, nothing speaks against the clock.
+            let (trusted, unix) = (Some(TrustedTime::at(0)), Machine::default().unix());
+            ready
+                .node
+                .step(
+                    Now {
+                        unix,
+                        ..Now::default()
+                    },
+                    Input::RestoreTime { trusted, newest: 0 },
+                )
+                .for_each(drop);
             return Ok(Self::default());
         };
         #[cfg(feature = "history")]
@@ -134,21 +146,6 @@ impl Recorder {
     /// Whether this server has started beside another one that it replaces, as in a rolling update.
     pub(crate) fn has_predecessor(&self) -> bool {
         self.writer.as_ref().is_some_and(|writer| writer.was_in_use)
-    }
-
-    /// A runtime reads its clock once for many messages. Each of them gets a later date than the one
-    /// before, because only the dates keep the order among channels across a restart (Z2.3).
-    pub(crate) fn date_of_message(&mut self, unix: u64) -> u64 {
-        let is_ahead = self
-            .last_date
-            .checked_sub(unix)
-            .is_some_and(|it| it < LEAD_MAX);
-        self.last_date = if is_ahead {
-            self.last_date.saturating_add(1)
-        } else {
-            unix
-        };
-        self.last_date
     }
 
     /// The handle for other threads. `inbox` is that of the node.
@@ -200,6 +197,12 @@ impl Recorder {
     pub(crate) fn keeps(&self, channel: &str) -> bool {
         let writer = self.writer.as_ref();
         writer.is_some_and(|writer| writer.retentions.kept(channel).is_some())
+    }
+
+    pub(crate) fn record_time(&mut self, time: TrustedTime) {
+        if let Some(writer) = &mut self.writer {
+            writer.batch.changes.time = Some(time);
+        }
     }
 
     pub(crate) fn delete(&mut self, deletion: Deletion) {
@@ -409,23 +412,11 @@ const MARK_TIMEOUT: Duration = Duration::from_millis(200);
 /// Least time between two warnings about missing messages.
 const HOLE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A larger lead over the clock means that the clock was set back. In microseconds.
-const LEAD_MAX: u64 = 1_000_000;
-
 const FINISH_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Z2.3
-    #[test]
-    fn the_messages_of_a_burst_get_increasing_dates() {
-        let (mut recorder, noon) = (Recorder::default(), 5 * LEAD_MAX);
-        let clock = [noon, noon, noon + 1, noon + 9, 7];
-        let dates = clock.map(|it| recorder.date_of_message(it));
-        assert_eq!(dates, [noon, noon + 1, noon + 2, noon + 9, 7]);
-    }
 
     #[test]
     fn a_slow_disk_is_reported_once() {

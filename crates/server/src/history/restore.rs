@@ -95,6 +95,14 @@ pub(crate) fn open_first(
         // It is read again when it can be written.
         let _ = read_only(path, &mut restore);
     }
+    // A file that is new or unreadable has no trusted time.
+    restore(
+        history::Input::RestoreTime {
+            trusted: None,
+            newest: 0,
+        }
+        .into(),
+    );
     let took = start.map_or(0.0, |start| (machine.now() - start).as_secs_f32());
     let path = path.display();
     tracing::info!("history: read {entries} messages from '{path}' in {took:.2} s");

@@ -114,6 +114,9 @@ impl ChannelSync {
             (record.order(), record)
         });
         self.retained = retained.collect();
+        for (mark, _) in self.losses.values_mut() {
+            mark.ts = correction.apply(mark.ts);
+        }
         self.scanned_to = START_POSITION;
         self.late.clear();
     }

@@ -9,7 +9,7 @@ use super::history::lost_frame;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record, Timer};
-use crate::channel::{Channel, Mark, Noticed};
+use crate::channel::{Channel, DateCorrection, Mark, Noticed};
 use crate::context::Context;
 use crate::history::wire::with_start;
 use crate::wire::link_frame::{Label, LinkFrame};
@@ -210,7 +210,10 @@ impl Links {
             return link.queue_channel(group);
         }
         if ahead && cx.wall_clock.trusted_in(cx.now) == 0 {
-            return self.correct_dates(cx, group); // S2.5
+            let correction = channel.date_correction(cx.now);
+            self.correct_dates(cx, group, &correction); // S2.5
+            cx.trust_clock(); // V8.4
+            return cx.out.emit(Output::CorrectDates(correction));
         }
         if ahead {
             let later = cx.now.mono + cx.config.peering.backoff_max;
@@ -239,11 +242,14 @@ impl Links {
 
     /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
     /// (S2.5).
-    fn correct_dates(&mut self, cx: &mut Context, group: GroupId) {
-        if let Some(correction) = cx.channels.correct_dates(group, cx.now) {
-            self.queue_on_links(cx, group, None, |sync| sync.correct_dates(&correction));
-            cx.out.emit(Output::CorrectDates(correction));
-        }
+    pub(crate) fn correct_dates(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        correction: &DateCorrection,
+    ) {
+        cx.channels.correct_dates(group, correction);
+        self.queue_on_links(cx, group, None, |sync| sync.correct_dates(correction));
     }
 }
 

@@ -1,5 +1,7 @@
 //! The end of a run: the faults are over, every kind of reader reads everything, and the ledger judges.
 
+use mles_sansio::{Now, history};
+
 use super::{Detail, World};
 use crate::ledger::Violation;
 use crate::plan::{Key, Kind, ReaderSetup, SECOND};
@@ -28,6 +30,20 @@ impl World<'_> {
         self.tell(Detail::Steps, || {
             "New readers start on every server, and each channel gets further messages.".to_owned()
         });
+        for process in 0..self.processes.len() {
+            let now = Now {
+                unix: self.processes[process].threads.machine.date(),
+                ..Now::default()
+            };
+            if self.ledger.has_started_with_wrong_clock
+                && self.processes[process]
+                    .inspect(|node| node.clock_lag(now))
+                    .flatten()
+                    .is_some()
+            {
+                self.input(process, history::Input::TrustClock);
+            }
+        }
         self.ledger.audit_at = Some(self.now());
         let planned_watchers = self.watchers.len();
         for &(server, channel) in &places {

@@ -124,6 +124,7 @@ impl World<'_> {
                 threads.clone(),
             )
         });
+        self.ledger.has_started_with_wrong_clock |= machine.has(|state| state.wrong_clock);
         let (main, writer, services) = started.expect("a server starts with any disk");
         *lock(&threads.main) = Some(main);
         *lock(&threads.writer) = Some(WriterThread {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
-use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
+use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
 use super::files::{FileId, Files};
@@ -320,22 +320,6 @@ impl<'a> Tables<'a> {
         *self.growth.entry(channel).or_default() -= row.file_bytes;
         self.raise_hole(channel, HoleKind::PayloadExpired, row.id, row.ts)?;
         Ok(Some(row.file_bytes))
-    }
-
-    /// Corrects the dates of a channel as [`DateCorrection::apply`] does.
-    pub(super) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
-        let Some(channel) = super::read::channel_id(self.connection, &correction.channel)? else {
-            return Ok(());
-        };
-        let [ahead, latest, floor] =
-            [correction.ahead, correction.latest_right, correction.floor].map(|it| it as i64);
-        for table in ["archived", "hole"] {
-            let update = format!(
-                "UPDATE {table} SET ts = max(min(ts - ?1, ?2), ?3) WHERE channel = ?4 AND ts > ?2"
-            );
-            self.execute(&update, [ahead, latest, floor, channel])?;
-        }
-        Ok(())
     }
 
     /// The retention by which a channel's messages are deleted.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::history::{Commit, Deletion};
 
-use super::{BUSY_TIMEOUT, Database, Trouble, deletions, is_forgotten, vacuum, watches};
+use super::{BUSY_TIMEOUT, Database, Trouble, dates, deletions, is_forgotten, vacuum, watches};
 use crate::history::archive::files::Files;
 use crate::history::archive::readers::Readers;
 use crate::history::archive::{Archive, senders};
@@ -48,6 +48,10 @@ impl Database {
         let connection = &self.connection;
         deletions::record_losses(connection, &changes.losses)?;
         watches::record(connection, &changes.watches)?;
+        changes
+            .time
+            .into_iter()
+            .try_for_each(|time| dates::record(connection, time))?;
         let mut expired = Vec::new();
         if let Some(archive) = &mut self.archive {
             archive.add(connection, turn, changes, |it| {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
-use mles_sansio::history::{Deletion, Loss};
+use mles_sansio::history::{Deletion, Loss, TrustedTime};
 use mles_sansio::silence::Watch;
 use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
 
@@ -68,6 +68,12 @@ pub(crate) struct Changes {
     pub(crate) holes: Vec<Loss>,
     /// The new states of silence alarms. `None` ends a watch.
     pub(crate) watches: HashMap<Name, Option<Watch>>,
+    pub(crate) time: Option<TrustedTime>,
+}
+
+/// Whether a correction concerns a channel.
+pub(super) fn applies(correction: &DateCorrection, channel: &str) -> bool {
+    correction.channel.is_empty() || *correction.channel == *channel
 }
 
 impl Waiting {
@@ -90,6 +96,14 @@ impl Changes {
     }
 
     pub(crate) fn append(&mut self, later: Self) {
+        for correction in &later.corrections {
+            let losses = self
+                .losses
+                .iter_mut()
+                .filter(|((channel, _), _)| applies(correction, channel));
+            losses.for_each(|(_, (_, ts))| *ts = correction.apply(*ts));
+        }
+        self.time = later.time.or(self.time);
         self.corrections.extend(later.corrections);
         self.deletions.extend(later.deletions);
         self.holes.extend(later.holes);
@@ -101,7 +115,11 @@ impl Changes {
 
     pub(crate) fn is_empty(&self) -> bool {
         let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
-        !has_lists && self.losses.is_empty() && self.holes.is_empty() && self.watches.is_empty()
+        !has_lists
+            && self.time.is_none()
+            && self.losses.is_empty()
+            && self.holes.is_empty()
+            && self.watches.is_empty()
     }
 }
 

@@ -1,0 +1,100 @@
+//! The trusted time, and corrections of stored dates (spec: S2.5, V8).
+
+use mles_sansio::history::{self, TrustedTime};
+use mles_sansio::{DateCorrection, Input};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use super::{Trouble, number};
+use crate::history::archive;
+
+/// Earlier programs ignore the table. It has one row.
+const TABLE: &str = "CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER)";
+
+pub(super) fn record(connection: &Connection, time: TrustedTime) -> Result<(), Trouble> {
+    connection.execute_batch(TABLE)?;
+    let values = [time.date, time.lead, time.observed].map(|micros| micros as i64);
+    connection.execute("INSERT OR REPLACE INTO clock VALUES (1, ?, ?, ?)", values)?;
+    Ok(())
+}
+
+pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
+    let (mut trusted, mut newest) = (None, 0);
+    if connection.table_exists(None, "clock")? {
+        let row = connection.query_row("SELECT date, lead, observed FROM clock", [], |row| {
+            // A row that no server has written is left out.
+            let micros = |column| {
+                u64::try_from(row.get::<_, i64>(column).ok()?)
+                    .ok()
+                    .filter(|micros| *micros < 1 << 53)
+            };
+            Ok([0, 1, 2].map(micros))
+        });
+        if let Some([Some(date), Some(lead), Some(observed)]) = row.optional()? {
+            let time = trusted.insert(TrustedTime::at(date));
+            (time.lead, time.observed) = (lead, observed);
+        }
+    }
+    if archive::exists(connection)? {
+        let select = "SELECT ifnull(max((SELECT max(ts) FROM archived WHERE channel = kept.id)), 0) FROM kept";
+        // A damaged archive must not cost the window.
+        newest = number(connection, select).map_or(0, i64::unsigned_abs);
+    }
+    Ok(history::Input::RestoreTime { trusted, newest }.into())
+}
+
+/// Corrects the dates of the window's tables.
+pub(super) fn correct_window(
+    connection: &Connection,
+    correction: &DateCorrection,
+) -> Result<(), Trouble> {
+    correct(
+        connection,
+        correction,
+        "entry",
+        "ts",
+        "channel IN (SELECT id FROM channel WHERE ?4 IN ('', name))",
+    )?;
+    ["forgotten", "lost"]
+        .iter()
+        .try_for_each(|table| correct(connection, correction, table, "ts", "?4 IN ('', channel)"))
+}
+
+pub(crate) fn correct_archive(
+    connection: &Connection,
+    correction: &DateCorrection,
+) -> Result<(), Trouble> {
+    let rows =
+        "channel IN (SELECT id FROM kept WHERE ?4 IN ('', name) UNION SELECT 0 WHERE ?4 = '')";
+    for (table, column) in [
+        ("archived", "ts"),
+        ("hole", "ts"),
+        ("hole", "found"),
+        ("sender", "ts"),
+    ] {
+        correct(connection, correction, table, column, rows)?;
+    }
+    correct(
+        connection,
+        correction,
+        "guard",
+        "value",
+        "name = 'created' AND ?4 = ''",
+    )
+}
+
+/// Does what [`DateCorrection::apply`] does. In the condition `rows`, `?4` is the channel's name.
+fn correct(
+    connection: &Connection,
+    correction: &DateCorrection,
+    table: &str,
+    column: &str,
+    rows: &str,
+) -> Result<(), Trouble> {
+    let [ahead, latest, floor] =
+        [correction.ahead, correction.latest_right, correction.floor].map(|micros| micros as i64);
+    let update = format!(
+        "UPDATE {table} SET {column} = max(min({column} - ?1, ?2), ?3) WHERE {column} > ?2 AND {rows}"
+    );
+    connection.execute(&update, params![ahead, latest, floor, &*correction.channel])?;
+    Ok(())
+}

@@ -1,0 +1,214 @@
+//! Dates messages, and decides whether the clock or the stored dates are wrong (spec: V8).
+//!
+//! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
+//! only as fast as time passes, so a jump does not move it.
+
+use crate::api::limits::AHEAD_MAX;
+use crate::api::{Instant, Now};
+
+const SECOND: u64 = 1_000_000;
+/// A jump of the clock is believed after this much running time.
+const PROBATION: u64 = 24 * 60 * 60 * SECOND;
+/// The stored trusted time may lag by this much.
+const STORE_INTERVAL: u64 = 10 * 60 * SECOND;
+/// A clock before 2020 has not been set.
+const EARLIEST: u64 = 1_577_836_800 * SECOND;
+
+/// A time that has certainly passed. A runtime stores it with the history. All fields are in microseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct TrustedTime {
+    /// The time, since 1970.
+    pub date: u64,
+    /// The clock has been at least this far ahead of `date`.
+    pub lead: u64,
+    /// For how much running time it has had that lead.
+    pub observed: u64,
+}
+
+impl TrustedTime {
+    /// Trusts a date.
+    #[must_use]
+    pub fn at(date: u64) -> Self {
+        Self {
+            date,
+            lead: 0,
+            observed: 0,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Calendar {
+    /// `None` if there is no evidence either way. The node then changes no date by itself.
+    trusted: Option<TrustedTime>,
+    observed_at: Instant,
+    /// The latest date that the clock has shown, or that the archive contains.
+    pub(crate) latest: u64,
+    /// The trusted time before the clock last ran ahead of it.
+    pub(crate) floor: u64,
+    last_given: u64,
+    /// When the runtime last got the trusted time.
+    stored_at: Option<Instant>,
+}
+
+impl Calendar {
+    /// `newest` is the latest stored date.
+    pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        self.latest = self.latest.max(newest);
+        match stored {
+            Some(stored) => self.trust(now, stored),
+            None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
+                self.trust(now, TrustedTime::at(now.unix))
+            }
+            None => {}
+        }
+    }
+
+    pub(crate) fn trust(&mut self, now: Now, time: TrustedTime) {
+        // If the trusted time goes back, nothing is known about the start of the error.
+        self.floor = if self.trusted.is_none() && time.date < now.unix {
+            time.date
+        } else {
+            0
+        };
+        (self.trusted, self.observed_at, self.stored_at) = (Some(time), now.mono, None);
+    }
+
+    /// Lets time pass (V8.1).
+    #[inline]
+    pub(crate) fn observe(&mut self, now: Now) {
+        let elapsed = now
+            .mono
+            .micros_since(core::mem::replace(&mut self.observed_at, now.mono));
+        self.latest = self.latest.max(now.unix);
+        let Some(trusted) = self.trusted.as_mut().filter(|_| elapsed > 0) else {
+            return;
+        };
+        trusted.date += elapsed.min(now.unix.saturating_sub(trusted.date));
+        let lead = now.unix.saturating_sub(trusted.date);
+        (trusted.lead, trusted.observed) = match trusted.lead < SECOND {
+            true => (lead, 0),
+            false => (
+                trusted.lead.min(lead),
+                trusted.observed.saturating_add(elapsed),
+            ),
+        };
+        if trusted.observed >= PROBATION {
+            *trusted = TrustedTime::at(trusted.date + trusted.lead); // V8.1
+        }
+        if lead <= AHEAD_MAX {
+            self.floor = trusted.date;
+        }
+    }
+
+    /// The trusted time, if the clock is far behind it.
+    #[inline]
+    pub(crate) fn overrides(&self, now: Now) -> Option<u64> {
+        Some(self.trusted?.date).filter(|date| is_ahead(*date, now)) // V8.2
+    }
+
+    /// Whether this date is wrong, rather than the clock (V8.3).
+    #[inline]
+    pub(crate) fn is_wrong(&self, date: u64, now: Now) -> bool {
+        is_ahead(date, now)
+            && self.trusted.is_some()
+            && self.overrides(now).is_none()
+            && now.unix >= EARLIEST
+    }
+
+    /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than
+    /// the one before, because only the dates keep the order among channels across a restart (Z2.3).
+    #[inline]
+    pub(crate) fn next_date(&mut self, now: Now) -> u64 {
+        let date = self.overrides(now).unwrap_or(now.unix);
+        let is_same_moment = self
+            .last_given
+            .checked_sub(date)
+            .is_some_and(|lead| lead < SECOND);
+        self.last_given = if is_same_moment {
+            self.last_given.saturating_add(1)
+        } else {
+            date
+        };
+        self.last_given
+    }
+
+    /// The trusted time, if the runtime should store it. `is_writing`: the runtime is about to write anyway.
+    #[inline]
+    pub(crate) fn take_unstored(&mut self, is_writing: bool) -> Option<TrustedTime> {
+        let is_due = self
+            .stored_at
+            .is_none_or(|at| is_writing && self.observed_at.micros_since(at) >= STORE_INTERVAL);
+        let trusted = self.trusted.filter(|_| is_due)?;
+        self.stored_at = Some(self.observed_at);
+        Some(trusted)
+    }
+}
+
+#[inline]
+pub(crate) fn is_ahead(date: u64, now: Now) -> bool {
+    date > now.unix.saturating_add(AHEAD_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR: u64 = 3600 * SECOND;
+    const NOON: u64 = 1_800_000_000 * SECOND;
+
+    /// After these hours of running time, the clock shows these hours since noon.
+    fn at(running: u64, shown: u64) -> Now {
+        Now {
+            mono: Instant::from_micros(running * HOUR),
+            unix: NOON + shown * HOUR,
+        }
+    }
+
+    fn after(readings: &[Now]) -> Calendar {
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 0), None, 0);
+        readings.iter().for_each(|now| calendar.observe(*now));
+        calendar
+    }
+
+    /// V8.1, V8.3
+    #[test]
+    fn a_jump_is_believed_only_after_a_day() {
+        let date = NOON + 1000 * HOUR;
+        assert!(after(&[at(1, 1001), at(24, 1024)]).is_wrong(date, at(24, 24)));
+        assert!(!after(&[at(1, 1001), at(25, 1025)]).is_wrong(date, at(25, 25)));
+    }
+
+    /// V8.2
+    #[test]
+    fn a_clock_that_falls_behind_dates_no_message() {
+        let mut calendar = after(&[at(5, 5), at(6, 0)]);
+        assert_eq!(calendar.next_date(at(6, 0)), NOON + 5 * HOUR);
+        assert!(!calendar.is_wrong(NOON + 5 * HOUR, at(6, 0)));
+    }
+
+    /// V8.3
+    #[test]
+    fn dates_stay_without_evidence_and_with_a_clock_in_1970() {
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 0), None, NOON + 9 * HOUR);
+        assert!(!calendar.is_wrong(NOON + 9 * HOUR, at(0, 0)));
+        calendar.restore(Now::default(), Some(TrustedTime::at(0)), NOON);
+        assert!(!calendar.is_wrong(NOON, Now::default()));
+    }
+
+    /// Z2.3
+    #[test]
+    fn the_messages_of_a_burst_get_increasing_dates() {
+        let mut calendar = Calendar::default();
+        let dates = [NOON, NOON, NOON + 1, NOON + 9, 7].map(|unix| {
+            calendar.next_date(Now {
+                unix,
+                ..Now::default()
+            })
+        });
+        assert_eq!(dates, [NOON, NOON + 1, NOON + 2, NOON + 9, 7]);
+    }
+}

@@ -1,0 +1,76 @@
+//! Corrects the dates of all channels after the clock was ahead (spec: V8).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::Node;
+use crate::api::limits::AHEAD_MAX;
+use crate::api::{GroupId, Name, Now, Output};
+use crate::channel::DateCorrection;
+use crate::history::{self, calendar::is_ahead};
+
+impl Node {
+    /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
+    /// date is wrong. The operator has to set the clock, or to confirm it with [`history::Input::TrustClock`].
+    #[must_use]
+    pub fn clock_lag(&self, now: Now) -> Option<Duration> {
+        let calendar = self.cx.calendar.as_ref()?;
+        let latest = calendar
+            .overrides(now)
+            .unwrap_or(calendar.latest.max(self.cx.channels.latest_date));
+        (is_ahead(latest, now) && !calendar.is_wrong(latest, now))
+            .then(|| Duration::from_micros(latest - now.unix))
+    }
+
+    /// Call it before an input that can depend on dates.
+    #[inline]
+    pub(super) fn check_dates(&mut self) {
+        let cx = &mut self.cx;
+        let Some(calendar) = &mut cx.calendar else {
+            return;
+        };
+        calendar.observe(cx.now);
+        let (latest, floor) = (calendar.latest.max(cx.channels.latest_date), calendar.floor);
+        let is_wrong = calendar.is_wrong(latest, cx.now);
+        if is_wrong {
+            calendar.latest = cx.now.unix;
+        }
+        if let Some(trusted) = calendar.take_unstored(false) {
+            cx.emit_history(history::Output::TrustedTime(Box::new(trusted)));
+        }
+        if is_wrong {
+            self.correct_all_dates(latest, floor); // V8.3
+        }
+    }
+
+    #[cold]
+    fn correct_all_dates(&mut self, latest: u64, floor: u64) {
+        let cx = &mut self.cx;
+        let latest_right = cx.now.unix + AHEAD_MAX;
+        let (mut groups, mut floor) = (Vec::new(), floor.min(cx.now.unix));
+        for (group, channel) in cx.channels.iter_from(GroupId(0)) {
+            let history = &channel.history;
+            let dates = history
+                .iter()
+                .map(|record| record.ts)
+                .chain(history.losses.iter().map(|mark| mark.ts));
+            floor = dates
+                .filter(|date| *date <= latest_right)
+                .fold(floor, u64::max);
+            groups.push(group);
+        }
+        let correction = DateCorrection {
+            channel: Name::default(),
+            latest_right,
+            ahead: latest - cx.now.unix,
+            floor: latest_right.min(floor + 1),
+        };
+        for group in groups {
+            self.peering.links.correct_dates(cx, group, &correction);
+        }
+        cx.channels.correct_own_dates(&correction);
+        self.sessions.correct_dates(&correction);
+        cx.out.emit(Output::CorrectDates(correction));
+    }
+}

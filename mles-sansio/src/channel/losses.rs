@@ -90,6 +90,12 @@ impl Losses {
         self.own.iter()
     }
 
+    /// Whether a loss ends with this entry, or with a later one of its origin.
+    pub(crate) fn reach(&self, entry: &Entry) -> bool {
+        self.iter()
+            .any(|mark| mark.origin == entry.origin && mark.seq >= entry.seq)
+    }
+
     /// A peer supplies a message. It has reported its own losses before (V5.3), so an inherited one is obsolete.
     #[inline]
     pub(crate) fn recover(&mut self, entry: &Entry) {

@@ -2,6 +2,7 @@
 //! messages (spec: V4.2, V4.5, V6).
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -172,9 +173,41 @@ impl<A: Queries> View<A> {
 
     /// The `start` for a watcher that resumes after these ids. An unknown id selects the window (V6.3).
     pub fn start_after(&self, since: &[EntryId]) -> Result<Option<u64>, A::Error> {
-        since
-            .iter()
-            .try_fold(None, |start, id| Ok(self.find(*id)?.ts().max(start)))
+        let mut start = None;
+        for &id in since {
+            start = start.max(match self.find(id)? {
+                // The time is that of a later message in the same range.
+                Found::Gone { ts }
+                    if self.find(EntryId {
+                        number: id.number + 1,
+                        ..id
+                    })? == (Found::Gone { ts }) =>
+                {
+                    Some(self.time_before(id, ts)?)
+                }
+                found @ (Found::Message(_) | Found::Gone { .. } | Found::Unknown) => found.ts(),
+            });
+        }
+        Ok(start)
+    }
+
+    /// A time that is not after a message which is gone. `latest` is not before the message.
+    fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
+        let (mut time, mut examined) = (0, 0);
+        self.scan_back(
+            Position::before_time(latest),
+            &mut |Archived { record, .. }| {
+                // Without an earlier message of its server, a wrong guess would repeat the whole archive.
+                let is_earlier = record.id().server == id.server && record.seq < id.number;
+                time = if is_earlier { record.ts } else { latest };
+                examined += 1;
+                match is_earlier || examined == COPY_MESSAGES {
+                    true => ControlFlow::Break(()),
+                    false => ControlFlow::Continue(()),
+                }
+            },
+        )?;
+        Ok(time)
     }
 
     /// Archived messages with the same `sent`, which a second server has accepted. The node finds those of the
@@ -218,17 +251,22 @@ impl<A: Queries> View<A> {
         let mut holes = self.unarchived_losses()?;
         let mut flow = ControlFlow::Continue(());
         if let Some(archive) = &self.archive {
+            let held = self
+                .window
+                .messages
+                .iter()
+                .filter(|_| self.coverage != Coverage::Complete);
+            let held = BTreeSet::from_iter(held.map(|record| record.id()));
             let mut merge = |message: Archived| {
                 let position = Position::of(&message.record);
                 while let Some(record) = in_window.next_if(|record| Position::of(record) > position)
                 {
                     visit(record.clone().into())?;
                 }
-                match in_window.next_if(|record| Position::of(record) == position) {
-                    Some(record) => visit(record.clone().into()),
-                    // The archive keeps a deleted message until the deletion is stored.
-                    None if self.deleted_at(position.id).is_some() => ControlFlow::Continue(()),
-                    None => visit(message),
+                // The archive keeps a deleted message until the deletion is stored.
+                match held.contains(&position.id) || self.deleted_at(position.id).is_some() {
+                    true => ControlFlow::Continue(()),
+                    false => visit(message),
                 }
             };
             holes.extend(archive.scan_back(before, floor, &mut |message| {

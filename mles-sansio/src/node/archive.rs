@@ -287,27 +287,21 @@ impl Node {
 }
 
 impl Channel {
-    /// The place before each message that follows a skipped number, and precedes a loss of its origin. A channel records
+    /// The place before each entry that follows a skipped number, and precedes a loss of its origin. A channel records
     /// only the newest loss, so earlier ones may be there.
     fn skips(&self, deletions: &DeletionLog) -> Vec<Position> {
         let held = BTreeSet::from_iter(self.history.iter().map(|record| record.id()));
-        let precedes_loss = |record: &&Record| {
-            self.history
-                .losses
-                .iter()
-                .any(|mark| mark.origin == record.origin && mark.seq > record.seq)
-        };
-        let before = |record: &Record| {
-            Position::new(record.ts - 1, EntryId::new(record.origin, record.seq - 1))
-        };
-        let is_missing = |Position { id, .. }: &Position| {
-            id.number > 0 && !held.contains(id) && deletions.find(&self.name, *id).is_none()
+        let skip = |record: &Record| {
+            let mut id = EntryId::new(record.origin, record.seq - 1);
+            while let Some(deletion) = deletions.find(&self.name, id) {
+                id.number = deletion.range.low.checked_sub(1)?;
+            }
+            (id.number > 0 && !held.contains(&id)).then(|| Position::new(record.ts - 1, id))
         };
         self.history
-            .messages()
-            .filter(precedes_loss)
-            .map(before)
-            .filter(is_missing)
+            .iter()
+            .filter(|record| self.history.losses.reach(record))
+            .filter_map(skip)
             .collect()
     }
 

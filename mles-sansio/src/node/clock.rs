@@ -30,8 +30,9 @@ impl Node {
         let Some(calendar) = &mut cx.calendar else {
             return;
         };
+        let floor = calendar.floor;
         calendar.observe(cx.now);
-        let (latest, floor) = (calendar.latest.max(cx.channels.latest_date), calendar.floor);
+        let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
         if is_wrong {
             calendar.latest = cx.now.unix;

@@ -4,7 +4,7 @@
 //! windows in the order of time, so the cursor of any message is a valid place to resume.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::feed::Feed;
@@ -144,9 +144,10 @@ impl FeedProgress {
             .min();
         let mut bytes = 0;
         for (key, message) in self.merge(&sources, archive) {
-            if key > self.after
-                && (bytes > FETCH_BYTES || horizon.as_ref().is_some_and(|horizon| key > *horizon))
-            {
+            if key > self.after && horizon.as_ref().is_some_and(|horizon| key > *horizon) {
+                break;
+            }
+            if key > self.after && bytes > FETCH_BYTES {
                 return (frames, true);
             }
             frames.extend(mark.take_if(|_| Some(&key) > self.end.as_ref()));
@@ -166,8 +167,12 @@ impl FeedProgress {
                 self.after = key;
             }
         }
-        frames.extend(mark.take_if(|_| horizon.is_none()));
-        (frames, horizon.is_some())
+        let continues = horizon.is_some();
+        if let Some(horizon) = horizon.filter(|horizon| *horizon > self.after) {
+            self.after = horizon;
+        }
+        frames.extend(mark.take_if(|_| !continues));
+        (frames, continues)
     }
 
     /// The confirmation before the first batch, or a gap notice before a later one.
@@ -189,10 +194,12 @@ impl FeedProgress {
             .chain(archive.newest.clone())
             .max()
             .filter(|newest| *newest > self.after);
-        let cursor = newest.as_ref().map_or(
-            Cursor::at_time(self.asked_at.min(cx.now.unix)),
-            FeedKey::cursor,
-        );
+        let unchanged = if has_gap {
+            Cursor::at_time(self.asked_at.min(cx.now.unix))
+        } else {
+            self.cursor
+        };
+        let cursor = newest.as_ref().map_or(unchanged, FeedKey::cursor);
         self.end = Some(newest.unwrap_or_else(|| self.after.clone()));
         Some(feed::confirmation(cursor, has_gap))
     }
@@ -203,13 +210,7 @@ impl FeedProgress {
         sources: &[Source<'_>],
         archive: FeedBatch,
     ) -> BTreeMap<FeedKey, Option<Archived>> {
-        let mut merged = BTreeMap::from_iter(
-            archive
-                .messages
-                .into_iter()
-                .map(|(key, message)| (key, Some(message))),
-        );
-        let seen = self.seen;
+        let (mut merged, mut held, seen) = (BTreeMap::new(), BTreeSet::new(), self.seen);
         for (channel, from) in sources {
             for (place, record) in channel
                 .history
@@ -223,10 +224,17 @@ impl FeedProgress {
                         (Some(place) > self.cursor_place).then(|| record.clone().into()),
                     );
                 }
+                held.insert((record.id(), &*channel.name));
                 self.seen = self.seen.max(Some(place));
             }
         }
         self.seen = self.seen.max(Some(Place::Accepted(0)));
+        // Two servers that overlap may have corrected a date differently, so the id decides.
+        let others = archive
+            .messages
+            .into_iter()
+            .filter(|(key, _)| !held.contains(&(key.position.id, &*key.channel)));
+        merged.extend(others.map(|(key, message)| (key, Some(message))));
         merged
     }
 }

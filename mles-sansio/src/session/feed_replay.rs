@@ -60,10 +60,23 @@ impl Start {
     }
 
     /// Whether a channel has lost a message that the replay would contain.
-    fn has_lost(self, (channel, from): Source<'_>) -> bool {
+    fn has_lost(self, (channel, from): Source<'_>, hidden_before: u64) -> bool {
         let history = &channel.history;
-        let mut losses = history.losses.iter().filter(|it| it.ts >= from).peekable();
+        let mut losses = history
+            .losses
+            .iter()
+            .filter(|mark| mark.ts >= hidden_before)
+            .peekable();
+        let mut expired = history
+            .newest_messages()
+            .filter(|(_, record)| (hidden_before..from).contains(&record.ts));
         match self {
+            Self::After(..) | Self::AtTime(_)
+                if hidden_before < from
+                    && expired.any(|(place, record)| self.includes(place, record.ts)) =>
+            {
+                true
+            }
             _ if losses.peek().is_none() => false,
             Self::Anywhere => {
                 let newest = history.newest_messages().next().map(|(_, it)| it.ts);
@@ -173,7 +186,10 @@ impl Feed {
             };
         }
         let cursor_of = |it: Candidate<'_>| Cursor::of(it.channel, it.record.id(), it.record.ts);
-        let cursor = newest.map_or(Cursor::at_time(cx.now.unix), cursor_of);
+        let cursor = newest
+            .map(cursor_of)
+            .or(cursor.filter(|_| !has_gap))
+            .unwrap_or(Cursor::at_time(cx.now.unix));
         let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));
         let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         let frames = frames.chain(messages).collect();
@@ -226,9 +242,13 @@ impl Feed {
         };
         is_of_earlier_run && !cx.config.store_history
             || matches!(start, Start::AtTime(cursor) | Start::After(cursor, _) if is_before(cursor))
-            || sources
-                .iter()
-                .any(|source| counts(&source.0.name) && start.has_lost(*source))
+            || sources.iter().any(|source| {
+                counts(&source.0.name)
+                    && start.has_lost(
+                        *source,
+                        self.scope.hidden_before(&source.0.name).unwrap_or(0),
+                    )
+            })
             || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
             || forgotten.earlier.as_ref().is_some_and(may_lack_earlier)
     }

@@ -391,9 +391,26 @@ impl<'a> Ledger<'a> {
         self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
     }
 
+    /// Exception 4: a server that starts with a wrong clock, and without its stored time, believes that clock.
+    fn may_trust_wrong_clock(&self) -> bool {
+        let may_lose_time = self.has_step(|action| {
+            matches!(
+                action,
+                Action::Wipe
+                    | Action::Restore
+                    | Action::PowerCut
+                    | Action::FullDisk
+                    | Action::StalledDisk
+                    | Action::SlowDisk
+            )
+        });
+        may_lose_time && self.has_started_with_wrong_clock
+    }
+
     /// Whether a server's settings let nothing of a channel expire in a run.
     fn keeps_all(&self, server: usize, channel: usize) -> bool {
-        matches!(self.setup.servers[server].keep[channel], "forever" | "1y")
+        let keep = self.setup.servers[server].keep[channel];
+        (keep == "forever" || keep == "1y" && !self.may_trust_wrong_clock())
             && self.setup.limits.archive_bytes.is_none()
     }
 }

@@ -41,6 +41,8 @@ pub(crate) struct Backlog {
     /// The number of urgent waiters.
     waiters: usize,
     missed: BTreeMap<(Name, NodeId), Missed>,
+    /// Earlier ranges, after which a message of the same channel and origin has found room.
+    missed_before: Vec<Missed>,
     has_missed_more: bool,
     pub(crate) writer: WriterState,
     progress_at: Option<Instant>,
@@ -116,6 +118,16 @@ impl Backlog {
             }
             return;
         }
+        if !self.missed.is_empty()
+            && self.missed_before.len() < MISSED_MAX
+            && let Some(missed) = self
+                .missed
+                .get_mut(&(stored.channel.clone(), stored.record.origin))
+            && missed.first <= missed.last.seq
+        {
+            self.missed_before.push(missed.clone());
+            missed.first = stored.record.seq + 1;
+        }
         self.progress_at.get_or_insert(now);
         let line = self.lines.entry(stored.channel.clone()).or_default();
         line.items.push_back(Item::Message(stored));
@@ -158,8 +170,13 @@ impl Backlog {
 
     /// Takes an equal share from each channel, and the waiters that have reached the front.
     pub(crate) fn take_turn(&mut self, waiters: &mut Vec<Waiter>) -> Turn {
+        let latest = std::mem::take(&mut self.missed).into_values();
         let mut turn = Turn {
-            missed: std::mem::take(&mut self.missed).into_values().collect(),
+            missed: self
+                .missed_before
+                .drain(..)
+                .chain(latest.filter(|missed| missed.first <= missed.last.seq))
+                .collect(),
             has_unknown_hole: std::mem::take(&mut self.has_missed_more),
             ..Turn::default()
         };

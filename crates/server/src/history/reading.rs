@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{self, DeleteRefusal, Deletion};
+use mles_sansio::history::{self, DeleteRefusal, Deletion, Retention};
 use mles_sansio::internal::{Coverage, Page, Queries, View, Visitor};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
@@ -107,8 +107,9 @@ impl History {
             mut start,
             stubs,
         } = replay;
-        let is_kept = self.archive(&caller.channel).is_some();
-        if is_kept && !since.is_empty() {
+        let keep = self.archive(&caller.channel).map(|(keep, _)| keep);
+        let is_kept = keep.is_some();
+        if keep.is_some_and(Retention::keeps_older) && !since.is_empty() {
             let reading = self.reading(caller.clone()).map_err(ReadError::Rejected)?;
             start = start.max(
                 reading

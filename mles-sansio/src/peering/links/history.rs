@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 use super::channel_sync::ChannelSync;
 use super::link::Link;
 use super::{Effect, Links};
-use crate::api::{ConnId, EntryId, Frame, GroupId, NodeId};
+use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
 use crate::channel::Mark;
 use crate::context::Context;
 use crate::history::wire::HistoryFrame;
-use crate::history::{IdRange, Loss};
+use crate::history::{IdRange, Loss, Output};
 
 /// The progress of the deletion log on a link whose ends both have `"history":1`.
 #[derive(Clone, Copy, Debug, Hash)]
@@ -162,4 +162,26 @@ pub(super) fn lost_frame(cx: &Context, group: GroupId, marks: Vec<Mark>) -> Opti
     let channel = &cx.channels.get(group).filter(|_| !marks.is_empty())?.name;
     let frame = HistoryFrame::Lost(marks.into_iter().map(|it| it.to_loss(channel)).collect());
     Some(frame.compose(cx.node_id))
+}
+
+/// A peer reports only the end of a loss, and may then send some entries from before that end. The numbers that these
+/// entries skip show where the archive's holes are (V4.6).
+#[inline]
+pub(super) fn locate_hole(cx: &mut Context, group: GroupId, entry: &Entry) {
+    if let Some(channel) = cx.channels.get(group)
+        && channel.history.losses.reach(entry)
+        && entry.origin != cx.node_id
+        && entry.seq > channel.versions.highest(entry.origin).unwrap_or(0) + 1
+    {
+        let loss = Box::new(Loss::new(
+            channel.name.clone(),
+            entry.origin,
+            entry.seq - 1,
+            (entry.ts - 1).max(1),
+        ));
+        cx.emit_history(Output::Hole {
+            loss,
+            was_followed: false,
+        });
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::Links;
 use super::channel_sync::Source;
+use super::history::locate_hole;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
 use crate::channel::accept::Accepted;
@@ -69,8 +70,9 @@ impl Links {
             uid: label.uid,
             frame,
         };
-        if !reports_losses {
-            self.check_skip(cx, (conn, group), entry.order()); // V5.4
+        match reports_losses {
+            true => locate_hole(cx, group, &entry),
+            false => _ = self.check_skip(cx, (conn, group), entry.order()), // V5.4
         }
         let is_deleted = cx.deletions.find(&label.channel, entry.id()).is_some();
         let accepted = cx.channels.update(group, |channel| {

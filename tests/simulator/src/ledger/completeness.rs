@@ -151,10 +151,17 @@ impl Ledger<'_> {
                     "latest" => true,
                     _ if self.setup.limits.archive_bytes.is_some() => true,
                     "1h" => copy.at() + HOUR < began + 2 * SKEW_MAX || self.has_wrong_clock(),
-                    _ => self.has_wrong_clock() && !self.is_auditor(reader),
+                    _ => {
+                        self.may_trust_wrong_clock()
+                            || self.has_wrong_clock() && !self.is_auditor(reader)
+                    }
                 };
                 !may_have_expired
                     && (self.is_auditor(reader)
+                        && reader
+                            .deliveries
+                            .last()
+                            .is_some_and(|last| last.date > copy.date)
                         || self
                             .places_of(reader, message, copy)
                             .any(|(_, is_later)| is_later))

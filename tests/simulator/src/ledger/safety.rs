@@ -30,20 +30,7 @@ impl Ledger<'_> {
             .steps
             .iter()
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        // Exception 4: a server that starts with a wrong clock and without its file needs the operator.
-        let may_lose_time = self.has_step(|action| {
-            matches!(
-                action,
-                Action::Wipe
-                    | Action::Restore
-                    | Action::PowerCut
-                    | Action::FullDisk
-                    | Action::StalledDisk
-                    | Action::SlowDisk
-            )
-        });
-        let needs_operator =
-            may_lose_time && self.has_started_with_wrong_clock && Some(copy.at()) < self.audit_at;
+        let needs_operator = self.may_trust_wrong_clock() && Some(copy.at()) < self.audit_at;
         needs_operator || faults.any(|step| (step.at..=step.at + step.lasts).contains(&copy.at()))
     }
 

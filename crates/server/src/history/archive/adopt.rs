@@ -15,6 +15,14 @@ use crate::history::backlog::Missed;
 use crate::history::database::Trouble;
 use crate::history::read::{read_losses, stored};
 
+/// The rows of one channel and origin. The table `lost` names only their newest loss, so skipped numbers locate the others.
+#[derive(Default)]
+struct Source {
+    lost: u64,
+    previous: u64,
+    skipped: Option<Loss>,
+}
+
 /// With `adds_holes`, each loss of the window's table that the archive lacks becomes a hole (V4.6).
 pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Trouble> {
     let connection = tables.connection;
@@ -34,6 +42,17 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
     let mut select =
         connection.prepare("SELECT id, channel, origin, seq, ts FROM entry ORDER BY id")?;
     let mut rows = select.query([])?;
+    let losses = read_losses(connection)?;
+    let source = |loss: &Loss| {
+        (
+            (loss.channel.clone(), loss.origin),
+            Source {
+                lost: loss.seq,
+                ..Source::default()
+            },
+        )
+    };
+    let mut sources: HashMap<_, _> = losses.iter().map(source).collect();
     let mut uids = HashSet::new();
     let mut unseen: HashSet<_> = new_channels.iter().map(|(name, _)| name.clone()).collect();
     while let Some(row) = rows.next()? {
@@ -47,27 +66,30 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         };
         let id = EntryId::new(NodeId(u128::from_be_bytes(origin)), seq as u64);
         let channel = tables.channel(name)?;
+        let origin = NodeId(u128::from_be_bytes(origin));
+        let source = sources.entry((name.clone(), origin)).or_default();
         // Earlier versions have trimmed the table without recording losses.
-        if unseen.remove(name) && adds_holes && id.number > 1 {
-            let (origin, ts) = (
-                NodeId(u128::from_be_bytes(origin)),
-                row.get::<_, i64>(4)? as u64,
-            );
-            tables.add_hole(&Loss::new(
-                name.clone(),
-                origin,
-                id.number - 1,
-                ts.saturating_sub(1),
-            ))?;
+        let may_follow_loss = unseen.remove(name) && adds_holes || id.number <= source.lost;
+        let previous = std::mem::replace(&mut source.previous, id.number);
+        if may_follow_loss && id.number > previous + 1 {
+            let ts = (row.get::<_, i64>(4)? as u64).saturating_sub(1);
+            let skipped = Loss::new(name.clone(), origin, id.number - 1, ts);
+            source.skipped = Some(skipped);
         }
-        if !tables.accounts_for(channel, name, id)?
-            && let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)?
+        if tables.accounts_for(channel, name, id)? {
+            source.skipped = None;
+        } else if let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)?
             && !stored.is_announcement()
         {
+            source
+                .skipped
+                .take()
+                .iter()
+                .try_for_each(|skipped| tables.add_hole(skipped))?;
             tables.insert(&stored)?;
         }
     }
-    for loss in read_losses(connection)? {
+    for loss in losses {
         if adds_holes && !loss.channel.is_empty() && tables.retentions.kept(&loss.channel).is_some()
         {
             tables.add_hole(&loss)?;

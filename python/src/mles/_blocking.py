@@ -33,7 +33,11 @@ class _Reader(Generic[_A]):
         return self._background.run(lambda: self._inner.receive(timeout))
 
     def close(self) -> None:
-        """Disconnects. Calls that are waiting in other threads raise an error, and iteration ends."""
+        """Disconnects. Calls that are waiting in other threads raise an error, and iteration ends.
+
+        On a channel with an archive, a client first waits until its accepted messages are stored. After
+        five seconds without progress, it logs a warning instead.
+        """
         self._background.clean_up(self._inner.close)
 
     def __iter__(self: _R) -> _R:

@@ -24,10 +24,12 @@ from ._outbox import Result
 from ._protocol import Protocol, describe_close
 from ._socket import Socket, describe, open_socket, retry_after
 from ._status import Status
+from ._storage import is_own_warning, warn_of_unstored
 
 # The client reads no further messages while this much is unread.
 INBOX_MESSAGES = 10_000
 INBOX_SIZE = 32 * 2**20
+REPORT_SECONDS = 5.0  # How long a closing client waits for the next storage report.
 _JOIN_SECONDS = 90.0  # A server may wait 60 s for its archive (V4.3).
 _NORMAL_CLOSURE = 1000
 
@@ -80,19 +82,31 @@ class Driver:
             await self.close()
             raise
 
-    async def close(self) -> None:
+    async def close(self, timeout: float | None = None) -> None:
         self._check_loop()
         self.is_closed = True
         self._stop(ConnectionError("the client is closed"))
         if self._task is not None and not self._task.done():
-            self._task.cancel()
+            try:
+                while self.protocol.outbox.reports.are_awaited:
+                    await self._await_report(REPORT_SECONDS if timeout is None else min(timeout, REPORT_SECONDS))
+            finally:
+                self._task.cancel()
             await asyncio.wait([self._task])
+
+    async def _await_report(self, timeout: float) -> None:
+        reports = self.protocol.outbox.reports
+        first = reports.first_awaited
+        await self._until(lambda: reports.first_awaited != first, timeout)
+        if reports.first_awaited == first:
+            reports.give_up()
 
     async def send(self, data: str | bytes, timeout: float | None) -> str | None:
         self._check_loop()
         self._raise_if_stopped()
         outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         message = self.protocol.send(data, outcome.set_result)
+        message.is_quiet = is_own_warning(data)
         self._notify()
         try:
             await asyncio.wait([outcome], timeout=timeout)
@@ -156,7 +170,14 @@ class Driver:
             self.position = self.protocol.position or self.position
         if self.protocol.is_joined and self.status.state == "connecting":
             self._set_status(Status("joined"))
+        self._warn_of_unstored()
         self._notify()
+
+    def _warn_of_unstored(self) -> None:
+        reports = self.protocol.outbox.reports
+        count, reports.unstored = reports.unstored, 0
+        if count:
+            self._callbacks.call(partial(warn_of_unstored, self._host, count))
 
     def _notify(self) -> None:
         self._changed.set()
@@ -195,6 +216,7 @@ class Driver:
                 await asyncio.sleep(delay)
         except asyncio.CancelledError:
             self._stop(ConnectionError("the client has ended with its event loop, or was cancelled: connect again"))
+            self._give_up_reports()
             raise
         except Refused as refusal:
             self._stop(refusal)
@@ -202,6 +224,11 @@ class Driver:
             failure = ConnectionError(f"the client has stopped after an unexpected {type(error).__name__}")
             failure.__cause__ = error
             self._stop(failure)
+        self._give_up_reports()
+
+    def _give_up_reports(self) -> None:
+        self.protocol.outbox.reports.give_up()
+        self._warn_of_unstored()
 
     async def _attempt(self) -> float:
         """Runs one connection, and returns the delay before the next one."""
@@ -274,8 +301,8 @@ class Driver:
         with contextlib.suppress(ConnectionClosed):
             while True:
                 if protocol.is_joined and not protocol.is_skipping and self._is_full():
-                    await self._until(lambda: not self._is_full() or protocol.outbox.is_waiting)
-                    if self._is_full():  # A receipt is behind messages for which there is no room.
+                    await self._until(lambda: not self._is_full() or protocol.outbox.is_waiting or self.is_closed)
+                    if self._is_full():  # A receipt or a report is behind messages for which there is no room.
                         protocol.skip_messages()
                 if (message := protocol.received(await socket.recv())) is not None:
                     self._inbox.append(_Unread(message))

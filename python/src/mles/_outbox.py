@@ -6,9 +6,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ._errors import Unconfirmed
+from ._storage import Reports
 
 # A server that crashes can lose what it has accepted in this time.
 _CRASH_SECONDS = 10.0
+# Older messages wait for their storage reports only while the kept messages fit into this many bytes.
+KEPT_SIZE = 64 * 2**20
+_MESSAGE_OVERHEAD = 500
 
 Result = str | Exception | None
 """The id of an accepted message, None if the id is unknown, or the reason for a failure."""
@@ -22,6 +26,8 @@ class Outgoing:
     """Whether the message has ever left the client. If not, it has certainly not arrived."""
     is_accepted: bool = False
     is_settled: bool = False
+    is_quiet: bool = False
+    """Whether the user gets no warning if the message is not stored."""
     sealed_id: str | None = None
     """The id on a private channel, which replaces the server's id."""
 
@@ -39,9 +45,11 @@ class Outbox:
     def __init__(self) -> None:
         self.token = secrets.token_hex(16)
         self.sent = 0
+        self.reports = Reports()
         self._unconfirmed: deque[Outgoing] = deque()  # The numbers sent + 1, sent + 2 and so on.
         self._to_write: deque[Outgoing] = deque()  # On this connection. A receipt removes nothing here (E4.3).
         self._recently_confirmed: deque[tuple[float, Outgoing]] = deque()  # The numbers up to `sent`.
+        self._kept_size = 0  # Of the recently confirmed messages.
         self._without_id: dict[int, Outgoing] = {}  # Confirmed, but their receipts may still be in the replay.
 
     @property
@@ -68,11 +76,12 @@ class Outbox:
             message.settle(Unconfirmed("the message was sent, but this server does not confirm messages"))
         return message
 
-    def answered(self, accepted: int, now: float) -> None:
+    def answered(self, accepted: int, has_reports: bool, now: float) -> None:
+        self.reports.answered(has_reports, self.sent)
         self._confirm(accepted, now)
         if accepted > self.sent:
             self._recently_confirmed.clear()
-            self.sent = accepted
+            self.sent, self._kept_size = accepted, 0
         self._to_write = self._unconfirmed.copy()
 
     def receipt(self, accepted: int, entry_id: str, now: float) -> bool:
@@ -92,8 +101,14 @@ class Outbox:
     def distrust_recent(self, last_heard: float) -> None:
         """Prepares for a server that has crashed. Its next answer shows which messages it still has."""
         self._forget_stored(last_heard)
-        while self._recently_confirmed:
-            self._unconfirmed.appendleft(self._recently_confirmed.pop()[1])
+        self.unconfirm_from(0)
+
+    def unconfirm_from(self, number: float) -> None:
+        """Leaves the kept messages from this number on out of the next header's `sent`."""
+        while self._recently_confirmed and self.sent >= number:
+            _, message = self._recently_confirmed.pop()
+            self._unconfirmed.appendleft(message)
+            self._kept_size -= message.size + _MESSAGE_OVERHEAD
             self.sent -= 1
 
     def lose_count(self) -> None:
@@ -102,7 +117,8 @@ class Outbox:
             self._unconfirmed.popleft().settle(Unconfirmed("the connection was lost before the server's receipt"))
         self._to_write = self._unconfirmed.copy()
         self._recently_confirmed.clear()
-        self.token, self.sent = secrets.token_hex(16), 0
+        self.reports.give_up()
+        self.token, self.sent, self._kept_size = secrets.token_hex(16), 0, 0
 
     def fail(self, error: Exception, is_too_large: bool) -> None:
         """Ends all messages. `error` is the result only of those that have certainly not arrived."""
@@ -115,19 +131,28 @@ class Outbox:
             doubtful = written.index(max(written, key=lambda message: message.size))
         for index, message in enumerate(messages):
             message.settle(Unconfirmed(f"the message may have arrived, but {error}") if index < doubtful else error)
-        self._unconfirmed.clear()
-        self._to_write.clear()
+        # While a closing client waits for storage reports, it may have to send accepted messages again.
+        self._unconfirmed = deque(message for message in self._unconfirmed if message.is_accepted)
+        self._to_write = deque(message for message in self._to_write if message.is_accepted)
 
     def _confirm(self, accepted: int, now: float) -> None:
         self._forget_stored(now)
         while self.sent < accepted and self._unconfirmed and self._unconfirmed[0].is_written:
             message = self._unconfirmed.popleft()
-            message.is_accepted = True
             self.sent += 1
+            if not message.is_accepted:
+                self.reports.expect(self.sent, message.is_quiet)
+            message.is_accepted = True
+            self._kept_size += message.size + _MESSAGE_OVERHEAD
             self._recently_confirmed.append((now, message))
             if not message.is_settled:
                 self._without_id[self.sent] = message
 
     def _forget_stored(self, now: float) -> None:
         while self._recently_confirmed and self._recently_confirmed[0][0] < now - _CRASH_SECONDS:
-            self._recently_confirmed.popleft()
+            number = self.sent - len(self._recently_confirmed) + 1
+            if number >= self.reports.first_awaited and self._kept_size <= KEPT_SIZE:
+                return
+            self.reports.give_up(number)
+            _, message = self._recently_confirmed.popleft()
+            self._kept_size -= message.size + _MESSAGE_OVERHEAD

@@ -10,7 +10,7 @@ from typing import Any
 
 from ._auth import auth
 from ._backoff import MAX_SECONDS, Backoff
-from ._envelope import Entry, is_announcement, split, to_json
+from ._envelope import Entry, is_announcement, split, to_json, whole_number
 from ._errors import Refused, Violation
 from ._message import Age, Message, to_datetime
 from ._options import Options
@@ -220,6 +220,7 @@ class Protocol:
             self._tries_against_own_session = _MAX_TRIES_AGAINST_OWN_SESSION if code is None else 0
             if code is None:
                 self.outbox.distrust_recent(now if last_heard is None else last_heard)
+            self.outbox.unconfirm_from(self.outbox.reports.first_awaited)  # V7.3
             if session.has_progress or now - session.began >= MAX_SECONDS:
                 self._backoff.reset()
         if code == _NAME_IN_USE and self._tries_against_own_session > 0:
@@ -237,8 +238,7 @@ class Protocol:
         return self._backoff.next(now)
 
     def stop(self, error: Exception) -> None:
-        """Ends the client, and reports the fate of each waiting message."""
-        self._session = None
+        """Reports the fate of each waiting message. The connection may stay open for storage reports."""
         self.outbox.fail(error, is_too_large=isinstance(error, Refused) and error.code == _TOO_LARGE)
 
     @property
@@ -273,7 +273,11 @@ class Protocol:
         if self._feed:
             return self._header(fields | self._feed.header_fields())
         fields["sent"] = self.outbox.sent
-        return next(filter(None, (self._header(fields | more) for more in self._position.header_fields())), None)
+        for wanted in fields | {"stored": True}, fields:
+            for position in self._position.header_fields():
+                if header := self._header(wanted | position):
+                    return header
+        return None
 
     def _joined(self, session: _Session) -> None:
         session.is_joined = self.has_joined = True
@@ -330,6 +334,9 @@ class Protocol:
             self._has_gap |= fields.get("gap") is True
             if isinstance(fields.get("state"), str):
                 self._position.notices = fields["state"][:16]
+            for kind in "stored", "unstored":
+                if (number := whole_number(fields.get(kind))) is not None:
+                    self.outbox.reports.received(number, kind == "stored", self.outbox.sent)
         elif self._feed:
             channel, cursor = fields.get("channel"), fields.get("cursor")
             if not isinstance(channel, str) or not isinstance(cursor, str):
@@ -352,7 +359,7 @@ class Protocol:
         else:
             if "accepted" not in fields or "at" in fields:
                 raise Violation("the answer is missing")
-            self.outbox.answered(fields["accepted"], self._monotonic())
+            self.outbox.answered(fields["accepted"], fields.get("stored") is True, self._monotonic())
             self._position.answered(fields)
             self.can_read, self.can_write = fields.get("rights") != "write", fields.get("rights") != "read"
             session.has_start = "start" in fields

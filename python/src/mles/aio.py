@@ -35,7 +35,11 @@ class _Reader:
         return await self._driver.receive(timeout)
 
     async def close(self) -> None:
-        """Disconnects. Calls that are still waiting raise an error, and iteration ends."""
+        """Disconnects. Calls that are still waiting raise an error, and iteration ends.
+
+        On a channel with an archive, a client first waits until its accepted messages are stored. After
+        five seconds without progress, it logs a warning instead.
+        """
         await self._driver.close()
 
     def __aiter__(self: _R) -> _R:
@@ -170,10 +174,14 @@ async def publish(
 ) -> str | None:
     """Connects, sends one message, and disconnects. `mles.publish` describes the arguments."""
     began = time.monotonic()
+
+    def remaining() -> float | None:
+        return None if timeout is None else timeout - (time.monotonic() - began)
+
     options = channel_options(link, channel=channel, name=name, key=key, secret=secret, last=0)
     driver = Driver(replace(options, waits_for_name=True), ssl, retry)
     await driver.start(timeout)
     try:
-        return await driver.send(data, None if timeout is None else timeout - (time.monotonic() - began))
+        return await driver.send(data, remaining())
     finally:
-        await driver.close()
+        await driver.close(remaining())

@@ -1,0 +1,124 @@
+"""Storage reports (V7)."""
+
+import json
+import logging
+import ssl
+import unittest
+from unittest import mock
+
+import mles
+import mles.aio
+from mles._storage import is_own_warning, warn_of_unstored
+from servers import PATIENCE, Server
+from test_protocol import SERVER, Script
+from websockets.asyncio.server import ServerConnection, serve
+from websockets.http11 import Request, Response
+from websockets.typing import Subprotocol
+
+
+def with_accepted(*texts: str) -> Script:
+    script = Script()
+    script.open(accepted=0, stored=True)
+    script.send(*texts)
+    script.written()
+    script.entry(1, accepted=len(texts))
+    return script
+
+
+class Keeping(unittest.TestCase):
+    def test_an_old_message_without_a_report_is_sent_again(self) -> None:
+        for code in None, 1012:
+            script = with_accepted("a", "b", "c")
+            script.now = 20
+            script.protocol.received('{"stored":1}\n')
+            script.protocol.closed(code)
+            self.assertEqual(script.open(accepted=2, stored=True)["sent"], 1)
+            self.assertEqual(script.written(), ["c"])
+
+    def test_a_stored_message_is_still_kept_for_ten_seconds(self) -> None:
+        script = with_accepted("a")
+        script.protocol.received('{"stored":1}\n')
+        script.protocol.closed(None)
+        script.open(accepted=0, stored=True)
+        self.assertEqual(script.written(), ["a"])
+
+    def test_reports_may_precede_their_receipts(self) -> None:
+        script = with_accepted("a")
+        script.send("b", "c", "d")
+        script.written()
+        for report in '{"stored":2}\n', '{"unstored":3}\n', '{"stored":4}\n':
+            script.protocol.received(report)
+        script.entry(2, accepted=4)
+        reports = script.protocol.outbox.reports
+        self.assertEqual((reports.unstored, reports.are_awaited), (1, False))
+
+    def test_a_server_without_reports_ends_the_wait(self) -> None:
+        script = with_accepted("a")
+        script.protocol.closed(1012)
+        script.open(accepted=1)
+        self.assertEqual(script.protocol.outbox.reports.unstored, 1)
+
+    @mock.patch("mles._outbox.KEPT_SIZE", 25_000)
+    def test_the_memory_is_limited(self) -> None:
+        script = with_accepted(*["x" * 10_000] * 3)
+        script.now = 20
+        script.protocol.closed(None)
+        self.assertEqual((script.protocol.outbox.reports.unstored, script.open()["sent"]), (1, 1))
+
+
+class Closing(unittest.IsolatedAsyncioTestCase):
+    def setUp(self) -> None:
+        server = Server(self)  # Only for its certificate.
+        self.client_tls, self.server_tls = server.tls, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.server_tls.load_cert_chain(server.certificate)
+
+    async def publish(self, *endings: str | int | None, text: str = "a") -> list[str | bytes]:
+        """Each session confirms a message, and then sends a report, a close code or nothing. Returns the messages."""
+        remaining, received = list(endings), []
+
+        def offer_entries(_: ServerConnection, __: Request, response: Response) -> None:
+            response.headers["Mles-Entries"] = "1"
+
+        async def session(socket: ServerConnection) -> None:
+            header = json.loads(await socket.recv())
+            await socket.send(header["entries"])
+            await socket.send(json.dumps({"accepted": header["sent"], "stored": header["stored"]}) + "\n")
+            received.append(await socket.recv())
+            await socket.send(json.dumps({"uid": "me", "ts": 1, "at": f"{SERVER}.1", "accepted": 1}) + "\n")
+            if (ending := remaining.pop(0)) is not None:
+                await (socket.close(ending) if isinstance(ending, int) else socket.send(ending))
+            await socket.wait_closed()
+
+        protocols = [Subprotocol("mles-websocket")]
+        async with serve(
+            session, "127.0.0.1", 0, subprotocols=protocols, process_response=offer_entries, ssl=self.server_tls
+        ) as server:
+            [listener] = server.sockets
+            url = f"wss://127.0.0.1:{listener.getsockname()[1]}"
+            self.assertEqual(await mles.aio.publish(url, text, channel="c", ssl=self.client_tls), f"{SERVER}.1")
+        return received
+
+    @mock.patch("mles._driver.REPORT_SECONDS", PATIENCE)
+    async def test_publish_sends_again_what_a_restart_has_lost(self) -> None:
+        with self.assertNoLogs("mles", logging.WARNING):
+            self.assertEqual(await self.publish(1012, '{"stored":1}\n'), ["a", "a"])
+
+    async def test_publish_warns_and_returns_the_id(self) -> None:
+        for ending, seconds in ('{"unstored":1}\n', PATIENCE), (4001, PATIENCE), (None, 0):
+            with mock.patch("mles._driver.REPORT_SECONDS", seconds), self.assertLogs("mles", logging.WARNING) as log:
+                await self.publish(ending)
+            [line] = log.output
+            self.assertIn("1 message was delivered, but may not be stored", line)
+
+    async def test_a_published_warning_causes_no_further_warning(self) -> None:
+        with self.assertLogs("mles") as log:
+            warn_of_unstored("example.org", 1)
+        with self.assertNoLogs("mles", logging.WARNING):
+            await self.publish('{"unstored":1}\n', text=log.output[0])
+
+    def test_a_log_handler_may_publish_the_warning_in_other_words(self) -> None:
+        verdicts: list[bool] = []
+        handler = mock.Mock(level=0, handle=lambda _: verdicts.append(is_own_warning("see the log")))
+        with mock.patch.object(logging.getLogger("mles"), "handlers", [handler]):
+            warn_of_unstored("example.org", 1)
+        self.assertEqual((verdicts, is_own_warning("see the log")), ([True], False))

@@ -168,6 +168,8 @@ export interface Events {
   accepted: AcceptedEvent;
   /** The server has lost an accepted message in a crash, and has accepted it again, possibly under a new id. */
   reaccepted: AcceptedEvent;
+  /** An accepted message was delivered, but may not be stored: the server says so, or the client has stopped waiting for its report. */
+  unstored: Event & { readonly message: Message };
   /** Messages may be missing. Fires before the replay that lacks them, or when the server learns of a loss. Requires entries. */
   gap: Event;
   /** Messages were deleted on the server. */
@@ -272,6 +274,8 @@ export class Client extends EventTarget {
   readonly unsent: Message[];
   /** Messages that may not have arrived: they have no receipt, nothing was received since, or the next replay will tell. */
   readonly unsure: Message[];
+  /** Accepted messages whose storage report has not arrived. */
+  readonly storing: Message[];
   /** Connects now. Replaces the connection if there is one. */
   connect(): void;
   /** Tests the connection, and replaces it if it is dead. The client does so by itself: README.md says when. */
@@ -281,6 +285,7 @@ export class Client extends EventTarget {
   /**
    * Sends everything, connecting if necessary, and leaves the channel when the server has accepted it. While the server cannot
    * be reached, it goes on trying. Rejected with an Error, which may have a close code as `code`, if something may not have arrived.
+   * Also waits for storage reports. After 5 s without a report, it fires `unstored` and resolves.
    */
   finish(): Promise<void>;
   /** Closes the connection. The client connects again after a delay, or when connect() is called. */
@@ -318,7 +323,7 @@ export function repairLink(text: string): string;
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
   last?: number; start?: number; stubs?: number; notices?: string;
-  device?: string; person?: string; watch?: number; seen?: string; owners?: string[];
+  device?: string; person?: string; watch?: number; seen?: string; owners?: string[]; stored?: boolean;
 }): string;
 /** The HTTP address of a channel's messages, from `client.url`. Null if no address can contain the channel's name. */
 export function messagesUrl(url: string, channel: string): string | null;

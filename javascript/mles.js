@@ -22,6 +22,7 @@ const INCUMBENT_MS = 5_000; // the server gives the older of two connections to 
 const ANSWER_MS = 10_000; // for the server to answer the header of a probe
 const CONSENT_MS = 1_000; // without an answer to the header, after which the server has let this client in, or soon will
 const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
+const REPORT_MS = 5_000; // that finish() waits for the next storage report
 const CLOSES_MAX = 3; // close frames without an answer
 const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
 const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
@@ -79,9 +80,9 @@ export function authOf(name, channel, key = '') {
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
 export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  const { device, person, watch, seen, owners } = more;
+  const { device, person, watch, seen, owners, stored } = more;
   return JSON.stringify({
-    uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners,
+    uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored,
   });
 }
 
@@ -280,6 +281,7 @@ const SERVERS_MAX = 1000; // whose highest number is remembered
 const SENT_MAX = 1000; // values of `sent` that are remembered (E4.1)
 const STORED_MS = 10_000; // after which a server has stored what it has accepted
 const KEPT_MAX = 16 * 1024 * 1024; // bytes of accepted messages that are kept for a server that crashes
+const UNREPORTED_MAX = 4 * KEPT_MAX; // the same, while the oldest of them waits for its storage report
 const KEPT_COST = 100; // bytes that count for each of them beside its payload
 
 const isWhole = (value) => Number.isSafeInteger(value) && value >= 0;
@@ -364,6 +366,55 @@ class Received {
   }
 }
 
+/** Follows accepted messages until the server reports whether it has stored them (V7). */
+class StorageReports {
+  awaited = []; // { number, message } of the accepted messages without a report, oldest first
+  unstored = []; // messages that the application has yet to be told about
+  #above = Infinity; // the session reports on the numbers above this one
+  #reports = []; // { last, isStored }; a report can precede its receipts
+
+  get arePromised() {
+    return this.#above !== Infinity;
+  }
+
+  get firstAwaited() {
+    return this.awaited[0]?.number ?? Infinity;
+  }
+
+  /** @type {(arePromised: boolean, sent: number) => void} Starts a session. `sent` is the field of its header. */
+  answered(arePromised, sent) {
+    [this.#above, this.#reports] = [arePromised ? sent : Infinity, []];
+    this.giveUp(this.#above);
+  }
+
+  /** @type {(number: number, message: object) => void} */
+  expect(number, message) {
+    if (number > this.#above) this.awaited.push({ number, message });
+    this.#match(number);
+  }
+
+  /** @type {(last: number, isStored: boolean, confirmed: number) => void} */
+  received(last, isStored, confirmed) {
+    this.#reports.push({ last, isStored });
+    this.#match(confirmed);
+  }
+
+  giveUp(last = Infinity) {
+    this.#settle({ last, isStored: false });
+  }
+
+  #match(confirmed) {
+    for (const report of this.#reports) this.#settle(report);
+    this.#reports = this.#reports.filter(({ last }) => last > confirmed);
+  }
+
+  #settle({ last, isStored }) {
+    const end = this.awaited.findIndex(({ number }) => number > last);
+    const settled = this.awaited.splice(0, end === -1 ? Infinity : end);
+    if (!isStored) for (const { message } of settled) this.unstored.push(message);
+  }
+}
+
 /** The own messages under one token. The server numbers them by counting, and so does this class. */
 class Outgoing {
   token = newSecret(); // E4.4; null if the server's count can't be trusted
@@ -372,10 +423,27 @@ class Outgoing {
   #confirmed = 0; // the number of the message before these
   #kept = []; // { message, at } of the messages up to that number that the server may not have stored; `at`: when it was confirmed
   #keptBytes = 0;
+  #suspected = 0; // the highest number that a crash may have lost
+  reports = new StorageReports();
+
+  /** The next header's `sent`, which counts no message that lacks its storage report (V7.3). */
+  get counted() {
+    return this.reports.arePromised ? Math.min(this.#confirmed, this.reports.firstAwaited - 1) : this.accepted;
+  }
+
+  /** Whether a message lacks its first receipt, or its new one after a crash. Other unconfirmed messages lack only a report. */
+  get needsReceipts() {
+    return this.unconfirmed.some((message) => !message.accepted || this.#confirmed < this.#suspected);
+  }
+
+  /** @type {(last: number, isStored: boolean) => void} Takes a storage report. */
+  report(last, isStored) {
+    if (this.reports.arePromised) this.reports.received(last, isStored, this.#confirmed);
+  }
 
   /** Takes the K of a new connection (E3.2). Returns the messages to send again (E4.2), or null if K is impossible. */
   resume(k) {
-    if (!isWhole(k) || k < this.accepted || k > this.#confirmed + this.unconfirmed.length) return null;
+    if (!isWhole(k) || k < this.counted || k > this.#confirmed + this.unconfirmed.length) return null;
     this.accepted = k;
     return this.unconfirmed.splice(k - this.#confirmed);
   }
@@ -383,7 +451,10 @@ class Outgoing {
   /** Returns the messages up to a number. The receipt of another server may be ahead: it confirms only what was sent (E4.3). */
   confirm(number, now, receipt = {}) {
     const messages = this.unconfirmed.splice(0, Math.max(0, number - this.#confirmed));
-    this.#confirmed += messages.length;
+    for (const message of messages) {
+      this.#confirmed += 1;
+      if (!message.accepted) this.reports.expect(this.#confirmed, message);
+    }
     this.accepted = Math.max(this.accepted, this.#confirmed);
     if (messages.length > 0 && this.#confirmed === number && receipt.id !== undefined) {
       Object.assign(messages.at(-1), { id: receipt.id, time: receipt.time });
@@ -399,13 +470,17 @@ class Outgoing {
   /** Forgets the kept messages that a server has stored if it was alive at that time, and the oldest ones beyond the limit. */
   release(aliveAt) {
     while (this.#kept.length > 0 && (this.#kept[0].at + STORED_MS <= aliveAt || this.#keptBytes > KEPT_MAX)) {
+      const number = this.#confirmed - this.#kept.length + 1;
+      if (number >= this.reports.firstAwaited && this.#keptBytes <= UNREPORTED_MAX) return;
+      this.reports.giveUp(number);
       this.#keptBytes -= this.#kept.shift().message.size + KEPT_COST;
     }
   }
 
-  /** The server may have crashed: the kept messages are unconfirmed again, and the next K tells which of them it has. */
-  unconfirmKept() {
+  /** The connection has ended: the kept messages are unconfirmed again, and the next K tells which of them it has. */
+  unconfirmKept(mayHaveCrashed) {
     if (this.#kept.length === 0) return;
+    if (mayHaveCrashed) this.#suspected = Math.max(this.#suspected, this.#confirmed);
     this.unconfirmed = [...this.#kept.map(({ message }) => message), ...this.unconfirmed];
     this.accepted = this.#confirmed -= this.#kept.length;
     [this.#kept, this.#keptBytes] = [[], 0];
@@ -414,6 +489,7 @@ class Outgoing {
   /** Takes out messages that the server has refused. They use no number. */
   withdraw(messages) {
     const refused = new Set(messages);
+    if (!messages.every(isUnaccepted)) this.reports.giveUp(); // the awaited numbers change
     this.unconfirmed = this.unconfirmed.filter((message) => !refused.has(message));
   }
 }
@@ -613,6 +689,7 @@ export class Client extends EventTarget {
   #dials = 0;
   #lost = 0; // own messages whose state is `doubt` or `large`
   #finishing = null; // { promise, resolve, reject } of finish()
+  #reportWait = null; // { first, cancel } while finish() waits only for storage reports
   #closes = 0; // close frames without an answer
   #taken = 0; // tries after 4002
   #ownNames; // those that the key is bound to, if the link has told
@@ -698,6 +775,11 @@ export class Client extends EventTarget {
     return [...this.#guesser.doubtful, ...this.#outgoing.unconfirmed, ...unproven].filter(isUnaccepted);
   }
 
+  /** Accepted messages whose storage report has not arrived. */
+  get storing() {
+    return this.#outgoing.reports.awaited.map(({ message }) => message);
+  }
+
   /** Whether `push` leaves room in a header for the names and for entries (H2.1). If not, the header lacks it. */
   get fitsPush() {
     const { name, channel, key, push } = this;
@@ -768,6 +850,7 @@ export class Client extends EventTarget {
 
   /** Leaves the channel at once. No event follows. What was sent just before may be lost: finish() waits for it. */
   close() {
+    this.#giveUpReports();
     this.#drop();
     this.#listening?.abort();
     this.#listening = null;
@@ -792,6 +875,10 @@ export class Client extends EventTarget {
   #leave(awaitsReceipts = true) {
     const link = this.#link;
     if (this.#finishing === null || link?.closing) return;
+    if (this.#awaitReports()) {
+      if (link === null && this.status !== 'waiting') this.connect();
+      return;
+    }
     const hasUnconfirmed = this.#outgoing.unconfirmed.length > 0;
     if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
       if (link === null && this.status !== 'waiting') this.connect();
@@ -810,6 +897,43 @@ export class Client extends EventTarget {
     }
   }
 
+  /** Returns whether finish() waits only for storage reports. That wait spans connections, and starts again with each report. */
+  #awaitReports() {
+    const first = this.#outgoing.reports.firstAwaited;
+    const lacksReceipts = this.#reportWait === null ? this.#outgoing.needsReceipts : this.#outgoing.unconfirmed.some(isUnaccepted);
+    if (first === Infinity || lacksReceipts || this.#pending.some(isUnaccepted) || this.#guesser.doubtful.length > 0) {
+      this.#endReportWait();
+    } else if (this.#reportWait?.first !== first) {
+      this.#endReportWait();
+      this.#reportWait = { first, cancel: this.#clock.after(REPORT_MS, () => this.#stopWaiting()) };
+    }
+    return this.#reportWait !== null;
+  }
+
+  #stopWaiting() {
+    this.#endReportWait();
+    this.#giveUpReports();
+    if (this.#isAllAccepted) this.#succeed();
+  }
+
+  get #isAllAccepted() {
+    return this.unsent.length + this.unsure.length === 0;
+  }
+
+  #endReportWait() {
+    this.#reportWait?.cancel();
+    this.#reportWait = null;
+  }
+
+  #giveUpReports() {
+    this.#outgoing.reports.giveUp();
+    this.#emitUnstored();
+  }
+
+  #emitUnstored() {
+    for (const message of this.#outgoing.reports.unstored.splice(0)) this.#emit('unstored', { message });
+  }
+
   #succeed() {
     if (this.#lost > 0) this.#finished(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
     this.#finishing?.resolve();
@@ -819,6 +943,7 @@ export class Client extends EventTarget {
 
   /** Rejects the promise of finish(), if it was called. */
   #finished(text, code) {
+    this.#endReportWait();
     this.#finishing?.reject(Object.assign(new Error(text), { code }));
     this.#finishing = null;
   }
@@ -869,6 +994,7 @@ export class Client extends EventTarget {
       mayHaveEntries: true,
       download: null,
       token: null, // of its header, until the first frame
+      counted: 0, // the `sent` of its header
       hasStart: false, // its header has `last` or `start`, so the replay may come from the archive (V4.3)
       floor: 0, // the `ts` before which its replay has nothing for the application
       awaitsCount: true, // sends nothing before K, unless the server has no entries (E4.2)
@@ -904,6 +1030,7 @@ export class Client extends EventTarget {
     const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined, ...this.#deviceFields };
     const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
     link.token = members.entries ?? null;
+    link.counted = members.sent;
     link.hasStart = members.last !== undefined || members.start !== undefined;
     link.floor = this.#start ?? 0;
     link.socket.send(headerOf({ ...header, ...members }));
@@ -1019,6 +1146,7 @@ export class Client extends EventTarget {
       this.#drop();
       this.#give(this.#guesser.abort());
       if (link.mode !== 'entries') this.#withoutEntries(link);
+      this.#giveUpReports();
       return this.#leave();
     }
     this.#silence = SILENCE_MS; // connections do break here
@@ -1047,7 +1175,11 @@ export class Client extends EventTarget {
       text = `This key is in use on ${this.#ownNames.length} other devices on this channel: close one of them.`;
     }
     if (!retry || !(this.#member || this.#retryFirst)) {
-      if (this.#outgoing.unconfirmed.length > 0) this.#loseCount([]); // the user decides what is sent again
+      if (this.#reportWait !== null && this.#isAllAccepted) return this.#succeed();
+      this.#giveUpReports();
+      if (this.status === 'idle') return; // a listener has closed it
+      if (this.#outgoing.needsReceipts) this.#loseCount([]); // the user decides what is sent again
+      else this.#outgoing.confirm(Infinity, this.#clock.now());
       this.#guesser.doubtful.splice(0).forEach((message) => this.#setState(message, 'doubt'));
       this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text, opened: link.opened !== null });
       return this.#finished(text, code);
@@ -1177,11 +1309,12 @@ export class Client extends EventTarget {
 
   /** What a header asks for (E1.1, E3.2, E4.5). Nothing if the names leave no room for it. */
   #entriesMembers(header) {
-    const members = { entries: this.#outgoing.token, sent: this.#outgoing.accepted };
+    const members = { entries: this.#outgoing.token, sent: this.#outgoing.counted };
     const roomWith = (fields) => HEADER_MAX - utf8(headerOf({ ...header, ...members, ...fields, since: '' })).length;
     if (members.entries === null || roomWith({}) < 0) return {};
     const wanted = this.#historyFields();
     const longest = wanted.start === undefined ? wanted : { ...wanted, start: Number.MAX_SAFE_INTEGER }; // `start` may be raised
+    if (roomWith({ ...longest, stored: true }) >= 0) members.stored = true; // V7.1
     const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
     if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
     const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
@@ -1217,15 +1350,17 @@ export class Client extends EventTarget {
 
   /** The second frame says how many messages the server has (E3.2), whether some may be missing (E2.2), and the rights (A5.3). */
   #resume(link, frame) {
-    const [{ accepted, at, gap, rights, ...history }] = splitFrame(frame);
+    const [{ accepted, at, gap, rights, stored, ...history }] = splitFrame(frame);
     const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
+    this.#outgoing.reports.answered(stored === true, link.counted);
     this.rights = rights === 'read' || rights === 'write' ? rights : 'read+write';
     this.#noteHistory(history);
     this.#awaitLive(link);
     this.#requeue(lost);
     link.awaitsCount = false;
+    this.#emitUnstored();
     if (this.#link === link) this.#joined(link);
     if (this.#link === link && this.#receives && (this.#returning || link.hasStart) && gap === true) this.#emit('gap', {});
     this.#flush();
@@ -1243,13 +1378,17 @@ export class Client extends EventTarget {
     if (this.#catchesUp || this.#last !== undefined) this.#start = Math.max(start, this.#start ?? 0);
   }
 
-  /** A notice reports a gap or deletions (V2.4, V3.3). Other notices are ignored. */
-  #receiveNotice(link, { gap, deleted = [], state = this.#notices }) {
+  /** A notice reports a gap, deletions or storage (V2.4, V3.3, V7.2). Other notices are ignored. */
+  #receiveNotice(link, { gap, stored, unstored, deleted = [], state = this.#notices }) {
     link.frames -= 1; // the event `live` counts entries
     if (!Array.isArray(deleted) || !deleted.every(isRange) || !isState(state)) return this.#distrust(link);
     this.#notices = state;
     if (deleted.length > 0) this.#emit('deleted', { ranges: deleted, includes: (target) => isInRanges(deleted, idOf(target)) });
     if (this.#link === link && gap === true) this.#emit('gap', {});
+    if (!isWhole(stored ?? unstored)) return;
+    this.#outgoing.report(stored ?? unstored, isWhole(stored));
+    this.#emitUnstored();
+    this.#leave();
   }
 
   #receiveEntry(link, frame) {
@@ -1282,6 +1421,7 @@ export class Client extends EventTarget {
       if (!isAgain && message.state !== 'sent') this.#setState(message, 'sent');
       if (this.status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: envelopeOf(message) });
     }
+    this.#emitUnstored();
   }
 
   /** The server has broken the protocol. The next connection asks for no entries, so its replay has what was unreadable. */
@@ -1299,6 +1439,7 @@ export class Client extends EventTarget {
 
   /** Draws a new token (E4.4). A replay has to tell about the messages without receipts, except those of the present connection. */
   #loseCount(present) {
+    this.#giveUpReports();
     this.#outgoing.withdraw(present.map(({ message }) => message));
     this.#guesser.doubt(this.#outgoing.unconfirmed.filter(isUnaccepted));
     this.#outgoing = new Outgoing();
@@ -1381,7 +1522,7 @@ export class Client extends EventTarget {
     this.#endTest(link);
     if (link.mode === 'entries') {
       this.#outgoing.release(code === 1006 ? link.heard : Infinity); // a server that sends a close frame has not crashed
-      this.#outgoing.unconfirmKept();
+      this.#outgoing.unconfirmKept(code === 1006);
     }
     const all = link.sent.map(({ message }) => message);
     if (REFUSALS.has(code) && !link.isAnswered) { // 4001 also ends sessions that have joined (A6.1)

@@ -299,7 +299,7 @@ export class PrivateClient extends EventTarget {
       if (inner.device !== undefined) inner.person ??= keys.person;
       this.#keys = keys;
     });
-    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'gap', 'deleted']) {
+    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted']) {
       inner.addEventListener(type, (event) => {
         if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
         const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
@@ -332,6 +332,7 @@ export class PrivateClient extends EventTarget {
   get live() { return this.#isLive && this.#inner.live; }
   get status() { return this.#isOpen && !this.#hasStarted ? 'connecting' : this.#inner.status; }
   get unsent() { return [...this.#inner.unsent.map((it) => this.#ownOf(it)), ...this.#unsealed]; }
+  get storing() { return this.#inner.storing.map((it) => this.#ownOf(it)); }
   get unsure() { return this.#inner.unsure.map((it) => this.#ownOf(it)); }
 
   get maxBytes() {
@@ -357,9 +358,9 @@ export class PrivateClient extends EventTarget {
 
   /** What has come and is not told yet waits for connect(): the server would not send it again. */
   close() {
+    this.#inner.close(); // first, because it may fire `unstored`
     this.#isOpen = false;
     this.#events = this.#events.filter(({ type }) => type !== 'status' && type !== 'live');
-    this.#inner.close();
   }
 
   async finish() {

@@ -241,7 +241,7 @@ export class Channel {
     const { client } = this;
     if (this.model.outbox.isVerifying && !cannotWait) return; // the next event `status` tries again
     const isOn = () => channels.get(this.name)?.client === client && ['connecting', 'joined', 'waiting'].includes(this.state.status);
-    const waits = !cannotWait && client.unsent.length + client.unsure.length > 0;
+    const waits = !cannotWait && client.unsent.length + client.unsure.length + client.storing.length > 0;
     if (isOn() && waits) await client.finish().catch(() => {}); // the messages show what has failed
     if (!isOn()) return;
     this.disconnect();

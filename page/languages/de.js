@@ -181,6 +181,9 @@ export default {
   waits: 'Noch nicht bestätigt',
   pending: 'Wartet auf das Senden',
   checking: 'Ankunft wird geprüft',
+  unstored: 'Zugestellt, aber vielleicht nicht auf dem Server gespeichert',
+  changeUnstored:
+    'Deine Änderung wurde zugestellt, aber vielleicht nicht auf dem Server gespeichert',
   doubt: 'Vielleicht nicht angekommen',
   large: 'Zu groß für diesen Server ({0})',
   sendAgain: 'Erneut senden',

@@ -179,6 +179,8 @@ export default {
   waits: 'Not confirmed yet',
   pending: 'Waiting to be sent',
   checking: 'Checking whether it arrived',
+  unstored: 'Delivered, but the server may not have stored it',
+  changeUnstored: 'Your change was delivered, but the server may not have stored it',
   doubt: 'May not have arrived',
   large: 'Larger than this server takes ({0})',
   sendAgain: 'Send again',

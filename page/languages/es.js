@@ -179,6 +179,8 @@ export default {
   waits: 'Aún sin confirmar',
   pending: 'Pendiente de envío',
   checking: 'Comprobando si ha llegado',
+  unstored: 'Entregado, pero puede que el servidor no lo haya guardado',
+  changeUnstored: 'Tu cambio se entregó, pero puede que el servidor no lo haya guardado',
   doubt: 'Puede que no haya llegado',
   large: 'Demasiado grande para este servidor ({0})',
   sendAgain: 'Volver a enviar',

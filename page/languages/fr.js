@@ -184,6 +184,9 @@ export default {
   waits: 'Pas encore confirmé',
   pending: 'En attente d’envoi',
   checking: 'Vérification de la réception',
+  unstored: 'Distribué, mais le serveur ne l’a peut-être pas enregistré',
+  changeUnstored:
+    'Votre modification a été distribuée, mais le serveur ne l’a peut-être pas enregistrée',
   doubt: 'N’est peut-être pas arrivé',
   large: 'Trop volumineux pour ce serveur ({0})',
   sendAgain: 'Renvoyer',

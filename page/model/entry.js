@@ -36,6 +36,8 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  * @property {string} [key] The key that an own message had in the outbox.
  * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
  * @property {boolean} [isDeleted]
+ * @property {'message' | 'change'} [unstored] The server may not have stored this message, or the
+ *   user's edit, retraction or reaction.
  * @property {boolean} [isQuiet] The entry never counts as unread.
  */
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
+import { writeReference } from '../chat.js';
 import { stateOf, storedItems } from './outbox.js';
 import { FakeCopy, FakeServer, Page, randomOf, settle } from './testing.js';
 
@@ -111,4 +112,18 @@ test('the waiting texts of release 0.1.0 are sent, unless they have arrived', as
   assert.deepEqual(ownTexts(server), ['arrived', 'lost', 'arrived']);
   assert.equal(storedItems({ unsent: [['text', 'c2VhbGVk']] })[0].sealed, 'c2VhbGVk');
   assert.deepEqual(storedItems({ unsent: 7, outbox: [null, { key: 1 }] }), []);
+});
+
+test('a message or an edit that the server has not stored is marked, even after a reload', async () => {
+  const server = Object.assign(new FakeServer(), { hasReports: true });
+  const page = await Page.open(server, { copy: new FakeCopy() });
+  for (const text of ['stored', 'edited', 'unstored']) await page.say(text);
+  await page.say(writeReference({ kind: 'correction', id: server.messages[1].id, text: 'new' }));
+  server.report({ stored: 2 });
+  server.report({ unstored: 4 });
+  const rows = (await page.reopen()).model.viewport.rows().filter(({ message }) => message);
+  assert.deepEqual(
+    rows.map(({ message }) => message.entry.unstored),
+    [undefined, 'change', 'message'],
+  );
 });

@@ -83,6 +83,7 @@ export class Session {
       gap: ({ missing }) => this.#gap(missing),
       accepted: (event) => this.#accepted(event),
       reaccepted: (event) => this.#reaccepted(event),
+      unstored: ({ message }) => this.#unstored(message),
     };
     for (const [type, run] of Object.entries(ordered)) {
       on(type, (event) => this.#inOrder(() => run(event)));
@@ -260,5 +261,18 @@ export class Session {
     const entry = conversation.timeline.entries.find(({ outgoing }) => outgoing === message);
     if (entry === undefined || envelope === undefined || message.id === undefined) return;
     conversation.rename(entry, message.id, envelope);
+  }
+
+  /** @param {import('./entry.js').Outgoing} message */
+  #unstored(message) {
+    const { conversation } = this.#parts;
+    const { timeline } = conversation;
+    const own =
+      timeline.get(message.id) ?? timeline.entries.find(({ outgoing }) => outgoing === message);
+    // An edit or a reaction has no row of its own.
+    const entry = own?.role === undefined || own.role === 'reply' ? own : timeline.get(own.target);
+    if (entry === undefined) return;
+    entry.unstored = entry === own ? 'message' : (entry.unstored ?? 'change');
+    conversation.save([entry]);
   }
 }

@@ -26,6 +26,7 @@ export class FakeServer {
   sockets = new Set();
   ts = START;
   isDown = false;
+  hasReports = false;
   /** What happens to the messages of clients: 'accept', 'unconfirmed' or 'lose'. */
   mode = 'accept';
   #number = 0;
@@ -60,6 +61,10 @@ export class FakeServer {
     for (const socket of this.sockets) socket.deliver(this.#notice([range]));
   }
 
+  report(fields) {
+    for (const socket of this.sockets) socket.deliver(`${JSON.stringify(fields)}\n`);
+  }
+
   #notice(deleted) {
     return `${JSON.stringify({ deleted, state: this.deleted.length.toString(16) })}\n`;
   }
@@ -76,7 +81,8 @@ export class FakeServer {
     const gap = (since !== '' || start !== undefined) && !isLimited && this.#lost > seen;
     const accepted = Math.max(sent, this.#counts.get(entries) ?? 0);
     const keep = this.limit === Infinity ? '1y' : 'off';
-    const answer = { accepted, start: start ?? newest[0]?.ts ?? 0, keep, gap };
+    const stored = this.hasReports || undefined;
+    const answer = { accepted, start: start ?? newest[0]?.ts ?? 0, keep, gap, stored };
     Object.assign(socket, { uid, token: entries });
     socket.deliver(entries);
     socket.deliver(`${JSON.stringify(answer)}\n`);

@@ -27,6 +27,7 @@ import { ReactionsView } from './reactions-view.js';
  */
 
 const PROGRESS_MS = 250;
+const UNSTORED_NOTES = { message: 'unstored', change: 'changeUnstored' };
 const CLOCK = /** @type {const} */ ({ hour: 'numeric', minute: '2-digit' });
 const FORMATS = {
   plain: new Intl.DateTimeFormat(undefined, CLOCK),
@@ -196,7 +197,8 @@ export class MessageView {
 
   /** @param {MessageRow} row */
   #drawSending({ message: { entry }, item }) {
-    const state = item === undefined ? entry.outgoing?.state : stateOf(item);
+    const note = entry.unstored && UNSTORED_NOTES[entry.unstored];
+    const state = item === undefined ? (note ?? entry.outgoing?.state) : stateOf(item);
     const isAtRisk = item?.isStored === false;
     if (!this.#hasChanged.sending(state, isAtRisk, item === undefined) || state === undefined)
       return;

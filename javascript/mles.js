@@ -279,6 +279,7 @@ export function retryDelay(tries, random) {
 
 const SERVERS_MAX = 1000; // whose highest number is remembered
 const SENT_MAX = 1000; // values of `sent` that are remembered (E4.1)
+const RUNS_MAX = 200; // of those values in a stored position
 const STORED_MS = 10_000; // after which a server has stored what it has accepted
 const KEPT_MAX = 16 * 1024 * 1024; // bytes of accepted messages that are kept for a server that crashes
 const UNREPORTED_MAX = 4 * KEPT_MAX; // the same, while the oldest of them waits for its storage report
@@ -322,15 +323,48 @@ function setNewest(map, key, value, most) {
   return evicted;
 }
 
+/** Values of `sent` as runs of consecutive numbers, for a stored position. The most recently extended run comes first. */
+class SentRuns {
+  #runs; // { sender, first, last }
+
+  /** @param {unknown} text The field `sent` of a stored position. */
+  constructor(text) {
+    this.#runs = (typeof text === 'string' ? text.split(' ') : [])
+      .map((word) => /^([0-9a-f]{16})\.(\d{1,16})-(\d{1,16})$/.exec(word) ?? [])
+      .map(([, sender, first, last]) => ({ sender, first: Number(first), last: Number(last) }))
+      .filter(({ first, last }) => first <= last && isWhole(last))
+      .slice(0, RUNS_MAX);
+  }
+
+  /** @type {(sender: string, number: number) => boolean} */
+  has(sender, number) {
+    return this.#runs.some((run) => run.sender === sender && run.first <= number && number <= run.last);
+  }
+
+  /** @type {(sender: string, number: number) => void} */
+  add(sender, number) {
+    const extended = this.#runs.find((run) => run.sender === sender && run.last + 1 === number);
+    const others = this.#runs.filter((run) => run !== extended);
+    this.#runs = [{ sender, first: extended?.first ?? number, last: number }, ...others.slice(0, RUNS_MAX - 1)];
+  }
+
+  get text() {
+    return this.#runs.map(({ sender, first, last }) => `${sender}.${first}-${last}`).join(' ');
+  }
+}
+
 /** What a client has received: enough to drop duplicates and to resume. */
 class Received {
+  runs; // the SentRuns for the next position
+  #restored; // those of the stored position
   #highest = new Map(); // SERVER -> { number, ts } of its last entry; the server that was silent for the longest time is first
   #sent = new Map(); // its keys are the last values of `sent`
   #undated; // the values of #highest that come from a stored position, which has no times
   #forgotten = -1; // the latest `ts` of the servers that #highest has evicted
 
-  /** `ids`: those of a stored position, the latest first. */
-  constructor(ids = []) {
+  /** `ids`: those of a stored position, the latest first. `sent`: its field of that name. */
+  constructor(ids = [], sent = '') {
+    [this.runs, this.#restored] = [new SentRuns(sent), new SentRuns(sent)];
     for (const { server, number } of ids.slice(0, SERVERS_MAX).reverse()) {
       this.#highest.set(server, { number: Math.max(number, this.#highest.get(server)?.number ?? 0), ts: -1 });
     }
@@ -344,7 +378,9 @@ class Received {
     const evicted = setNewest(this.#highest, server, { number, ts }, SERVERS_MAX);
     if (evicted !== undefined) this.#forgotten = Math.max(this.#forgotten, evicted.ts);
     if (typeof sent !== 'string' || !/^[0-9a-f]{16}\.\d{1,16}$/.test(sent)) return true;
-    const isNew = !this.#sent.has(sent);
+    const [sender, digits] = sent.split('.');
+    const isNew = !this.#sent.has(sent) && !this.#restored.has(sender, Number(digits));
+    if (isNew) this.runs.add(sender, Number(digits));
     setNewest(this.#sent, sent, true, SENT_MAX);
     return isNew;
   }
@@ -754,14 +790,15 @@ export class Client extends EventTarget {
     }
     const stored = parsePosition(position);
     if (stored.channel !== this.channel) throw new TypeError('The position belongs to another channel.');
-    [this.#received, this.#start, this.#notices] = [new Received(stored.ids), stored.start, stored.notices];
+    [this.#received, this.#start, this.#notices] = [new Received(stored.ids, JSON.parse(position).sent), stored.start, stored.notices];
     [this.#isRestored, this.#needsStart] = [true, stored.start === undefined];
   }
 
   /** A text with which a later client continues after the last event. Undefined while ids do not describe what has been delivered. */
   get position() {
     if (this.#received === null || this.#guesser.isNeeded || !this.#receives || (this.#isFirst && !this.#isRestored)) return undefined;
-    return JSON.stringify({ channel: this.channel, ...this.#received.resumption(POSITION_IDS_MAX, this.#start), notices: this.#notices });
+    const sent = this.#received.runs.text || undefined;
+    return JSON.stringify({ channel: this.channel, ...this.#received.resumption(POSITION_IDS_MAX, this.#start), notices: this.#notices, sent });
   }
 
   /** Messages that wait for a connection, oldest first. */

@@ -195,3 +195,15 @@ for (const hasCopy of [false, true]) {
     }
   });
 }
+
+test('after a reload, a repeated message is dropped even if its original is not in memory', async () => {
+  const server = new FakeServer();
+  const publish = () => server.publish('one', { sent: '0123456789abcdef.1' });
+  const first = await Page.open(server, { copy: new FakeCopy() });
+  publish();
+  server.publishNumbers(0, 60);
+  await settle();
+  first.readAll();
+  const page = await first.reopen(publish);
+  assert.deepEqual(await page.scrollAll('older'), ['one', ...numbers(0, 60)]);
+});

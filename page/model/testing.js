@@ -2,9 +2,13 @@
 //
 // For the tests of the model: a server, a device's copy and a page, all in memory.
 
+import { setMaxListeners } from 'node:events';
+
 import { Client } from '../mles.js';
 import { ChatModel } from './chat-model.js';
 import { INLINE_BYTES_MAX, compareEntries } from './entry.js';
+
+setMaxListeners(20); // Node.js warns if a session ends more than ten listeners with one signal.
 
 const SERVER = '4f1c09ab77e2';
 const START = Date.UTC(2026, 0, 5, 12) * 1000;

@@ -7,6 +7,7 @@ import sys
 
 import mles
 from mles._options import channel_options, feed_options
+from mles._sent import SentRuns
 from servers import PATIENCE, ROOT, Network, Process, Server, clean_environment
 from test_client import KEY, SECRET, WithServer, take
 from test_protocol import URL, Script
@@ -37,6 +38,38 @@ class Positions(WithServer):
         second = self.connect(server, name="b", position=first.position)
         message = self.connect(server, name="c", position=second.position).receive(PATIENCE)
         self.assertEqual((message.data, message.after_gap), ("3", True))
+
+    def test_a_later_run_drops_what_a_sender_repeats_after_a_crash(self) -> None:
+        server = Server(self)
+        first, writer = (self.connect(server, name=name) for name in "ab")
+        for text in "123":
+            writer.send(text, PATIENCE)
+        first.send("own", PATIENCE)  # The receipt arrives after the other messages.
+        take(first, 2)
+        first.close()
+        server.kill()
+        server.start()
+        second = self.connect(server, name="a", position=first.position)
+        self.assertEqual(second.receive(PATIENCE).data, "3")
+
+    def test_the_format_of_sent(self) -> None:
+        a, b = "a" * 16, "b" * 16
+        runs = SentRuns(json.dumps({"sent": f"{b}.7-7 nonsense {b}.9-8 {b}.3 {a}.1-2"}))
+        for number in 3, 5:
+            runs.add(f"{a}.{number}")
+        self.assertEqual(runs.append_to('{"since":""}'), f'{{"since":"","sent":"{a}.5-5 {a}.1-3 {b}.7-7"}}')
+        for sender in range(198):
+            runs.add(f"{sender:016x}.1")
+        self.assertEqual([f"{a}.1" in runs, f"{b}.7" in runs], [True, False])
+
+    def test_a_running_feed_drops_what_a_sender_repeats(self) -> None:
+        script = Script(feed_options(URL, "a, b"))
+        script.open(feed=True)
+        messages = [
+            script.entry(number, channel=channel, cursor="0" * 12, sent="0123456789abcdef.1")
+            for number, channel in enumerate("aab", 1)
+        ]
+        self.assertEqual([message.channel for message in messages if message], ["a", "b"])
 
     def test_a_feed_resumes(self) -> None:
         server, cursor = Server(self), None

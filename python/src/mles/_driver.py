@@ -22,6 +22,7 @@ from ._message import Message
 from ._options import Options
 from ._outbox import Result
 from ._protocol import Protocol, describe_close
+from ._sent import SentRuns
 from ._socket import Socket, describe, open_socket, retry_after
 from ._status import Status
 from ._storage import is_own_warning, warn_of_unstored
@@ -39,6 +40,7 @@ _log = logging.getLogger("mles")
 @dataclass
 class _Unread:
     message: Message
+    sent: str | None
     position: str | None = None
     """It also covers the receipts and announcements between this message and the next one."""
 
@@ -57,6 +59,7 @@ class Driver:
         self.is_closed = False
         self.position = options.position
         """It covers no message that is still in the inbox."""
+        self._taken = SentRuns(None if options.is_feed else options.position)
         self.status = Status("connecting")
         self._on_status = on_status
         self._context = context or ssl.create_default_context()
@@ -129,7 +132,8 @@ class Driver:
         await self._until(lambda: bool(self._inbox or self._error) or not self.protocol.can_read, timeout)
         if self._inbox and not self.is_closed:
             unread = self._inbox.popleft()
-            self.position = unread.position or self.position
+            self._taken.add(unread.sent)
+            self._move_to(unread.position)
             self._inbox_size -= len(unread.message.data)
             self._notify()
             return unread.message
@@ -162,12 +166,16 @@ class Driver:
             if self._on_status is not None:
                 self._callbacks.call(partial(self._on_status, status))
 
+    def _move_to(self, position: str | None) -> None:
+        if position is not None:
+            self.position = self._taken.append_to(position)
+
     def _note_progress(self) -> None:
         """Updates the position and the status, and wakes the callers."""
         if self._inbox:
             self._inbox[-1].position = self.protocol.position or self._inbox[-1].position
         else:
-            self.position = self.protocol.position or self.position
+            self._move_to(self.protocol.position)
         if self.protocol.is_joined and self.status.state == "connecting":
             self._set_status(Status("joined"))
         self._warn_of_unstored()
@@ -305,7 +313,7 @@ class Driver:
                     if self._is_full():  # A receipt or a report is behind messages for which there is no room.
                         protocol.skip_messages()
                 if (message := protocol.received(await socket.recv())) is not None:
-                    self._inbox.append(_Unread(message))
+                    self._inbox.append(_Unread(message, protocol.last_sent))
                     self._inbox_size += len(message.data)
                 self._note_progress()
 

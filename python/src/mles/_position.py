@@ -9,6 +9,7 @@ from typing import Any
 
 from ._envelope import ID, Entry, to_json, whole_number
 from ._recent import Recent
+from ._sent import SentRuns
 
 _MAX_SENT = 1000  # E4.1
 _MAX_FEED_REPLAY = 10_000  # Z2.3
@@ -29,6 +30,7 @@ class ChannelPosition:
         self._highest: dict[str, tuple[int, int]] = {}  # The number and time. The server heard last comes last.
         self._undated: list[str] = []  # The servers of a stored position, which contains no times.
         self._sent = Recent(_MAX_SENT)
+        self._restored = SentRuns()
 
     def restore(self, text: str, channel: str) -> None:
         """Continues at a result of `to_text`. Raises ValueError."""
@@ -47,6 +49,7 @@ class ChannelPosition:
         for server, number in (word.split(".") for word in reversed(words)):
             self._highest[server] = int(number), -1
         self._undated = list(self._highest)
+        self._restored = SentRuns(text)
 
     def to_text(self, channel: str) -> str | None:
         """Returns the format that the JavaScript and Rust libraries also use."""
@@ -88,7 +91,7 @@ class ChannelPosition:
             self._highest[server] = self._highest[server][0], entry.ts - 1
         self._highest.pop(entry.server, None)
         self._highest[entry.server] = entry.number, entry.ts
-        return entry.sent is None or self._sent.add(entry.sent)
+        return entry.sent is None or (self._sent.add(entry.sent) and entry.sent not in self._restored)
 
 
 class FeedPosition:

@@ -92,6 +92,8 @@ class Protocol:
         self.can_read = self.can_write = True
         self.name_refusal: Refused | None = None
         """Set while the client waits for its name."""
+        self.last_sent: str | None = None
+        """The `sent` of the last message that `received` has returned. None in a feed."""
         self.outbox = Outbox()
         self.private = PrivateChannel(options.cipher, options.name) if options.cipher else None
         self._monotonic, self._unix_time = monotonic, unix_time
@@ -126,7 +128,7 @@ class Protocol:
 
     @property
     def position(self) -> str | None:
-        """The position or cursor after the last frame. None if this is no place to resume."""
+        """The position or cursor after the last frame, without `sent`. None if this is no place to resume."""
         if self._has_gap or self._compares_payloads:  # A later client must find a gap that no message has reported.
             return None
         return self._feed.cursor if self._feed else self._position.to_text(self.options.channel)
@@ -389,6 +391,7 @@ class Protocol:
         if message is None:
             return None
         session.has_progress = True
+        self.last_sent = entry.sent if entry and not self._feed else None
         has_gap, self._has_gap = self._has_gap, False
         return replace(message, after_gap=True) if has_gap else message
 

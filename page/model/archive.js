@@ -226,8 +226,8 @@ export class Archive {
    * @param {any} line A line of a page (Q5.1).
    * @returns {Promise<Entry | null>} Null if the message cannot be decrypted.
    */
-  async #entryOf({ id, time, uid, kind, payload, base64, size, expired, gap }) {
-    const envelope = { id, ts: parseTime(time) };
+  async #entryOf({ id, time, uid, kind, payload, base64, size, expired, gap, sent }) {
+    const envelope = { id, ts: parseTime(time), ...(typeof sent === 'string' && { sent }) };
     if (typeof id !== 'string' || typeof uid !== 'string' || Number.isNaN(envelope.ts)) {
       throw new TypeError('The line is malformed.');
     }

@@ -35,6 +35,7 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  * @property {string} [sent] The sender's number for the message (E3.3).
  * @property {string} [key] The key that an own message had in the outbox.
  * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
+ * @property {boolean} [isRepeat] An earlier entry has the same `sent`.
  * @property {boolean} [isDeleted]
  * @property {'message' | 'change'} [unstored] The server may not have stored this message, or the
  *   user's edit, retraction or reaction.

@@ -207,3 +207,17 @@ test('after a reload, a repeated message is dropped even if its original is not 
   const page = await first.reopen(publish);
   assert.deepEqual(await page.scrollAll('older'), ['one', ...numbers(0, 60)]);
 });
+
+test('an older page does not repeat a message that the device has from before a crash', async () => {
+  const server = new FakeServer();
+  const publish = () => server.publish('one', { sent: '0123456789abcdef.1' });
+  server.publish('zero');
+  publish();
+  const first = await Page.open(server, { copy: new FakeCopy() });
+  const page = await first.reopen(() => {
+    server.messages.pop();
+    publish();
+    server.publishNumbers(0, 60);
+  });
+  assert.deepEqual([page.texts, page.unread], [['zero', 'one', ...numbers(0, 60)], '60']);
+});

@@ -205,6 +205,8 @@ export class Messages {
    */
   resolve(entry) {
     if (isReaction(entry)) return null;
+    // A later edit refers to the repeated message, and must not disappear with it.
+    if (entry.isRepeat && !this.#amendments.has(entry.id)) return null;
     if (!isAmendment(entry)) return this.#withQuote(this.#amended(entry));
     const original = this.#timeline.get(entry.target);
     if (original !== undefined) {

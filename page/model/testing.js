@@ -129,8 +129,8 @@ export class FakeServer {
       !query.has('search') || words.every((word) => data.toLowerCase().includes(word));
     const all = this.messages.filter((it) => it.ts < end && matches(it));
     const page = all.slice(-query.get('last'));
-    const lines = page.map(({ id, ts, uid, data }) => ({
-      ...{ id, uid, time: timeOf(ts), kind: 'text' },
+    const lines = page.map(({ id, ts, uid, data, sent }) => ({
+      ...{ id, uid, time: timeOf(ts), kind: 'text', sent },
       ...(data.length > query.get('stubs') ? { size: data.length } : { payload: data }),
       gap: this.#lost > 0 && id === this.messages[0].id,
     }));

@@ -89,7 +89,17 @@ export class Timeline {
       if (entry.hole) result.linked.push(entry);
       entry.hole = entry.isDetached = entry.isBridged = false;
     });
+    this.#markRepeats();
     return result;
+  }
+
+  /** The device may have a message that the server lost in a crash, and then received again (E4.1). */
+  #markRepeats() {
+    const seen = new Set();
+    for (const entry of this.entries) {
+      if (entry.sent !== undefined && seen.has(entry.sent)) entry.isRepeat = entry.isQuiet = true;
+      seen.add(entry.sent);
+    }
   }
 
   /**

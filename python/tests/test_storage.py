@@ -122,3 +122,16 @@ class Closing(unittest.IsolatedAsyncioTestCase):
         with mock.patch.object(logging.getLogger("mles"), "handlers", [handler]):
             warn_of_unstored("example.org", 1)
         self.assertEqual((verdicts, is_own_warning("see the log")), ([True], False))
+
+
+class RealServer(unittest.TestCase):
+    @mock.patch("mles._driver.REPORT_SECONDS", PATIENCE)
+    def test_a_crash_directly_after_publish_loses_nothing(self) -> None:
+        server = Server(self, "--keep", "1d")
+        for text in "abc":
+            server.post("other", "The next periodic commit is a second away.")
+            with self.assertNoLogs("mles", logging.WARNING):
+                mles.publish(server.url, text, channel="c", ssl=server.tls)
+            server.kill()
+            server.start()
+        self.assertEqual(server.payloads("c"), ["a", "b", "c"])

@@ -22,12 +22,13 @@ mod proxy;
 mod reading;
 mod released;
 mod replies;
+mod storage_reports;
 mod user;
 
 use self::{
     alerts::*, archive::*, channels::*, conversation::*, dashboard::*, deletion::*, device_copy::*,
     devices::*, images::*, invitations::*, joining::*, media::*, offline_start::*, outages::*,
-    phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
+    phone::*, pictures::*, private::*, reading::*, released::*, replies::*, storage_reports::*,
 };
 
 black_box::suite! {
@@ -72,6 +73,8 @@ black_box::suite! {
     below_a_path,
     who_comes_back,
     a_server_that_is_killed,
+    a_crash_directly_after_finish_loses_nothing,
+    a_message_that_is_not_stored_gets_a_note,
     a_server_without_entries,
     a_connection_that_is_dead,
     the_page_opens_without_the_server,

@@ -68,7 +68,7 @@ pub(crate) struct Channel {
     /// Whether a device gets notifications of it (N4.1).
     pub(crate) has_subscriptions: bool,
     /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
-    holds: u32,
+    pub(crate) holds: u32,
     /// The feed groups and silence alarms that get its messages.
     pub(crate) observers: Vec<observers::Observer>,
     /// Without members, the channel stays joined upstream until then (C1.2).

@@ -58,7 +58,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         fetched.missing = peers::missing(rows, fetch, &holes, floor, left_at)?;
     }
     let is_unplaced = match fetch.unknown_id {
-        Some(id) => rows.is_unseen(id, &holes)?, // V2.3
+        Some(id) => rows.is_unseen(id, &holes)? && rows.deleted_at(id)?.is_none(), // V2.3
         None => false,
     };
     holes.retain(|hole| {
@@ -78,6 +78,18 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         &holes,
         if fetch.is_first { 0 } else { left_at },
     );
+    for id in holes.iter().filter_map(|hole| hole.id) {
+        // The end of the hole has arrived after all. If anything is still missing, its place is unknown.
+        if let Some(first) = fetched
+            .messages
+            .iter_mut()
+            .find(|message| message.record.id().server == id.server)
+            && !first.follows_hole
+            && first.record.seq <= id.number
+        {
+            first.follows_hole = rows.at_or_after(id)?.is_some_and(|row| row.id == id);
+        }
+    }
     if let Some(first) = fetched.messages.first_mut() {
         first.follows_hole |= fetch.is_first && (has_expired || is_unplaced);
     }

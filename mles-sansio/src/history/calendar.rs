@@ -45,7 +45,7 @@ pub(crate) struct Calendar {
     observed_at: Instant,
     /// The latest date that the clock has shown, or that the archive contains.
     pub(crate) latest: u64,
-    /// The trusted time before the clock last ran ahead of it.
+    /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
     last_given: u64,
     /// When the runtime last got the trusted time.
@@ -98,7 +98,7 @@ impl Calendar {
             *trusted = TrustedTime::at(trusted.date + trusted.lead); // V8.1
         }
         if lead <= AHEAD_MAX {
-            self.floor = trusted.date;
+            self.floor = trusted.date + lead;
         }
     }
 

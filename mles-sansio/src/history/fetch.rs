@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::{FeedBatch, FeedFetch, Loss};
-use crate::api::{ConnId, EntryId, GroupId, Name, Record};
+use crate::api::{Config, ConnId, EntryId, GroupId, Name, Record};
 
 /// Limit on the cost of the messages in one answer, in bytes. A single message may exceed it.
 pub const FETCH_BYTES: u64 = 256 << 10;
@@ -94,9 +94,11 @@ impl Fetch {
     }
 
     /// Asks for the messages of an evicted window.
-    pub(crate) fn ask_for_window(&mut self, limit: usize, expired_before: u64) {
+    pub(crate) fn ask_for_window(&mut self, config: &Config, expired_before: u64) {
+        // A refill that exceeded the budget would evict itself, and end the session that waits for it.
+        self.bytes = FETCH_BYTES.min(config.history_bytes / 8);
         self.expired_before = expired_before;
-        (self.last, self.stubs) = (Some(limit as u64), Some(REFILL_PAYLOAD_MAX));
+        (self.last, self.stubs) = (Some(config.history_limit as u64), Some(REFILL_PAYLOAD_MAX));
     }
 
     /// Whether the request is for [`Fetched::survey`]. If it has `last`, the answer must also contain

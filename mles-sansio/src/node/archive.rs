@@ -175,7 +175,7 @@ impl Node {
             return;
         };
         let mut fetch = Fetch::with_purpose(Purpose::Refill(group), channel.name.clone());
-        fetch.ask_for_window(cx.config.history_limit, keep.expired_before(cx.now.unix));
+        fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
         cx.channels
             .update(group, |it| it.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4

@@ -83,7 +83,16 @@ impl Node {
             self.sessions.remember_sent(&self.cx, channel, sent); // E3.5: the window may evict the message.
         }
         let restored = self.cx.channels.update(group, |channel| {
-            if is_wrong && channel.has_accepted(uid, &entry) {
+            // Another server with the same store may have corrected the date differently.
+            let has_other_date = || {
+                channel.history.get(entry.order()).is_none()
+                    && !channel.history.losses.reach(&entry)
+                    && channel
+                        .history
+                        .messages()
+                        .any(|held| held.id() == entry.id())
+            };
+            if channel.has_accepted(uid, &entry) && (is_wrong || has_other_date()) {
                 return None; // S2.5: the node has corrected its date, or evicted it.
             }
             channel.last_ts = channel.last_ts.max(entry.ts);

@@ -132,12 +132,18 @@ impl Node {
         let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
             let accepted = channel.accept_own(now, cx.node_id, message, &cx.config)?;
-            Ok((accepted, channel.seq, channel.last_ts))
+            // Feeds get the message even if the history does not admit it.
+            let is_held = accepted.is_observed && channel.history.is_empty();
+            channel.holds += u32::from(is_held);
+            Ok((accepted, channel.seq, channel.last_ts, is_held))
         });
         match accepted {
-            Some(Ok((accepted, seq, ts))) => {
+            Some(Ok((accepted, seq, ts, is_held))) => {
                 let position = (ts, cx.node_id, seq);
                 self.distribute(group, accepted, Sender::Caller);
+                if is_held {
+                    self.cx.channels.update(group, |channel| channel.holds -= 1);
+                }
                 self.peering.links.check_interest(&mut self.cx, group);
                 self.cx.arm_expiry();
                 position

@@ -11,7 +11,7 @@ use core::time::Duration;
 use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
 use super::{DeliveryState, Session, Sessions};
-use crate::api::{ConnId, EntryId, Frame, Instant, Output, Timer};
+use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
 use crate::channel::Form;
 use crate::context::Context;
 use crate::history::{self, Archived, Fetch, FetchId, Fetched, Progress, Purpose};
@@ -50,6 +50,7 @@ pub(super) struct CatchUp {
     has_new_gap: bool,
     /// When the archive last made progress.
     progress_at: Instant,
+    last_receipt: Option<EntryId>,
     pub(super) stage: Stage,
     /// Present if the session is a feed.
     feed: Option<FeedProgress>,
@@ -89,6 +90,7 @@ impl Sessions {
             outlook: Some(outlook),
             has_gap: false,
             has_new_gap: false,
+            last_receipt: None,
             progress_at: cx.now.mono,
             stage: Stage::Queued,
         }));
@@ -201,6 +203,17 @@ impl Sessions {
             .map(|message| message.record.cost())
             .sum();
         if !continues && bytes <= cx.config.history_bytes / 16 {
+            // If its message is gone, only the next answer can confirm it (E3.2).
+            let awaited = session
+                .numbering
+                .as_mut()
+                .and_then(|numbering| numbering.awaits_receipt.take());
+            if awaited.is_some_and(|id| !channel.history.iter().any(|record| record.id() == id))
+                && awaited != catch_up.last_receipt
+            {
+                self.mark_lagging(cx, conn, LagCause::HistoryBudget);
+                return Some(());
+            }
             // V2.4
             if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
                 catch_up.report_gap(session, &mut frames);
@@ -333,6 +346,9 @@ impl CatchUp {
             (form, _) => form,
         };
         plan.since.get_or_insert_default().add(record.id());
+        if matches!(form, Form::Receipt(_)) {
+            self.last_receipt = Some(record.id());
+        }
         let is_unavailable = matches!(form, Form::Stub(_)) && plan.stubs().is_none();
         // Over HTTP, each line after a hole is marked. Other clients are told once.
         if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {

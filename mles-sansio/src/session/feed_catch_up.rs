@@ -219,10 +219,10 @@ impl FeedProgress {
             {
                 let key = FeedKey::new(Position::of(record), &channel.name);
                 if key > self.after || seen.is_some_and(|seen| place > seen) {
-                    merged.insert(
-                        key,
-                        (Some(place) > self.cursor_place).then(|| record.clone().into()),
-                    );
+                    // The place of a restored message says nothing about when a feed got it.
+                    let is_new = Some(place) > self.cursor_place
+                        || record.ts > self.cursor.ts() && matches!(place, Place::Restored(..));
+                    merged.insert(key, is_new.then(|| record.clone().into()));
                 }
                 held.insert((record.id(), &*channel.name));
                 self.seen = self.seen.max(Some(place));

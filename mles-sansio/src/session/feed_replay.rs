@@ -36,7 +36,7 @@ enum Start {
 }
 
 impl Start {
-    fn find(cursor: Option<Cursor>, sources: &[Source<'_>]) -> Self {
+    fn find(cursor: Option<Cursor>, sources: &[Source<'_>], started: u64) -> Self {
         let Some(cursor) = cursor else {
             return Self::Anywhere;
         };
@@ -48,6 +48,9 @@ impl Start {
         };
         // If two messages have the same cursor, the earlier one loses nothing.
         let place = sources.iter().filter_map(place_in).min();
+        // A peer may have supplied the message again, after messages that are newer.
+        let place =
+            place.filter(|place| cursor.ts() >= started || matches!(place, Place::Restored(..)));
         place.map_or(Self::AtTime(cursor), |place| Self::After(cursor, place))
     }
 
@@ -143,8 +146,11 @@ impl Feed {
         // V8.5: the date of the cursor's message has been corrected.
         let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
         let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
-        let start = Start::find(cursor.filter(is_usable), &sources);
+        let start = Start::find(cursor.filter(is_usable), &sources, cx.wall_clock.started);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
+        // Messages from before this run resume by their time, so the confirmation names the latest of them.
+        let rank =
+            |message: &Candidate<'_>| (message.record.ts.min(cx.wall_clock.started), message.place);
         for (channel, from) in &sources {
             let visible = channel.history.newest_messages();
             let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
@@ -156,10 +162,15 @@ impl Feed {
                     record,
                 };
                 work += 1;
-                newest = newest.filter(|newest| newest.place > place).or(Some(it));
+                newest = newest
+                    .filter(|newest| rank(newest) > rank(&it))
+                    .or(Some(it));
                 // A message that has arrived while the feed waited is not part of the history.
                 let is_wanted = count < last || record.ts > self.opened && self.has_waited; // Z2.3
-                if is_wanted && start.includes(place, record.ts) {
+                let is_known = cursor
+                    .is_some_and(|cursor| cursor.is_of(channel, record.id(), record.ts))
+                    && matches!(start, Start::AtTime(_));
+                if is_wanted && !is_known && start.includes(place, record.ts) {
                     selected.push(it);
                 }
             }
@@ -233,8 +244,7 @@ impl Feed {
             start.misses(lost) || matches!(start, Start::Anywhere) && !lost.has_expired && may_match
         };
         // Without a store, an earlier run has taken its messages with it.
-        let is_of_earlier_run =
-            matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started);
+        let is_of_earlier_run = matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started && matches!(Start::find(Some(it), sources, 0), Start::AtTime(_)));
         let is_before = |cursor: Cursor| {
             forgotten
                 .of_all_channels

@@ -6,7 +6,7 @@ use core::num::NonZeroU64;
 
 use super::reports::Reports;
 use super::{DeliveryState, Sessions};
-use crate::api::{ConnId, GroupId, NodeId, Output, Record, Seed, Sent};
+use crate::api::{ConnId, EntryId, GroupId, NodeId, Output, Record, Seed, Sent};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::envelope::{self, Request, Since};
@@ -27,6 +27,8 @@ pub(super) struct Numbering {
     pub(super) notices_from: Option<u64>,
     /// Present once the answer has promised storage reports (V7.1).
     pub(super) reports: Option<Reports>,
+    /// The last message whose receipt has to come from the replay.
+    pub(super) awaits_receipt: Option<EntryId>,
     /// The ids of the header that were beyond the window at the end of the replay.
     pub(super) since: Since,
 }
@@ -41,6 +43,7 @@ impl Numbering {
             during_wait: Vec::new(),
             notices_from: None,
             reports: None,
+            awaits_receipt: None,
             since: Since::default(),
         }
     }
@@ -126,6 +129,7 @@ impl Sessions {
                 cx.out.emit(Output::Send { conn, frames });
             }
             DeliveryState::AwaitHistory(_) | DeliveryState::CatchingUp(_) => {
+                numbering.awaits_receipt = numbering.sender.map(|_| record.id());
                 if numbering.sender.is_none() {
                     numbering.during_wait.push(record.seq);
                 }

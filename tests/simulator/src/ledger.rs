@@ -83,6 +83,7 @@ pub(crate) struct Ledger<'a> {
     messages: Vec<Message>,
     readers: Vec<Reader>,
     pub(crate) has_started_with_wrong_clock: bool,
+    pub(crate) has_loss_on_link: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
     pub(crate) audit_at: Option<Time>,
@@ -179,6 +180,7 @@ impl<'a> Ledger<'a> {
             messages: Vec::new(),
             readers: Vec::new(),
             has_started_with_wrong_clock: false,
+            has_loss_on_link: false,
             revoked_at: None,
             audit_at: None,
         }

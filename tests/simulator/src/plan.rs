@@ -185,9 +185,9 @@ impl Action {
 }
 
 impl Step {
-    /// How wrong a wrong clock is.
+    /// How wrong a wrong clock is. No two servers have the same error, or they would confirm each other (S2.5).
     pub(crate) fn clock_error(&self) -> Time {
-        [2 * HOUR, 30 * HOUR, 400 * 24 * HOUR][self.choice % 3]
+        [2 * HOUR, 30 * HOUR, 400 * 24 * HOUR][self.choice % 3] + self.target as Time * HOUR
     }
 }
 

@@ -79,7 +79,8 @@ pub fn export(
     let connection = with_path(path, || open_to_read(path))?;
     let id = find(&connection, path, channel)?;
     with_path(path, || {
-        let ids = "SELECT id FROM entry WHERE channel = ? ORDER BY ts, origin, seq";
+        // A peer can supply a message again after the window has forgotten it.
+        let ids = "SELECT min(id) FROM entry WHERE channel = ? GROUP BY origin, seq ORDER BY ts, origin, seq";
         let mut select = connection.prepare(ids)?;
         let ids = select.query_map([id], |row| row.get(0))?;
         let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;

@@ -210,6 +210,10 @@ impl Database {
         crate::history::read::read(&self.connection, "id", restore)
     }
 
+    pub(crate) fn read_losses(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+        crate::history::read::restore_losses(&self.connection, restore)
+    }
+
     /// Begins a transaction, with new dates for what is in the file.
     pub(crate) fn begin(&mut self, corrections: &[DateCorrection]) -> Result<(), Trouble> {
         if !self.is_in_place() {

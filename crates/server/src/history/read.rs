@@ -54,13 +54,21 @@ pub(crate) fn read(
     // A damaged log must not cost the entries.
     let deletions = read_deletions(connection, restore);
     read_entries(connection, order, restore)?;
-    for loss in read_losses(connection)? {
-        restore(history::Input::RestoreLoss(loss).into());
-    }
+    restore_losses(connection, restore)?;
     senders::read(connection, restore)?;
     watches::read(connection, restore)?;
     restore(dates::read(connection)?);
     deletions
+}
+
+pub(crate) fn restore_losses(
+    connection: &Connection,
+    restore: &mut dyn FnMut(Input),
+) -> Result<(), Trouble> {
+    for loss in read_losses(connection)? {
+        restore(history::Input::RestoreLoss(loss).into());
+    }
+    Ok(())
 }
 
 fn read_deletions(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {

@@ -23,6 +23,10 @@ pub(crate) fn open(
     restore: &mut dyn FnMut(Input),
 ) -> Result<Database, Trouble> {
     let opened = Database::open(path, patience, machine).and_then(|database| {
+        // Only a running server has no patience. Its clients and peers must learn of a loss before any later message.
+        if patience.is_zero() {
+            database.read_losses(restore)?;
+        }
         database.read(restore)?;
         Ok(database)
     });

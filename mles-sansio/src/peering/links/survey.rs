@@ -39,7 +39,7 @@ impl Links {
                 fetch.start = NUMBER_MAX - 1; // A runtime without surveys returns no messages.
                 // V5.6: the peer will not send what the archive has, so the archive must supply the window.
                 if channel.needs_refill(&cx.config) {
-                    fetch.ask_for_window(cx.config.history_limit, keep.expired_before(cx.now.unix));
+                    fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
                 }
                 cx.emit_history(Output::Fetch(Box::new(fetch)));
                 let requested = SurveyState::Requested(deadline);

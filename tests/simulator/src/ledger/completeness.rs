@@ -100,8 +100,10 @@ impl Ledger<'_> {
                 );
             }
         }
-        // With a prefix, a server without its peers cannot know all channels.
-        let knows_all = self.is_single() || setup.kind != Kind::FeedOfPrefix;
+        // With a prefix, a server without its peers cannot know all channels. After a peer has reported a loss, the
+        // server cannot know whether all of those messages have arrived.
+        let knows_all =
+            self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
         if is_calm
             && knows_all
             && !lacks_any
@@ -127,8 +129,20 @@ impl Ledger<'_> {
             return false;
         }
         let began = reader.first_caught_up.unwrap_or_default();
+        let clock_faults = self
+            .steps
+            .iter()
+            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
+        let has_vague_position =
+            (clock_faults.count() > 1 || self.may_trust_wrong_clock()) && !self.is_auditor(reader);
         match setup.kind {
             Kind::Everything => true,
+            // Exception 4: a position from one wrong clock looks right under the next.
+            Kind::Usual | Kind::Newest | Kind::Poller | Kind::FeedOfNames | Kind::FeedOfPrefix
+                if has_vague_position =>
+            {
+                false
+            }
             // Exception 4
             Kind::Usual | Kind::Newest => {
                 copy.at() > began + SKEW_MAX + SECOND && !copy.is_misdated()

@@ -72,12 +72,17 @@ impl World<'_> {
             self.run_for(SECOND);
         }
         self.resume_members();
-        for watcher in 0..self.watchers.len() {
-            if self.watchers[watcher].is_used || watcher >= planned_watchers {
-                self.watch(watcher, 1000 * SECOND);
+        // A script repeats a request that has failed.
+        for _ in 0..4 {
+            for index in 0..self.watchers.len() {
+                let watcher = &self.watchers[index];
+                if watcher.pipe.is_none() && (watcher.is_used || index >= planned_watchers) {
+                    self.watch(index, 1000 * SECOND);
+                    self.run_for(SECOND / 4);
+                }
             }
+            self.run_for(8 * SECOND);
         }
-        self.run_for(40 * SECOND);
         for &(server, channel) in &places {
             let pages = self.read_pages(server, channel, Key::Operator, 50);
             pages.ok_or_else(|| {

@@ -295,6 +295,7 @@ impl World<'_> {
             incoming.previous.replace(frame.clone()),
             number_in(&frame.payload),
         );
+        self.ledger.has_loss_on_link |= frame.payload.ends_with(b"]}}"); // V5.3
         let process = &self.processes[index];
         let before = process.inspect(Node::stats).unwrap_or_default();
         process.queue(NodeEvent::Frame {

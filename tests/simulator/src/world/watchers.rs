@@ -15,7 +15,7 @@ pub(super) struct Watcher {
     setup: ReaderSetup,
     reader: usize,
     pub(super) is_used: bool,
-    pipe: Option<usize>,
+    pub(super) pipe: Option<usize>,
     /// The id or the cursor from which it resumes.
     position: Option<String>,
     /// The cursor of the confirmation, which applies at the end of the replay (Z3.3).

@@ -18,7 +18,13 @@ property_tests() {
     TEST_PART=${TEST_PART:-1/1} tests --test core --test judge
 }
 
-# Bugs that are put into the core have to be noticed.
+# Seeds that no earlier run has used. A failure prints the command that repeats it.
+simulator() {
+    local first=$(($(date +%s) * 1000))
+    cargo run --profile simulator --locked --package mles-simulator -- --seeds "$first..$((first + 10000))"
+}
+
+# Bugs that are put into the core and into storage have to be noticed.
 faults() {
     python3 tests/faults.py --part "${TEST_PART:-1/1}"
 }

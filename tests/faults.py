@@ -11,6 +11,9 @@ What can be broken follows from the form of the line: a condition is never or al
 of a condition does not count. All faults are compiled into one copy of the core and chosen by a variable, so that a run
 costs one build and a second or so for each fault. As names play no part, faults survive renaming.
 
+The simulator gets the faults that no test of the core notices. It alone must find those of `simulator/mutants.json`,
+which replace an expression in the core or in the storage code. The word `mutant` selects them.
+
 With words, only faults whose description contains one of them are tried; with `--part 3/10`, every tenth, from the third.
 Exit status: 0 if a test notices each fault, else 1.
 """
@@ -25,6 +28,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from bisect import bisect
 from concurrent.futures import ThreadPoolExecutor
@@ -38,11 +42,15 @@ COMPARISON = re.compile(r" (==|!=|<=|>=|<|>) ")
 # Between the parts of a condition, the loosest first, with what makes one of them count for nothing.
 OPERATORS = {" || ": "!{} &&".format, " && ": "{} ||".format}
 
+MUTANT = "mutant"
+SEEDS = "0..1000"
+
 # Whether this fault is the chosen one. At the first sign of trouble the process ends: the other tests are not needed.
 SWITCH = """
 extern crate std;
 
-pub(crate) fn fault(number: u32) -> bool {
+/// Whether this fault is the chosen one.
+pub fn fault(number: u32) -> bool {
     static CHOSEN: std::sync::LazyLock<u32> = std::sync::LazyLock::new(|| {
         std::panic::set_hook(std::boxed::Box::new(|info| {
             std::eprintln!("{info}");
@@ -185,12 +193,27 @@ def instrument(path: Path, place: str, first: int) -> tuple[list[Fault], list[st
     return faults, solid
 
 
+def add_mutants(folder: Path) -> list[Fault]:
+    """Puts a switch in place of each listed expression."""
+    faults = []
+    for number, mutant in enumerate(json.loads((ROOT / "tests/simulator/mutants.json").read_bytes()), 1):
+        path, right = folder / mutant["file"], mutant["right"]
+        text = path.read_text(encoding="utf-8")
+        if text.count(right) != 1:
+            sys.exit(f"{mutant['file']} must contain this exactly once: {right}")
+        core = "crate" if mutant["file"].startswith("mles-sansio") else "mles_sansio"
+        switch = f"(if {core}::fault({number}) {{ {mutant['wrong']} }} else {{ {right} }})"
+        path.write_text(text.replace(right, switch), encoding="utf-8")
+        faults.append(Fault(number, mutant["file"], MUTANT, "is wrong", mutant["bug"]))
+    return faults
+
+
 def prepare(folder: Path) -> tuple[list[Fault], list[str]]:
     """A copy of the core with all its faults."""
     # The times of the copy count: what was built of an older one is out of date.
     ignored = shutil.ignore_patterns("target", ".git")
     shutil.copytree(ROOT, folder, copy_function=shutil.copy, ignore=ignored, dirs_exist_ok=True)
-    faults: list[Fault] = []
+    faults = add_mutants(folder)
     solid: list[str] = []
     source = folder / "mles-sansio" / "src"
     for path in sorted(source.rglob("*.rs")):
@@ -204,10 +227,10 @@ def prepare(folder: Path) -> tuple[list[Fault], list[str]]:
     return faults, solid
 
 
-def build(folder: Path) -> Path:
-    """The program with the core's tests. To cargo the copy is the workspace itself, so it gets a target folder of its own:
+def build(folder: Path, *what: str) -> Path:
+    """Builds one program. To cargo the copy is the workspace itself, so it gets a target folder of its own:
     else the workspace's next build would take the faults for its own core."""
-    command = ["cargo", "test", "--package", "mles-sansio", "--test", "core", "--no-run", "--locked"]
+    command = ["cargo", *what, "--locked"]
     command += ["--message-format", "json-render-diagnostics", "--target-dir", str(TARGET / "faults" / "build")]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -255,6 +278,17 @@ def run(program: Path, folder: Path, fault: int, groups: list[Group]) -> str | N
     return None
 
 
+def simulate(program: Path, fault: int) -> str | None:
+    """What the simulator says of this fault; none if all properties hold."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm" if Path("/dev/shm").is_dir() else None) as disks:
+        environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "TMPDIR": disks}
+        command = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh", str(program), "--seeds", SEEDS]
+        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    if said := re.search(r"Seed \d+ violates: [^.]*|panicked at \S+", done.stdout + done.stderr):
+        return said[0]
+    return None if "runs failed" in done.stdout else "a simulation that never ends"
+
+
 def by_duration(program: Path, folder: Path) -> list[Group]:
     """Runs each test without a fault, and returns the tests in groups."""
     listed = subprocess.check_output([program, "--list", "--skip", PANICKING], text=True)
@@ -295,13 +329,18 @@ def main() -> None:
     if options.list:
         print(*chosen, *(f"can't be broken: {line}" for line in solid), sep="\n")
         return
-    program = build(folder)
-    groups = by_duration(program, folder)
+    simulator = build(folder, "build", "--package", "mles-simulator", "--profile", "simulator")
+    if said := simulate(simulator, 0):
+        sys.exit(f"the simulator fails without any fault: {said}")
+    if any(fault.clauses != MUTANT for fault in chosen):
+        program = build(folder, "test", "--package", "mles-sansio", "--test", "core", "--no-run")
+        groups = by_duration(program, folder)
     survivors = 0
 
     def attempt(fault: Fault) -> tuple[Fault, str | None, float]:
         begin = time.monotonic()
-        return fault, run(program, folder, fault.number, groups), time.monotonic() - begin
+        said = None if fault.clauses == MUTANT else run(program, folder, fault.number, groups)
+        return fault, said or simulate(simulator, fault.number), time.monotonic() - begin
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for fault, said, took in pool.map(attempt, chosen):

@@ -19,6 +19,8 @@ states! {
     ArchiveIsBehind,
     BackupIsRestored,
     CatchUpHasSeveralParts,
+    DatesAreCorrected,
+    FeedReadsArchive,
     LossIsReported,
     MemberResumesFromFile,
     MessageIsSentAgain,

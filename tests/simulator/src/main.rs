@@ -68,7 +68,8 @@ fn main() -> ExitCode {
         Arc::new(AtomicBool::new(false)),
     )
     .expect("the signal can be handled");
-    let memory = Some(PathBuf::from("/dev/shm")).filter(|folder| folder.is_dir());
+    let memory = Some(PathBuf::from("/dev/shm"))
+        .filter(|folder| folder.is_dir() && std::env::var_os("TMPDIR").is_none());
     let folder = memory
         .unwrap_or_else(std::env::temp_dir)
         .join(format!("mles-simulator-{}", std::process::id()));

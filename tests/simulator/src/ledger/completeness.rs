@@ -32,6 +32,28 @@ impl Ledger<'_> {
         reader.first_caught_up >= self.audit_at
     }
 
+    /// Whether neither a fault nor a limit can make an archive lose messages.
+    fn is_calm(&self) -> bool {
+        let limits = self.setup.limits;
+        !self.has_step(Action::causes_doubt) && limits.scale == 0 && limits.archive_bytes.is_none()
+    }
+
+    /// Whether all servers were keeping the channel before a message, so that their archives fill each other (V5.7).
+    fn is_replicated(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let earlier = self
+            .messages
+            .iter()
+            .filter(|other| other.channel == message.channel && !other.may_be_deleted)
+            .flat_map(|other| &other.copies);
+        let receipts = earlier
+            .flat_map(|other| &other.receipts)
+            .filter(|receipt| receipt.at + 2 * SKEW_MAX < copy.at());
+        let servers = BTreeSet::from_iter(receipts.map(|receipt| receipt.server));
+        self.is_auditor(reader)
+            && (0..self.setup.servers.len())
+                .all(|server| servers.contains(&server) && self.keeps_all(server, message.channel))
+    }
+
     pub(super) fn check_completeness(
         &self,
         reader: &Reader,
@@ -46,10 +68,7 @@ impl Ledger<'_> {
         if !reader.is_caught_up {
             return reader.violates("every replay ends", "still waits".to_owned());
         }
-        let (got, is_calm) = (
-            reader.got(),
-            !self.has_step(Action::causes_doubt) && !reader.has_moved,
-        );
+        let (got, is_calm) = (reader.got(), self.is_calm() && !reader.has_moved);
         let mut lacks_any = false;
         for (number, message) in self.messages.iter().enumerate() {
             if got.contains(&number) || !reader.reads(message.channel) || message.copies.is_empty()
@@ -93,7 +112,10 @@ impl Ledger<'_> {
                 );
             }
             coverage.count_state(Rare::LossIsReported);
-            if is_calm && is_archived && self.is_single() && self.setup.limits.scale == 0 {
+            if is_calm
+                && is_archived
+                && (self.is_single() || self.is_replicated(reader, message, copy))
+            {
                 return reader.violates(
                     "readers get what the archive contains",
                     format!("lacks m{number} ({})", copy.id),
@@ -104,12 +126,7 @@ impl Ledger<'_> {
         // server cannot know whether all of those messages have arrived.
         let knows_all =
             self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
-        if is_calm
-            && knows_all
-            && !lacks_any
-            && self.setup.limits.scale == 0
-            && !reader.gaps.is_empty()
-        {
+        if is_calm && knows_all && !lacks_any && !reader.gaps.is_empty() {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
                 "lacks nothing".to_owned(),

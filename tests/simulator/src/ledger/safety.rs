@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accepted, Delivery, Ledger, Reader, Violation};
-use crate::coverage::Coverage;
+use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, GUEST_FROM, Key, Kind, SECOND, SKEW_MAX, seconds};
 
 impl Ledger<'_> {
@@ -20,6 +20,20 @@ impl Ledger<'_> {
                 .iter()
                 .try_for_each(|delivery| self.check_delivery(reader, delivery))?;
             self.check_completeness(reader, coverage)?;
+        }
+        let is_corrected = |delivery: &Delivery| {
+            self.messages[delivery.message]
+                .copies
+                .iter()
+                .all(|copy| copy.date > delivery.date)
+        };
+        if self
+            .readers
+            .iter()
+            .flat_map(|reader| &reader.deliveries)
+            .any(is_corrected)
+        {
+            coverage.count_state(Rare::DatesAreCorrected);
         }
         self.check_agreement()
     }

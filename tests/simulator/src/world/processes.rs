@@ -155,6 +155,7 @@ impl World<'_> {
                 let (count, progress, has_hole) =
                     (fetched.messages.len(), fetched.progress, fetched.has_hole);
                 self.count(Rare::PeerReadsArchive, fetch.is_for_link() && count > 0);
+                self.count(Rare::FeedReadsArchive, fetch.is_for_feed());
                 self.count(Rare::WindowIsRefilled, fetch.is_refill() && count > 0);
                 self.count(Rare::CatchUpHasSeveralParts, progress == Progress::More);
                 self.count(Rare::ArchiveIsBehind, progress == Progress::Behind);

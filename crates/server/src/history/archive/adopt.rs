@@ -74,7 +74,10 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         if may_follow_loss && id.number > previous + 1 {
             let ts = (row.get::<_, i64>(4)? as u64).saturating_sub(1);
             let skipped = Loss::new(name.clone(), origin, id.number - 1, ts);
-            source.skipped = Some(skipped);
+            let end = tables.last_undeleted(&skipped)?;
+            if end.number > previous && !tables.has_row(channel, end)? {
+                source.skipped = Some(skipped);
+            }
         }
         if tables.accounts_for(channel, name, id)? {
             source.skipped = None;
@@ -85,7 +88,7 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
                 .skipped
                 .take()
                 .iter()
-                .try_for_each(|skipped| tables.add_hole(skipped))?;
+                .try_for_each(|skipped| tables.insert_missed(channel, skipped))?;
             tables.insert(&stored)?;
         }
     }

@@ -139,19 +139,24 @@ impl<'a> Tables<'a> {
             self.channel(&loss.channel)?,
             EntryId::new(loss.origin, loss.seq),
         );
-        // If the last lost messages are deleted anyway, the message before them decides.
-        let deleted = "SELECT ifnull(min(low) - 1, ?3) FROM deletion WHERE channel = ?1 AND server = ?2 AND ?3 BETWEEN low AND high";
-        let values = params![&*loss.channel, id.server as i64, id.number as i64];
-        let number: i64 = self
-            .connection
-            .prepare_cached(deleted)?
-            .query_row(values, |row| row.get(0))?;
+        let number = self.last_undeleted(loss)?.number as i64;
         let later = "SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
             UNION ALL SELECT 1 FROM hole WHERE channel = ?1 AND kind = 1 AND server = ?2 AND seq >= ?3";
         match number == 0 || self.exists(later, [channel, id.server as i64, number])? {
             true => Ok(()),
             false => self.insert_missed(channel, loss),
         }
+    }
+
+    /// The end of a loss. If its last messages are deleted anyway, the message before them decides.
+    pub(super) fn last_undeleted(&self, loss: &Loss) -> Result<EntryId, Trouble> {
+        let select = "SELECT ifnull(min(low) - 1, ?3) FROM deletion WHERE channel = ?1 AND server = ?2 AND ?3 BETWEEN low AND high";
+        let values = params![&*loss.channel, loss.id().server as i64, loss.seq as i64];
+        let number: i64 = self
+            .connection
+            .prepare_cached(select)?
+            .query_row(values, |row| row.get(0))?;
+        Ok(EntryId::new(loss.origin, number as u64))
     }
 
     /// Records a loss, unless the archive accounts for its message (V4.6).

@@ -1,0 +1,38 @@
+//! Fixed seeds. Each test starts the program, because a simulated full disk affects the whole process.
+
+use std::process::Command;
+
+fn simulate(arguments: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_mles-simulator"))
+        .args(arguments)
+        .output()
+        .expect("the simulator starts");
+    let [report, errors] =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+    assert!(output.status.success(), "{report}{errors}");
+    report
+}
+
+#[test]
+fn the_first_seeds_pass_and_reach_every_fault_and_rare_state() {
+    simulate(&["--seeds", "0..200"]);
+}
+
+/// A change of the generator gives these seeds other plans.
+#[test]
+fn seeds_with_rare_interleavings_pass() {
+    for seed in [
+        262, 283, 386, 483, 535, 591, 604, 677, 814, 935, 1055, 1081, 1436, 1482, 1848, 2286, 2315,
+        2905, 2946, 3371,
+    ] {
+        simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
+    }
+}
+
+#[test]
+fn a_seed_gives_the_same_frames_at_the_same_times() {
+    let story = |seed: u64| simulate(&["--seed", &seed.to_string(), "--frames"]);
+    let stories = Vec::from_iter((0..6).map(story));
+    assert!(stories == Vec::from_iter((0..6).map(story)));
+    assert!(stories[0] != stories[1]);
+}

@@ -3,6 +3,5 @@
 mod harness;
 mod network;
 mod opening;
-mod random_runs;
 mod replay;
 mod silence;

@@ -1,12 +1,10 @@
-//! Random runs of networks with partitions, restarts, deletions and readers that move.
+//! Random runs of the networks that `tests/simulator` lacks: those with a shared database, and with older nodes.
 //!
 //! 1. A node never holds, stores or sends a message whose deletion it has confirmed. In the end, the
 //!    two ends of each link with the extension have the same deletions.
 //! 2. A node's archive gives a reader all that the node has stored and nobody has deleted.
 //! 3. On each connection, a reader gets rising numbers of each server, and no replay repeats an
 //!    entry. The reader gets each message, or a gap after that message's time.
-//! 4. On a single node with an archive, a reader gets no gap.
-//! 5. If all linked nodes keep a channel that they have joined, each archive is complete (V5.7).
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +26,6 @@ use crate::engine::Limits;
 use crate::net::Net;
 use crate::net::backbone::FIRST;
 use crate::search;
-
-mod linked_archives;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Kind {
@@ -344,9 +340,6 @@ impl Run {
                 let is_told = reader.last_gap >= Some(*ts);
                 assert!(is_settled || is_told, "property 3: reader {at} lacks {id}");
             }
-            if self.kinds == [Kind::Keeps] && self.peers[0].is_empty() {
-                assert_eq!(reader.last_gap, None, "property 4");
-            }
         }
     }
 
@@ -442,19 +435,6 @@ fn hosts(kinds: &'static [Kind]) -> impl Strategy<Value = Vec<Host>> {
 }
 
 const NEWER: &[Kind] = &[Kind::Keeps, Kind::WindowOnly];
-
-#[test]
-fn a_single_archive_is_complete() {
-    let networks = (0..4_usize).prop_map(|limit| (vec![(Kind::Keeps, limit, 0)], None));
-    let [deletions, holes, archived, _] = search_runs((100, 4000), networks);
-    assert!(deletions > 0 && holes == 0 && archived > 0);
-}
-
-#[test]
-fn linked_nodes() {
-    let totals = search_runs((100, 4000), (hosts(NEWER), Just(None)));
-    assert!(!totals.contains(&0), "{totals:?}");
-}
 
 #[test]
 fn nodes_with_a_shared_database() {

@@ -18,9 +18,10 @@ pub(super) struct Storage {
     reported_until: u64,
     /// The highest message number in a report of the latest connection.
     last_report: u64,
-    /// When the client stops waiting. Only an answer or a report clears the deadline, so a server
-    /// whose disk hangs delays the client once.
-    deadline: Option<Instant>,
+    /// When the wait began. Only an answer or a report ends the wait, so a server whose disk hangs delays the client once.
+    waiting_since: Option<Instant>,
+    /// How often an answer has ended the wait since the last report.
+    renewals: u8,
 }
 
 impl Client {
@@ -42,7 +43,14 @@ impl Client {
             delivered_until: self.storage.delivered_until,
             reported_until: self.storage.reported_until.max(self.queue.first()), // V7.2
             last_report: 0,
-            deadline: None,
+            waiting_since: self
+                .storage
+                .waiting_since
+                .filter(|_| self.storage.renewals >= RENEWALS_MAX),
+            renewals: self
+                .storage
+                .renewals
+                .saturating_add(self.storage.waiting_since.is_some().into()),
         };
     }
 
@@ -69,7 +77,8 @@ impl Client {
             None => return false,
         };
         if number > self.storage.last_report {
-            (self.storage.last_report, self.storage.deadline) = (number, None);
+            self.storage.last_report = number;
+            (self.storage.waiting_since, self.storage.renewals) = (None, 0);
             let end = self.entries.index_after(number).min(self.seen.sent.end());
             self.report_until(end, output);
             self.release_kept(now);
@@ -105,31 +114,35 @@ impl Client {
         self.finishing && queued > 0 && self.storage.delivered_until == queued
     }
 
-    /// Whether the client is in a wait that [`REPORT_WAIT`] limits.
-    fn waits_for_storage(&self) -> bool {
+    /// If the client waits for a report: the limit on that wait.
+    fn storage_wait(&self) -> Option<Duration> {
         let lacks_reports = !self.awaiting_storage().is_empty();
         match &self.state {
-            State::Open(session) if !session.awaits_answer() => {
-                lacks_reports && (self.has_delivered_all() || self.has_storage_backlog())
-            }
+            State::Open(session) if !session.awaits_answer() => (lacks_reports
+                && (self.has_delivered_all() || self.has_storage_backlog()))
+            .then_some(REPORT_WAIT),
             // A patient client waits for its server, which may have lost the messages.
-            State::Open(_) | State::Dialing { .. } | State::AwaitRetry { .. } => {
-                self.has_delivered_all() && !(lacks_reports && self.config.patient)
-            }
-            State::Ended => false,
+            State::Open(_) | State::Dialing { .. } | State::AwaitRetry { .. } => self
+                .has_delivered_all()
+                .then_some(if lacks_reports && self.config.patient {
+                    SERVER_WAIT
+                } else {
+                    REPORT_WAIT
+                }),
+            State::Ended => None,
         }
     }
 
     pub(super) fn storage_timeout(&self) -> Option<Instant> {
-        self.storage.deadline.filter(|_| self.waits_for_storage())
+        Some(self.storage.waiting_since? + self.storage_wait()?)
     }
 
     /// Starts the wait for a report, or ends the wait if its time is over.
     pub(super) fn limit_storage_wait(&mut self, now: Instant) {
-        if !self.waits_for_storage() {
+        let Some(limit) = self.storage_wait() else {
             return;
-        }
-        let deadline = *self.storage.deadline.get_or_insert(now + REPORT_WAIT);
+        };
+        let deadline = *self.storage.waiting_since.get_or_insert(now) + limit;
         if now < deadline {
             return;
         }
@@ -146,6 +159,10 @@ impl Client {
 
 /// How long a client waits for the next report, if it is finishing or has a backlog.
 const REPORT_WAIT: Duration = Duration::from_secs(5);
+/// How long a patient client waits for its server to return.
+const SERVER_WAIT: Duration = Duration::from_secs(60);
+/// A server that crashes after each receipt must not keep a client from ending.
+const RENEWALS_MAX: u8 = 3;
 
 /// Bytes that may await a report even if the queue is smaller. Otherwise a client could send only
 /// one full queue for each commit of the server.

@@ -217,6 +217,21 @@ fn a_patient_client_waits_for_its_server() {
 }
 
 #[test]
+fn a_patient_client_gives_up_after_a_minute() {
+    let mut sender = Sender::new(
+        ClientConfig {
+            patient: true,
+            ..config()
+        },
+        true,
+    );
+    sender.step(ClientEvent::Finish);
+    sender.closed(Goodbye::Lost);
+    sender.wait(61);
+    assert!(sender.log().contains("NotStored(0..2)"));
+}
+
+#[test]
 fn a_skipped_message_is_in_no_report() {
     let mut sender = Sender::new(config(), true);
     sender.send("oversized");

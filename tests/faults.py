@@ -279,14 +279,16 @@ def run(program: Path, folder: Path, fault: int, groups: list[Group]) -> str | N
 
 
 def simulate(program: Path, fault: int) -> str | None:
-    """What the simulator says of this fault; none if all properties hold."""
+    """What the simulator says of this fault; none if it names no violation."""
     with tempfile.TemporaryDirectory(dir="/dev/shm" if Path("/dev/shm").is_dir() else None) as disks:
         environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "TMPDIR": disks}
         command = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh", str(program), "--seeds", SEEDS]
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    if said := re.search(r"Seed \d+ violates: [^.]*|panicked at \S+", done.stdout + done.stderr):
+    if said := re.search(r"Seed \d+ violates: [^.]*|panicked at (mles-sansio|crates)\S+", done.stdout + done.stderr):
         return said[0]
-    return None if "runs failed" in done.stdout else "a simulation that never ends"
+    if "runs failed" not in done.stdout:
+        print(f"the simulator has ended early, with status {done.returncode}: {done.stderr}", flush=True)
+    return None
 
 
 def by_duration(program: Path, folder: Path) -> list[Group]:

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use crate::plan::{Action, EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
+use crate::plan::{EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
 
 mod completeness;
+mod faults;
 mod safety;
 
 #[derive(Debug)]
@@ -81,8 +82,11 @@ pub(crate) struct Ledger<'a> {
     setup: &'a Setup,
     steps: Vec<Step>,
     messages: Vec<Message>,
+    /// The size of all messages with their envelopes.
+    bytes: usize,
     readers: Vec<Reader>,
-    pub(crate) has_started_with_wrong_clock: bool,
+    /// Exception 4: a server that starts with a wrong clock, and with nothing stored, believes that clock.
+    pub(crate) may_trust_wrong_clock: bool,
     pub(crate) has_loss_on_link: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
@@ -104,8 +108,15 @@ struct Accepted {
     date: u64,
     /// The first receipt is that of the server that has accepted it.
     receipts: Vec<Receipt>,
-    /// The server that has confirmed its deletion, and when.
-    deleted: Option<(usize, Time)>,
+    deleted: Option<Deleted>,
+}
+
+/// A server has confirmed a deletion.
+#[derive(Clone, Copy)]
+struct Deleted {
+    server: usize,
+    at: Time,
+    is_forgotten: bool,
 }
 
 impl Accepted {
@@ -136,6 +147,9 @@ struct Reader {
     /// The server of its current connection, and the start of that connection.
     connection: (usize, Time),
     has_moved: bool,
+    /// Whether its position may contain a date from a wrong clock.
+    has_wrong_date: bool,
+    stubs: Vec<Id>,
     first_caught_up: Option<Time>,
     is_caught_up: bool,
     deliveries: Vec<Delivery>,
@@ -178,8 +192,9 @@ impl<'a> Ledger<'a> {
             setup,
             steps: Vec::new(),
             messages: Vec::new(),
+            bytes: 0,
             readers: Vec::new(),
-            has_started_with_wrong_clock: false,
+            may_trust_wrong_clock: false,
             has_loss_on_link: false,
             revoked_at: None,
             audit_at: None,
@@ -194,7 +209,13 @@ impl<'a> Ledger<'a> {
         self.messages.len()
     }
 
-    pub(crate) fn add_message(&mut self, channel: usize, sender: Option<(usize, usize)>) -> usize {
+    pub(crate) fn add_message(
+        &mut self,
+        channel: usize,
+        size: usize,
+        sender: Option<(usize, usize)>,
+    ) -> usize {
+        self.bytes += size + 150;
         self.messages.push(Message {
             channel,
             sender,
@@ -229,8 +250,12 @@ impl<'a> Ledger<'a> {
         copy.expect("a message keeps its id").receipts.push(receipt);
     }
 
-    /// The sender was told that a message is stored.
-    pub(crate) fn promise(&mut self, message: usize, server: usize) {
+    /// The sender was told that a message is stored. `is_current`: the process that has said so still runs.
+    pub(crate) fn promise(&mut self, message: usize, server: usize, is_current: bool) {
+        assert!(
+            !self.messages[message].copies.is_empty(),
+            "m{message} is confirmed, but no server has accepted it"
+        );
         let receipts = self.messages[message]
             .copies
             .iter_mut()
@@ -240,49 +265,7 @@ impl<'a> Ledger<'a> {
             .max_by_key(|receipt| receipt.at)
         {
             receipt.is_promised = receipt.is_kept;
-        }
-    }
-
-    /// The earliest time from which a server may not have saved what it has received. It needs `span` with a good disk.
-    pub(crate) fn unsaved_since(
-        &self,
-        server: usize,
-        now: Time,
-        span: Time,
-        amnesia: Amnesia,
-    ) -> Time {
-        let mut since = now.saturating_sub(span);
-        for step in self.steps.iter().rev().filter(|step| step.target == server) {
-            let delay = match (step.action, amnesia) {
-                (Action::SlowDisk | Action::StalledDisk, _)
-                | (Action::Overlap | Action::Crash | Action::Restart, Amnesia::Disk) => SECOND,
-                // A server with a full disk can still leave a mark, but neither sync it nor put it into a backup.
-                (Action::FullDisk, Amnesia::Disk) => 61 * SECOND,
-                _ => continue,
-            };
-            if step.at + step.lasts + delay >= since {
-                since = since.min(step.at.saturating_sub(span));
-            }
-        }
-        since
-    }
-
-    /// A server may have lost everything that it has learned from a time on.
-    pub(crate) fn forget(&mut self, server: usize, since: Time, amnesia: Amnesia) {
-        for copy in self
-            .messages
-            .iter_mut()
-            .flat_map(|message| &mut message.copies)
-        {
-            for receipt in copy
-                .receipts
-                .iter_mut()
-                .filter(|receipt| receipt.server == server && receipt.at >= since)
-            {
-                receipt.is_forgotten |= amnesia == Amnesia::Disk || !receipt.is_promised;
-            }
-            copy.deleted
-                .take_if(|(by, at)| amnesia == Amnesia::Disk && *by == server && *at >= since);
+            receipt.is_forgotten &= !(receipt.is_promised && is_current);
         }
     }
 
@@ -310,7 +293,11 @@ impl<'a> Ledger<'a> {
                 };
                 message.may_be_deleted |= matches;
                 if matches && is_stored && shown.is_some() {
-                    copy.deleted = Some((setup.server, now));
+                    copy.deleted = Some(Deleted {
+                        server: setup.server,
+                        at: now,
+                        is_forgotten: false,
+                    });
                 }
             }
         }
@@ -328,6 +315,8 @@ impl<'a> Ledger<'a> {
             setup,
             connection: (setup.server, 0),
             has_moved: false,
+            has_wrong_date: false,
+            stubs: Vec::new(),
             first_caught_up: None,
             is_caught_up: false,
             deliveries: Vec::new(),
@@ -354,6 +343,8 @@ impl<'a> Ledger<'a> {
     pub(crate) fn catch_up(&mut self, reader: usize, now: Time) {
         self.readers[reader].first_caught_up.get_or_insert(now);
         self.readers[reader].is_caught_up = true;
+        self.readers[reader].has_wrong_date |= self.has_wrong_clock_at(now)
+            || self.has_wrong_clock_at(self.readers[reader].connection.1);
     }
 
     pub(crate) fn deliver(&mut self, reader: usize, at: Time, payload: &[u8], id: Id, date: u64) {
@@ -361,6 +352,7 @@ impl<'a> Ledger<'a> {
             &mut self.readers[reader],
             number_in(payload).expect("only messages are delivered"),
         );
+        reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
         let (server, connected_at) = reader.connection;
         reader.deliveries.push(Delivery {
             message,
@@ -372,48 +364,17 @@ impl<'a> Ledger<'a> {
         });
     }
 
+    /// A page shows a message whose payload has expired.
+    pub(crate) fn deliver_stub(&mut self, reader: usize, id: Id) {
+        self.readers[reader].stubs.push(id);
+    }
+
     pub(crate) fn report_gap(&mut self, reader: usize, at: Time) {
         let reader = &mut self.readers[reader];
         reader.gaps.push(Gap {
             at,
             place: reader.deliveries.len(),
         });
-    }
-
-    fn has_step(&self, matches: impl Fn(Action) -> bool) -> bool {
-        self.steps.iter().any(|step| matches(step.action))
-    }
-
-    /// Whether all messages pass through one process at a time.
-    fn is_single(&self) -> bool {
-        self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
-    }
-
-    fn has_wrong_clock(&self) -> bool {
-        self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
-    }
-
-    /// Exception 4: a server that starts with a wrong clock, and without its stored time, believes that clock.
-    fn may_trust_wrong_clock(&self) -> bool {
-        let may_lose_time = self.has_step(|action| {
-            matches!(
-                action,
-                Action::Wipe
-                    | Action::Restore
-                    | Action::PowerCut
-                    | Action::FullDisk
-                    | Action::StalledDisk
-                    | Action::SlowDisk
-            )
-        });
-        may_lose_time && self.has_started_with_wrong_clock
-    }
-
-    /// Whether a server's settings let nothing of a channel expire in a run.
-    fn keeps_all(&self, server: usize, channel: usize) -> bool {
-        let keep = self.setup.servers[server].keep[channel];
-        (keep == "forever" || keep == "1y" && !self.may_trust_wrong_clock())
-            && self.setup.limits.archive_bytes.is_none()
     }
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::{Accepted, Ledger, Message, Reader, Receipt, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
 
 impl Reader {
     fn got(&self) -> BTreeSet<usize> {
@@ -28,14 +28,21 @@ impl Reader {
 }
 
 impl Ledger<'_> {
-    fn is_auditor(&self, reader: &Reader) -> bool {
-        reader.first_caught_up >= self.audit_at
+    pub(crate) fn has_everyone_caught_up(&self) -> bool {
+        self.readers
+            .iter()
+            .all(|reader| reader.is_caught_up || !self.is_owed_anything(reader))
     }
 
-    /// Whether neither a fault nor a limit can make an archive lose messages.
-    fn is_calm(&self) -> bool {
-        let limits = self.setup.limits;
-        !self.has_step(Action::causes_doubt) && limits.scale == 0 && limits.archive_bytes.is_none()
+    fn is_owed_anything(&self, reader: &Reader) -> bool {
+        let (setup, (_, connected_at)) = (reader.setup, reader.connection);
+        let is_revoked = setup.key == Key::Revocable && self.revoked_at.is_some();
+        // Exception 5: an export has no notices. It must agree with the pages instead.
+        connected_at > 0 && !is_revoked && !matches!(setup.kind, Kind::Export | Kind::SendOnly)
+    }
+
+    fn is_auditor(&self, reader: &Reader) -> bool {
+        reader.first_caught_up >= self.audit_at
     }
 
     /// Whether all servers were keeping the channel before a message, so that their archives fill each other (V5.7).
@@ -59,16 +66,17 @@ impl Ledger<'_> {
         reader: &Reader,
         coverage: &mut Coverage,
     ) -> Result<(), Violation> {
-        let (setup, (_, connected_at)) = (reader.setup, reader.connection);
-        let is_revoked = setup.key == Key::Revocable && self.revoked_at.is_some();
-        // Exception 5: an export has no notices. It must agree with the pages instead.
-        if connected_at == 0 || is_revoked || setup.kind == Kind::Export {
+        let setup = reader.setup;
+        if !self.is_owed_anything(reader) {
             return Ok(());
         }
         if !reader.is_caught_up {
             return reader.violates("every replay ends", "still waits".to_owned());
         }
-        let (got, is_calm) = (reader.got(), self.is_calm() && !reader.has_moved);
+        let (got, is_calm) = (
+            reader.got(),
+            self.is_calm_until(Time::MAX) && !reader.has_moved,
+        );
         let mut lacks_any = false;
         for (number, message) in self.messages.iter().enumerate() {
             if got.contains(&number) || !reader.reads(message.channel) || message.copies.is_empty()
@@ -126,7 +134,11 @@ impl Ledger<'_> {
         // server cannot know whether all of those messages have arrived.
         let knows_all =
             self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
-        if is_calm && knows_all && !lacks_any && !reader.gaps.is_empty() {
+        let is_needless = reader
+            .gaps
+            .first()
+            .is_some_and(|gap| self.is_calm_until(gap.at));
+        if is_needless && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
                 "lacks nothing".to_owned(),
@@ -150,8 +162,9 @@ impl Ledger<'_> {
             .steps
             .iter()
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        let has_vague_position =
-            (clock_faults.count() > 1 || self.may_trust_wrong_clock()) && !self.is_auditor(reader);
+        let has_vague_position = (clock_faults.count() > 1 && reader.has_wrong_date
+            || self.may_trust_wrong_clock)
+            && !self.is_auditor(reader);
         match setup.kind {
             Kind::Everything => true,
             // Exception 4: a position from one wrong clock looks right under the next.
@@ -167,12 +180,19 @@ impl Ledger<'_> {
             Kind::Poller | Kind::FeedOfNames | Kind::FeedOfPrefix => {
                 // Exception 3
                 let arrival = reader.receipts(copy).map(|receipt| receipt.at).max();
-                let is_in_time = self.is_single()
-                    || reader.deliveries.iter().all(|passed| {
-                        passed.date < copy.date
-                            || arrival.is_some_and(|at| at < passed.connected_at)
-                    });
-                is_in_time && !copy.is_misdated()
+                let resumed_after = reader
+                    .deliveries
+                    .iter()
+                    .filter(|passed| passed.date >= copy.date && passed.at <= reader.connection.1);
+                let mut passed = resumed_after
+                    .flat_map(|passed| &self.messages[passed.message].copies)
+                    .flat_map(|passed| &passed.receipts);
+                let is_late = passed.any(|passed| {
+                    passed.server == setup.server
+                        && (arrival.is_none_or(|at| at >= passed.at)
+                            || self.has_step(|action| action == Action::Overlap))
+                });
+                (self.is_single() || !is_late) && !copy.is_misdated()
             }
             Kind::Pages => {
                 // Pages end where the retention does, and show a hole only before a message.
@@ -183,7 +203,7 @@ impl Ledger<'_> {
                     _ if self.setup.limits.archive_bytes.is_some() => true,
                     "1h" => copy.at() + HOUR < began + 2 * SKEW_MAX || self.has_wrong_clock(),
                     _ => {
-                        self.may_trust_wrong_clock()
+                        self.may_trust_wrong_clock
                             || self.has_wrong_clock() && !self.is_auditor(reader)
                     }
                 };
@@ -233,10 +253,11 @@ impl Ledger<'_> {
                     .map_or(usize::MAX, |(place, _)| place)
             }
         };
-        reader
-            .gaps
-            .iter()
-            .any(|gap| gap.at >= copy.at() && allowed.contains(&gap.place))
+        reader.stubs.contains(&copy.id)
+            || reader
+                .gaps
+                .iter()
+                .any(|gap| gap.at >= copy.at() && allowed.contains(&gap.place))
     }
 
     /// After the faults, every kind of reader gets at least what the pages of its server show.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Delivery, Ledger, Reader, Violation};
+use super::{Accepted, Deleted, Delivery, Ledger, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, GUEST_FROM, Key, Kind, SECOND, SKEW_MAX, seconds};
 
@@ -40,12 +40,8 @@ impl Ledger<'_> {
 
     /// Whether some clock was wrong when a server accepted a message.
     fn had_wrong_clock(&self, copy: &Accepted) -> bool {
-        let mut faults = self
-            .steps
-            .iter()
-            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        let needs_operator = self.may_trust_wrong_clock() && Some(copy.at()) < self.audit_at;
-        needs_operator || faults.any(|step| (step.at..=step.at + step.lasts).contains(&copy.at()))
+        let needs_operator = self.may_trust_wrong_clock && Some(copy.at()) < self.audit_at;
+        needs_operator || self.has_wrong_clock_at(copy.at())
     }
 
     fn check_dates(&self) -> Result<(), Violation> {
@@ -71,8 +67,12 @@ impl Ledger<'_> {
         let is_member = !kind.is_snapshot() && !kind.resumes_by_date();
         let (mut ids, mut messages, mut latest) =
             (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
-        let is_certain = self.is_single() && !self.has_step(Action::causes_doubt);
         for delivery in &reader.deliveries {
+            let is_certain = self.is_single()
+                && !self
+                    .steps
+                    .iter()
+                    .any(|step| step.at <= delivery.at && step.action.causes_doubt());
             let (number, message) = (delivery.message, &self.messages[delivery.message]);
             let earlier = ids.insert((number, delivery.id), delivery.connected_at);
             if !messages.insert(number) {
@@ -82,7 +82,10 @@ impl Ledger<'_> {
                     Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
                     // Exception 2
                     None => {
-                        !(is_certain || self.is_single() && kind.is_snapshot())
+                        !(is_certain
+                            || self.is_single()
+                                && kind.is_snapshot()
+                                && !self.has_step(|action| action == Action::FullDisk))
                             || !message.copies.iter().all(|copy| copy.receipts[0].is_kept)
                     }
                 };
@@ -144,9 +147,13 @@ impl Ledger<'_> {
                 format!("got m{number}"),
             );
         }
-        let is_deleted = |(server, at)| {
-            at < delivery.connected_at && server == delivery.server
-                || Some(delivery.connected_at) >= self.audit_at
+        let is_deleted = |deleted: Deleted| match Some(delivery.connected_at) >= self.audit_at {
+            true => !deleted.is_forgotten || self.has_spread(deleted), // Exception 1
+            false => {
+                !deleted.is_forgotten
+                    && deleted.server == delivery.server
+                    && deleted.at < delivery.connected_at
+            }
         };
         match copy.deleted.is_some_and(is_deleted) {
             true => reader.violates(

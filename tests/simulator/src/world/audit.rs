@@ -35,7 +35,7 @@ impl World<'_> {
                 unix: self.processes[process].threads.machine.date(),
                 ..Now::default()
             };
-            if self.ledger.has_started_with_wrong_clock
+            if self.ledger.may_trust_wrong_clock
                 && self.processes[process]
                     .inspect(|node| node.clock_lag(now))
                     .flatten()
@@ -72,8 +72,11 @@ impl World<'_> {
             self.run_for(SECOND);
         }
         self.resume_members();
-        // A script repeats a request that has failed.
-        for _ in 0..4 {
+        // A script repeats a request that has failed. With a tiny history, each attempt makes only a little room (L3.9).
+        for round in 0..80 {
+            if round >= 4 && self.ledger.has_everyone_caught_up() {
+                break;
+            }
             for index in 0..self.watchers.len() {
                 let watcher = &self.watchers[index];
                 if watcher.pipe.is_none() && (watcher.is_used || index >= planned_watchers) {
@@ -102,10 +105,9 @@ impl World<'_> {
             ));
         }
         if let Some(stuck) = self.members.iter().position(|member| {
-            member
-                .client
-                .as_ref()
-                .is_some_and(|client| client.unconfirmed() > 0)
+            member.client.as_ref().is_some_and(|client| {
+                client.unconfirmed() > 0 || !client.awaiting_storage().is_empty()
+            })
         }) {
             return Err(Violation::new(
                 "every message is confirmed",

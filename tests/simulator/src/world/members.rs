@@ -20,8 +20,8 @@ pub(super) struct Member {
     pub(super) client: Option<Client>,
     pub(super) runs: usize,
     pub(super) offline_until: Time,
-    /// The server of its last connection.
-    server: usize,
+    /// The process of its last connection.
+    process: usize,
     state_file: Option<Position>,
     /// The client's id of its connection, and the pipe.
     connection: Option<(ConnId, usize)>,
@@ -40,7 +40,7 @@ impl World<'_> {
             client: None,
             runs: 0,
             offline_until: 0,
-            server: setup.server,
+            process: setup.server,
             state_file: None,
             connection: None,
             unreported: Vec::new(),
@@ -56,7 +56,7 @@ impl World<'_> {
         }
         let mut config =
             ClientConfig::new(format!("member{index}"), CHANNELS[member.setup.channel]);
-        (config.key, config.patient) = (secret(member.setup.key), true);
+        (config.key, config.patient) = (secret(member.setup.key), index % 2 == 0);
         member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         member.runs += 1;
         member.unreported.clear();
@@ -96,9 +96,11 @@ impl World<'_> {
             .as_ref()
             .is_some_and(|client| client.accepts(&Frame::text("")).is_ok())
         {
-            let message = self
-                .ledger
-                .add_message(member.setup.channel, Some((member.reader, member.runs)));
+            let message = self.ledger.add_message(
+                member.setup.channel,
+                size,
+                Some((member.reader, member.runs)),
+            );
             member.unreported.push(Some(message));
             self.step_client(
                 index,
@@ -151,6 +153,7 @@ impl World<'_> {
     )]
     fn execute_for_member(&mut self, index: usize, output: ClientOutput) {
         let (now, member) = (self.now(), &mut self.members[index]);
+        let process = &self.processes[member.process];
         match output {
             ClientOutput::Dial { conn } => self.member_dials(index, conn),
             ClientOutput::Send { frame, .. } => self.member_writes(index, Packet::Frame(frame)),
@@ -166,11 +169,16 @@ impl World<'_> {
             ClientOutput::Stored(range) => {
                 for message in range.filter_map(|number| member.unreported[number as usize].take())
                 {
-                    self.ledger.promise(message, member.server);
+                    self.ledger
+                        .promise(message, process.server, process.services.is_some());
                 }
             }
             ClientOutput::NotStored(range) => {
                 range.for_each(|number| member.unreported[number as usize] = None);
+                assert!(
+                    !self.ledger.is_undisturbed(),
+                    "member {index} is warned without a fault"
+                );
                 self.count(Rare::SenderIsWarned, true);
             }
             ClientOutput::Advanced(advance) => {
@@ -194,7 +202,8 @@ impl World<'_> {
                     .flatten()
                     .filter(|_| end == Ended::Done)
                 {
-                    self.ledger.promise(message, member.server);
+                    self.ledger
+                        .promise(message, process.server, process.services.is_some());
                 }
                 self.quit_member(index);
             }
@@ -220,7 +229,7 @@ impl World<'_> {
         let pipe = self.connect(End::Member(index), process);
         self.opened(process, pipe ^ 1, Role::Accepted);
         self.members[index].connection = Some((conn, pipe));
-        self.members[index].server = self.processes[process].server;
+        self.members[index].process = process;
         let mut features = ServerFeatures::default();
         (features.marks_live, features.has_entries) = (true, true);
         self.step_client(index, ClientInput::Opened { conn, features });

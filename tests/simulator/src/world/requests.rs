@@ -39,7 +39,7 @@ impl World<'_> {
         let Some(process) = self.servers[server].process else {
             return;
         };
-        let message = self.ledger.add_message(channel, None);
+        let message = self.ledger.add_message(channel, size, None);
         let (frame, receipt) = (
             Frame::text(payload(message, size)),
             self.receipt(process, message),
@@ -56,7 +56,7 @@ impl World<'_> {
         );
         self.count(Rare::PostIsNotStored, !is_stored);
         if is_stored {
-            self.ledger.promise(message, server);
+            self.ledger.promise(message, server, true);
         }
     }
 
@@ -95,10 +95,13 @@ impl World<'_> {
         for message in pages.into_iter().rev().flatten() {
             let (record, id) = (&message.record, message.record.id());
             self.count(Rare::PayloadHasExpired, message.stub.is_some());
-            if message.follows_hole || message.stub.is_some() {
+            if message.follows_hole {
                 self.ledger.report_gap(reader, now);
             }
-            if message.stub.is_none() {
+            if message.stub.is_some() {
+                self.ledger
+                    .deliver_stub(reader, Id::new(id.server, id.number));
+            } else {
                 self.ledger.deliver(
                     reader,
                     now,

@@ -124,7 +124,10 @@ impl World<'_> {
                 threads.clone(),
             )
         });
-        self.ledger.has_started_with_wrong_clock |= machine.has(|state| state.wrong_clock);
+        if machine.has(|state| state.wrong_clock) {
+            self.ledger
+                .note_start_with_wrong_clock(server, self.clock.now());
+        }
         let (main, writer, services) = started.expect("a server starts with any disk");
         *lock(&threads.main) = Some(main);
         *lock(&threads.writer) = Some(WriterThread {

@@ -1,0 +1,139 @@
+//! What the faults of a run may have destroyed, and thus which exceptions apply.
+
+use super::{Amnesia, Deleted, Ledger};
+use crate::plan::{Action, SECOND, Time};
+
+impl Ledger<'_> {
+    /// The earliest time from which a server may not have saved what it has received. It needs `span` with a good disk.
+    pub(crate) fn unsaved_since(
+        &self,
+        server: usize,
+        now: Time,
+        span: Time,
+        amnesia: Amnesia,
+    ) -> Time {
+        let mut since = now.saturating_sub(span);
+        for step in self.steps.iter().rev().filter(|step| step.target == server) {
+            let delay = match (step.action, amnesia) {
+                (Action::SlowDisk | Action::StalledDisk, _)
+                | (Action::Overlap | Action::Crash | Action::Restart, Amnesia::Disk) => SECOND,
+                // A server with a full disk can still leave a mark, but neither sync it nor put it into a backup.
+                (Action::FullDisk, Amnesia::Disk) => 61 * SECOND,
+                _ => continue,
+            };
+            if step.at + step.lasts + delay >= since {
+                since = since.min(step.at.saturating_sub(span));
+            }
+        }
+        since
+    }
+
+    /// A server may have lost everything that it has learned from a time on.
+    pub(crate) fn forget(&mut self, server: usize, since: Time, amnesia: Amnesia) {
+        for copy in self
+            .messages
+            .iter_mut()
+            .flat_map(|message| &mut message.copies)
+        {
+            for receipt in copy
+                .receipts
+                .iter_mut()
+                .filter(|receipt| receipt.server == server && receipt.at >= since)
+            {
+                receipt.is_forgotten |= amnesia == Amnesia::Disk || !receipt.is_promised;
+            }
+            if let Some(deleted) = &mut copy.deleted {
+                deleted.is_forgotten |=
+                    amnesia == Amnesia::Disk && deleted.server == server && deleted.at >= since;
+            }
+        }
+    }
+
+    /// Whether neither a fault nor a limit can have made an archive lose messages up to a time.
+    pub(super) fn is_calm_until(&self, time: Time) -> bool {
+        let limits = self.setup.limits;
+        let fits_backlog = self.bytes < (32 << 20) >> limits.scale;
+        fits_backlog
+            && limits.archive_bytes.is_none()
+            && !self
+                .steps
+                .iter()
+                .any(|step| step.at <= time && step.action.causes_doubt())
+    }
+
+    /// Whether nothing so far gives a sender a reason to warn its user.
+    pub(crate) fn is_undisturbed(&self) -> bool {
+        let limits = self.setup.limits;
+        let may_lag = limits.outbox < self.bytes || limits.history_bytes < 1 << 20;
+        self.is_calm_until(Time::MAX) && !may_lag && !self.has_step(|action| action >= Action::Quit)
+    }
+
+    pub(super) fn has_wrong_clock_at(&self, time: Time) -> bool {
+        let mut faults = self
+            .steps
+            .iter()
+            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
+        faults.any(|step| (step.at..=step.at + step.lasts).contains(&time))
+    }
+
+    /// Whether a deletion has had a working link to a server that has never lost anything.
+    pub(super) fn has_spread(&self, deleted: Deleted) -> bool {
+        let mut faults = self.steps.iter().filter(|step| {
+            step.action.causes_doubt() || (Action::Cut..=Action::Restart).contains(&step.action)
+        });
+        self.setup.servers.len() > 1
+            && faults.all(|step| {
+                let is_near = step.at < deleted.at + 5 * SECOND
+                    && deleted.at < step.at + step.lasts + 60 * SECOND;
+                !is_near && (step.target == deleted.server || !step.action.causes_doubt())
+            })
+    }
+
+    pub(super) fn has_step(&self, matches: impl Fn(Action) -> bool) -> bool {
+        self.steps.iter().any(|step| matches(step.action))
+    }
+
+    /// Whether all messages pass through one process at a time.
+    pub(super) fn is_single(&self) -> bool {
+        self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
+    }
+
+    pub(super) fn has_wrong_clock(&self) -> bool {
+        self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
+    }
+
+    pub(crate) fn note_start_with_wrong_clock(&mut self, server: usize, now: Time) {
+        let may_lose_time = self.has_step(|action| {
+            matches!(
+                action,
+                Action::Wipe
+                    | Action::Restore
+                    | Action::PowerCut
+                    | Action::FullDisk
+                    | Action::StalledDisk
+                    | Action::SlowDisk
+            )
+        });
+        let lasting = self
+            .messages
+            .iter()
+            .filter(|message| !message.may_be_deleted && self.keeps_all(server, message.channel));
+        let has_message = lasting
+            .flat_map(|message| &message.copies)
+            .flat_map(|copy| &copy.receipts)
+            .any(|receipt| {
+                receipt.server == server
+                    && receipt.is_kept
+                    && !receipt.is_forgotten
+                    && receipt.at + 2 * SECOND < now
+            });
+        self.may_trust_wrong_clock |= may_lose_time || !has_message;
+    }
+
+    /// Whether a server's settings let nothing of a channel expire in a run.
+    pub(super) fn keeps_all(&self, server: usize, channel: usize) -> bool {
+        let keep = self.setup.servers[server].keep[channel];
+        (keep == "forever" || keep == "1y" && !self.may_trust_wrong_clock)
+            && self.setup.limits.archive_bytes.is_none()
+    }
+}

@@ -103,10 +103,19 @@ impl Context {
             return self.now;
         };
         let unix = calendar.next_date(self.now);
-        if let Some(trusted) = calendar.take_unstored(true) {
+        Now { unix, ..self.now }
+    }
+
+    /// Passes the trusted time to the runtime if that is due. `is_writing`: the runtime is about to write anyway.
+    #[inline]
+    pub(crate) fn store_time(&mut self, is_writing: bool) {
+        if let Some(trusted) = self
+            .calendar
+            .as_mut()
+            .and_then(|calendar| calendar.take_unstored(is_writing))
+        {
             self.emit_history(history::Output::TrustedTime(Box::new(trusted)));
         }
-        Now { unix, ..self.now }
     }
 
     /// The operator or a peer confirms the clock (V8.4).

@@ -328,6 +328,7 @@ impl Node {
 
     fn shutdown(&mut self) {
         self.cx.shutting_down = true;
+        self.cx.store_time(true);
         self.bridges.close_all(&mut self.cx);
         let conns = self
             .sessions

@@ -70,6 +70,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         !is_covered && !is_stubbed && hole.ts >= start && hole.found >= left_at
     });
     fetched.start = start;
+    fetched.found = holes.iter().map(|hole| hole.found).max();
     fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
     merge(rows, fetch, heads, fetched)?;
     holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);

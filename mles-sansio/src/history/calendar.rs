@@ -47,6 +47,8 @@ pub(crate) struct Calendar {
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
+    /// The latest date of earlier runs.
+    restored: u64,
     last_given: u64,
     /// When the runtime last got the trusted time.
     stored_at: Option<Instant>,
@@ -56,7 +58,9 @@ impl Calendar {
     /// `newest` is the latest stored date.
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
         self.latest = self.latest.max(newest);
-        match stored {
+        self.restored = self.restored.max(newest);
+        // Without a stored message, the clock cannot be wrong about anything.
+        match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
             Some(stored) => self.trust(now, stored),
             None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
                 self.trust(now, TrustedTime::at(now.unix))
@@ -111,10 +115,19 @@ impl Calendar {
     /// Whether this date is wrong, rather than the clock (V8.3).
     #[inline]
     pub(crate) fn is_wrong(&self, date: u64, now: Now) -> bool {
+        // After downtime, the trusted time lags, and a clock that is later may still be behind.
+        let is_sure = |trusted: TrustedTime| {
+            now.unix <= trusted.date.saturating_add(AHEAD_MAX) || !is_ahead(self.restored, now)
+        };
         is_ahead(date, now)
-            && self.trusted.is_some()
+            && self.trusted.is_some_and(is_sure)
             && self.overrides(now).is_none()
             && now.unix >= EARLIEST
+    }
+
+    /// No date is ahead of the clock any longer.
+    pub(crate) fn note_correction(&mut self, now: Now) {
+        (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than
@@ -179,6 +192,23 @@ mod tests {
         let date = NOON + 1000 * HOUR;
         assert!(after(&[at(1, 1001), at(24, 1024)]).is_wrong(date, at(24, 24)));
         assert!(!after(&[at(1, 1001), at(25, 1025)]).is_wrong(date, at(25, 25)));
+    }
+
+    /// V8.3
+    #[test]
+    fn dates_of_earlier_runs_change_only_if_the_clock_agrees_with_the_trusted_time() {
+        let (mut calendar, date) = (Calendar::default(), NOON + 500 * HOUR);
+        calendar.restore(at(0, 24), Some(TrustedTime::at(NOON)), date);
+        assert!(!calendar.is_wrong(date, at(0, 24)));
+        assert!(calendar.is_wrong(date, at(0, 0)));
+    }
+
+    /// V8.1
+    #[test]
+    fn an_empty_history_follows_the_clock() {
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 0), Some(TrustedTime::at(NOON + 500 * HOUR)), 0);
+        assert_eq!(calendar.next_date(at(0, 0)), NOON);
     }
 
     /// V8.2

@@ -136,6 +136,8 @@ pub struct Fetched {
     /// The answer to a survey. Without it, the archives of peers do not fill each other.
     pub survey: Option<Survey>,
     pub(crate) feed: Option<Box<FeedBatch>>,
+    /// When the archive recorded the latest of the holes, if that is known.
+    pub(crate) found: Option<u64>,
 }
 
 /// What the archive has of a channel (V5.6). Times are in microseconds since 1970.
@@ -162,6 +164,7 @@ impl Fetched {
             progress,
             missing: Vec::new(),
             survey: None,
+            found: None,
             feed: None,
         }
     }
@@ -177,6 +180,7 @@ impl Fetched {
             progress: Progress::Failed,
             missing: Vec::new(),
             survey: None,
+            found: None,
             feed: None,
         }
     }

@@ -290,6 +290,13 @@ impl Channel {
     /// The place before each entry that follows a skipped number, and precedes a loss of its origin. A channel records
     /// only the newest loss, so earlier ones may be there.
     fn skips(&self, deletions: &DeletionLog) -> Vec<Position> {
+        if !self
+            .history
+            .iter()
+            .any(|record| self.history.losses.reach(record))
+        {
+            return Vec::new();
+        }
         let held = BTreeSet::from_iter(self.history.iter().map(|record| record.id()));
         let skip = |record: &Record| {
             let mut id = EntryId::new(record.origin, record.seq - 1);

@@ -1,6 +1,5 @@
 //! Corrects the dates of all channels after the clock was ahead (spec: V8).
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -8,11 +7,11 @@ use super::Node;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, Now, Output};
 use crate::channel::DateCorrection;
-use crate::history::{self, calendar::is_ahead};
+use crate::history::calendar::is_ahead;
 
 impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
-    /// date is wrong. The operator has to set the clock, or to confirm it with [`history::Input::TrustClock`].
+    /// date is wrong. The operator has to set the clock, or to confirm it with [`TrustClock`](crate::history::Input::TrustClock).
     #[must_use]
     pub fn clock_lag(&self, now: Now) -> Option<Duration> {
         let calendar = self.cx.calendar.as_ref()?;
@@ -35,11 +34,9 @@ impl Node {
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
         if is_wrong {
-            calendar.latest = cx.now.unix;
+            calendar.note_correction(cx.now);
         }
-        if let Some(trusted) = calendar.take_unstored(false) {
-            cx.emit_history(history::Output::TrustedTime(Box::new(trusted)));
-        }
+        cx.store_time(false);
         if is_wrong {
             self.correct_all_dates(latest, floor); // V8.3
         }
@@ -61,6 +58,10 @@ impl Node {
                 .fold(floor, u64::max);
             groups.push(group);
         }
+        let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark.ts);
+        floor = forgotten
+            .filter(|date| *date <= latest_right)
+            .fold(floor, u64::max);
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,

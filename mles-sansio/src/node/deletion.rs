@@ -123,6 +123,8 @@ impl Node {
         if is_new {
             let range = deletion.range;
             report_deletion_to_feeds(cx, &deletion.channel, range); // Z2.4
+            self.sessions
+                .report_deletion_in_catch_up(cx, &deletion.channel, range);
             let link = match cause {
                 Cause::Link(conn) => Some(conn),
                 Cause::Local | Cause::Restored => None,

@@ -245,6 +245,7 @@ impl Node {
                 self.observe(group, &record);
             }
             if let Some((channel, who)) = accepted.stored {
+                self.cx.store_time(true);
                 self.cx.out.emit(Output::Store {
                     channel,
                     record,

@@ -85,7 +85,8 @@ impl Node {
         let restored = self.cx.channels.update(group, |channel| {
             // Another server with the same store may have corrected the date differently.
             let has_other_date = || {
-                channel.history.get(entry.order()).is_none()
+                message_ts.is_some()
+                    && channel.history.get(entry.order()).is_none()
                     && !channel.history.losses.reach(&entry)
                     && channel
                         .history

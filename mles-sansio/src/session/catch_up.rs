@@ -12,11 +12,10 @@ use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
-use crate::channel::Form;
 use crate::context::Context;
-use crate::history::{self, Archived, Fetch, FetchId, Fetched, Progress, Purpose};
-use crate::wire::envelope;
-use crate::wire::replay::{self, GAP_NOTICE};
+use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
+
+mod frames;
 
 /// Time for the archive to make progress.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
@@ -48,12 +47,14 @@ pub(super) struct CatchUp {
     has_gap: bool,
     /// Whether further messages have gone missing since it was told.
     has_new_gap: bool,
+    /// When the archive recorded the latest hole that the client was told of.
+    told_of: Option<u64>,
     /// When the archive last made progress.
     progress_at: Instant,
     last_receipt: Option<EntryId>,
     pub(super) stage: Stage,
     /// Present if the session is a feed.
-    feed: Option<FeedProgress>,
+    pub(super) feed: Option<FeedProgress>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -90,6 +91,7 @@ impl Sessions {
             outlook: Some(outlook),
             has_gap: false,
             has_new_gap: false,
+            told_of: None,
             last_receipt: None,
             progress_at: cx.now.mono,
             stage: Stage::Queued,
@@ -182,7 +184,13 @@ impl Sessions {
             outlook.has_gap = fetched.has_hole && plan.has_answer(); // V4.3
             catch_up.has_gap = outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);
+            catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
+        } else if catch_up.has_gap
+            && (fetched.found > catch_up.told_of || fetched.progress == Progress::Failed)
+        {
+            catch_up.report_gap(session, &mut frames); // V2.4
         }
+        catch_up.told_of = catch_up.told_of.max(fetched.found);
         for message in &fetched.messages {
             catch_up.add(cx, session, message, &mut frames);
         }
@@ -324,48 +332,6 @@ impl CatchUps {
             }
         }
         Some(catch_up)
-    }
-}
-
-impl CatchUp {
-    /// A batch may have been selected by dates that no longer hold.
-    pub(super) fn note_new_dates(&mut self) {
-        self.has_new_gap = true;
-        if let Some(feed) = &mut self.feed {
-            feed.has_gap = true;
-        }
-    }
-
-    /// Adds the frames for one archived message.
-    fn add(&mut self, cx: &Context, session: &Session, it: &Archived, frames: &mut Vec<Frame>) {
-        let (record, plan) = (&it.record, &mut self.plan);
-        let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
-        let form = match (plan.form(record, session, cx.node_id), it.stub) {
-            _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
-            (Form::Entry, Some(stub)) => Form::Stub(stub),
-            (form, _) => form,
-        };
-        plan.since.get_or_insert_default().add(record.id());
-        if matches!(form, Form::Receipt(_)) {
-            self.last_receipt = Some(record.id());
-        }
-        let is_unavailable = matches!(form, Form::Stub(_)) && plan.stubs().is_none();
-        // Over HTTP, each line after a hole is marked. Other clients are told once.
-        if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {
-            self.report_gap(session, frames);
-        }
-        frames.extend(match form {
-            Form::Entry if session.numbering.is_none() => Some(record.frame.clone()),
-            Form::Entry => Some(envelope::entry(record)),
-            Form::Receipt(number) => Some(envelope::receipt(record, number)),
-            Form::Stub(stub) if !is_unavailable => Some(replay::stub(record, stub)),
-            Form::Stub(_) | Form::Omitted => None,
-        });
-    }
-
-    fn report_gap(&mut self, session: &Session, frames: &mut Vec<Frame>) {
-        self.has_gap = true;
-        frames.extend(session.notices_from().map(|_| Frame::text(GAP_NOTICE)));
     }
 }
 

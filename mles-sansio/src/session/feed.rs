@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 
 use super::{DeliveryState, Effect, Joiner, Session, Sessions};
 use crate::access::{Denial, Refusal, Rules};
-use crate::api::{Closing, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation};
+use crate::api::{
+    Closing, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
+};
 use crate::context::Context;
 use crate::feed::{self, List, NamesState, Scope};
 use crate::history::IdRange;
@@ -46,6 +48,10 @@ pub(super) struct Feeds {
     exact_names: usize,
     /// The feeds that wait for the upstream's history. Some may have stopped waiting.
     waiting: BTreeSet<ConnId>,
+    /// The feeds that read the archive, and so get no broadcasts yet.
+    pub(super) catching_up: BTreeSet<ConnId>,
+    /// When each group last got a gap notice for a restored message (V2.6).
+    pub(super) told_of_restore: BTreeMap<GroupId, Instant>,
     /// The replays with their sizes in bytes, oldest first. Some may have ended.
     pub(super) replays: VecDeque<(ConnId, u64)>,
 }
@@ -285,6 +291,8 @@ impl Sessions {
         let channel = feed.list;
         cx.out.notice(Notice::Left { conn, uid, channel });
         self.feeds.waiting.remove(&conn);
+        self.feeds.catching_up.remove(&conn);
+        self.feeds.told_of_restore.remove(&session.group);
         self.feeds.leave(cx, &feed.scope).map(Effect::Released)
     }
 

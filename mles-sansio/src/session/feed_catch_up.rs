@@ -4,18 +4,18 @@
 //! windows in the order of time, so the cursor of any message is a valid place to resume.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::feed::Feed;
-use super::feed_replay::Source;
+use super::feed_replay::{Source, past_unknown_loss};
 use crate::api::{ConnId, EntryId, Frame, Name};
 use crate::channel::Place;
 use crate::context::Context;
 use crate::feed::{self, Cursor};
 use crate::history::{
-    Archived, FETCH_BYTES, FeedBatch, FeedFetch, FeedKey, Fetch, Fetched, GAP_NOTICE, Position,
-    Progress, Purpose,
+    Archived, FeedBatch, FeedFetch, FeedKey, Fetch, Fetched, GAP_NOTICE, Position, Progress,
+    Purpose,
 };
 
 /// How far a feed has got.
@@ -28,7 +28,7 @@ pub(super) struct FeedProgress {
     /// The feed has all messages up to this key, unless they have arrived after `seen`.
     after: FeedKey,
     seen: Option<Place>,
-    /// The date of the last request.
+    /// All messages from before the last request are older than this.
     asked_at: u64,
     /// The newest message at the time of the confirmation. The mark follows that message.
     end: Option<FeedKey>,
@@ -53,6 +53,10 @@ impl FeedProgress {
         }
     }
 
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.end.is_some()
+    }
+
     /// The next request, and the losses of the windows that its answer has to contain.
     pub(super) fn fetch(
         &mut self,
@@ -60,7 +64,7 @@ impl FeedProgress {
         conn: ConnId,
         feed: &Feed,
     ) -> (Fetch, Vec<EntryId>) {
-        self.asked_at = cx.now.unix;
+        self.asked_at = cx.now.unix.max(cx.channels.latest_date + 1);
         let mut fetch = Fetch::with_purpose(Purpose::CatchUp(conn), Name::default());
         fetch.feed = Some(Box::new(FeedFetch {
             scope: feed.scope.clone(),
@@ -143,11 +147,11 @@ impl FeedProgress {
             .chain(is_outdated.then(|| FeedKey::before_time(self.asked_at)))
             .min();
         let mut bytes = 0;
-        for (key, message) in self.merge(&sources, archive) {
+        for (key, message) in self.merge(&sources, archive, horizon.as_ref()) {
             if key > self.after && horizon.as_ref().is_some_and(|horizon| key > *horizon) {
                 break;
             }
-            if key > self.after && bytes > FETCH_BYTES {
+            if key > self.after && bytes > cx.config.history_channel_bytes {
                 return (frames, true);
             }
             frames.extend(mark.take_if(|_| Some(&key) > self.end.as_ref()));
@@ -201,7 +205,10 @@ impl FeedProgress {
         };
         let cursor = newest.as_ref().map_or(unchanged, FeedKey::cursor);
         self.end = Some(newest.unwrap_or_else(|| self.after.clone()));
-        Some(feed::confirmation(cursor, has_gap))
+        Some(feed::confirmation(
+            past_unknown_loss(cx, cursor, has_gap),
+            has_gap,
+        ))
     }
 
     /// The messages of the answer and of the windows. `None` stands for a message that the feed has received before.
@@ -209,8 +216,14 @@ impl FeedProgress {
         &mut self,
         sources: &[Source<'_>],
         archive: FeedBatch,
+        horizon: Option<&FeedKey>,
     ) -> BTreeMap<FeedKey, Option<Archived>> {
-        let (mut merged, mut held, seen) = (BTreeMap::new(), BTreeSet::new(), self.seen);
+        let (mut merged, seen) = (BTreeMap::new(), self.seen);
+        // Two servers that overlap may have corrected a date differently, so the id identifies a message.
+        let by_id = |(key, message): (FeedKey, Archived)| {
+            ((key.position.id, key.channel.clone()), (key, Some(message)))
+        };
+        let mut archived = BTreeMap::from_iter(archive.messages.into_iter().map(by_id));
         for (channel, from) in sources {
             for (place, record) in channel
                 .history
@@ -218,23 +231,22 @@ impl FeedProgress {
                 .take_while(|(_, record)| record.ts >= *from)
             {
                 let key = FeedKey::new(Position::of(record), &channel.name);
-                if key > self.after || seen.is_some_and(|seen| place > seen) {
+                let is_due = match key > self.after {
+                    true => horizon.is_none_or(|horizon| key <= *horizon),
+                    false => seen.is_some_and(|seen| place > seen),
+                };
+                if is_due {
                     // The place of a restored message says nothing about when a feed got it.
                     let is_new = Some(place) > self.cursor_place
                         || record.ts > self.cursor.ts() && matches!(place, Place::Restored(..));
                     merged.insert(key, is_new.then(|| record.clone().into()));
                 }
-                held.insert((record.id(), &*channel.name));
+                archived.remove(&(record.id(), channel.name.clone()));
                 self.seen = self.seen.max(Some(place));
             }
         }
         self.seen = self.seen.max(Some(Place::Accepted(0)));
-        // Two servers that overlap may have corrected a date differently, so the id decides.
-        let others = archive
-            .messages
-            .into_iter()
-            .filter(|(key, _)| !held.contains(&(key.position.id, &*key.channel)));
-        merged.extend(others.map(|(key, message)| (key, Some(message))));
+        merged.extend(archived.into_values());
         merged
     }
 }

@@ -202,7 +202,11 @@ impl Feed {
             .or(cursor.filter(|_| !has_gap))
             .unwrap_or(Cursor::at_time(cx.now.unix));
         let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));
-        let frames = [feed::confirmation(cursor, has_gap)].into_iter();
+        let frames = [feed::confirmation(
+            past_unknown_loss(cx, cursor, has_gap),
+            has_gap,
+        )]
+        .into_iter();
         let frames = frames.chain(messages).collect();
         Replay {
             frames,
@@ -264,6 +268,20 @@ impl Feed {
     }
 }
 
+/// A feed without a message after the loss of V2.5 would otherwise be told of that loss again at each reconnect.
+pub(super) fn past_unknown_loss(cx: &Context, cursor: Cursor, has_gap: bool) -> Cursor {
+    match has_gap
+        && cx
+            .channels
+            .forgotten
+            .of_all_channels
+            .is_some_and(|mark| cursor.ts() < mark.ts)
+    {
+        true => Cursor::at_time(cx.now.unix),
+        false => cursor,
+    }
+}
+
 /// Sorts messages by arrival, and drops the oldest ones beyond the limits. Returns whether it has
 /// dropped any.
 fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
@@ -304,6 +322,7 @@ impl Sessions {
                     frames: Frame::text(token).into(),
                 });
             }
+            self.feeds.catching_up.insert(conn);
             self.begin_catch_up(cx, conn, plan, Outlook::default(), catch_up);
         } else {
             let token = asked.entries.map(|entries| Frame::text(entries.token));
@@ -335,6 +354,8 @@ impl Sessions {
             cx.out.emit(Output::Replay { conn, frames }); // Z2.1
         }
         cx.out.emit(Output::Join { conn, group }); // Z2.1
+        self.feeds.catching_up.remove(&conn);
+        self.feeds.told_of_restore.remove(&group);
         self.limit_feed_replays(cx, conn, bytes);
     }
 

@@ -2,6 +2,7 @@
 //! V3.3, V4.5).
 
 use super::feed::send_to_feeds;
+use super::feed_catch_up::FeedProgress;
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
 use crate::channel::DateCorrection;
@@ -18,6 +19,7 @@ impl Sessions {
             self.note_gap_in_catch_up(conn, ts);
         }
         send_to_feeds(cx, group, ts, |_| Frame::text(GAP_NOTICE)); // Z2.4
+        self.note_gap_in_feeds(cx, group, ts);
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
@@ -26,12 +28,26 @@ impl Sessions {
 
     /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
     /// recognize a duplicate by its number, so it gets a gap notice instead.
-    pub(crate) fn send_restored(&self, cx: &mut Context, group: GroupId, record: &Record) {
+    pub(crate) fn send_restored(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
         let has_expired = cx
             .retention(group)
             .is_some_and(|keep| record.ts < keep.expired_before(cx.now.unix));
         let node = cx.node_id;
-        send_to_feeds(cx, group, record.ts, |_| Frame::text(GAP_NOTICE));
+        for group in cx
+            .channels
+            .get(group)
+            .into_iter()
+            .flat_map(|channel| channel.feeds(record.ts))
+        {
+            if self.feeds.told_of_restore.insert(group, cx.now.mono) != Some(cx.now.mono) {
+                cx.out.emit(Output::Broadcast {
+                    group,
+                    except: None,
+                    frames: Frame::text(GAP_NOTICE).into(),
+                });
+            }
+        }
+        self.note_gap_in_feeds(cx, group, record.ts);
         self.send_to_members(cx, group, |_, session| {
             let numbering = session
                 .numbering
@@ -48,6 +64,50 @@ impl Sessions {
                 }
             };
             (is_wanted && !has_it).then(|| frame().into()) // V2.6
+        });
+    }
+
+    /// Visits the feeds of a channel that are reading the archive, each with the time before which it may not read.
+    fn visit_catching_up(
+        &mut self,
+        channel: &str,
+        mut visit: impl FnMut(ConnId, &mut FeedProgress, u64),
+    ) {
+        for conn in &self.feeds.catching_up {
+            if let Some(super::Conn::Joined(session)) = self.conns.get_mut(conn)
+                && let Some(from) = session
+                    .feed
+                    .as_ref()
+                    .and_then(|feed| feed.scope.hidden_before(channel))
+                && let DeliveryState::CatchingUp(catch_up) = &mut session.delivery
+                && let Some(progress) = &mut catch_up.feed
+            {
+                visit(*conn, progress, from);
+            }
+        }
+    }
+
+    fn note_gap_in_feeds(&mut self, cx: &Context, group: GroupId, ts: u64) {
+        if let Some(channel) = cx.channels.get(group) {
+            self.visit_catching_up(&channel.name, |_, progress, from| {
+                progress.has_gap |= from <= ts
+            });
+        }
+    }
+
+    pub(crate) fn report_deletion_in_catch_up(
+        &mut self,
+        cx: &mut Context,
+        channel: &str,
+        range: IdRange,
+    ) {
+        self.visit_catching_up(channel, |conn, progress, _| {
+            if progress.is_confirmed() {
+                cx.out.emit(Output::Send {
+                    conn,
+                    frames: crate::feed::deletion(channel, range).into(),
+                });
+            }
         });
     }
 

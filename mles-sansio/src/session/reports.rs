@@ -14,12 +14,13 @@ use crate::history::{self, Commit};
 /// A younger session is probably a command that waits for the report before it exits.
 const URGENT_AGE: Duration = Duration::from_secs(1);
 
-/// Both fields are message numbers.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Reports {
+    /// The last message with a report.
     reported: u64,
     /// The last message of the unanswered request.
     requested: Option<u64>,
+    is_first: bool,
 }
 
 impl Reports {
@@ -27,6 +28,7 @@ impl Reports {
         Self {
             reported,
             requested: None,
+            is_first: true,
         }
     }
 
@@ -53,7 +55,7 @@ impl Session {
                 channel: channel.name.clone(),
                 sender: last.sender,
                 first: reports.reported + 1,
-                is_urgent: cx.now.mono < self.usage.joined + URGENT_AGE,
+                is_urgent: reports.is_first || cx.now.mono < self.usage.joined + URGENT_AGE,
             };
             cx.emit_history(history::Output::Commit(Box::new(commit)));
         }
@@ -89,7 +91,10 @@ impl Sessions {
                 Some(stored) => ("stored", stored.min(last.number.get())), // V7.2
                 None => ("unstored", requested),
             };
-            *reports = Reports::after(number);
+            *reports = Reports {
+                is_first: false,
+                ..Reports::after(number)
+            };
             let frames = Frame::text(format!("{{\"{field}\":{number}}}\n")).into();
             cx.out.emit(Output::Send { conn, frames });
             session.request_commit(cx, conn);

@@ -50,6 +50,9 @@ pub(crate) struct WriterHandle {
     pub(crate) config: Config,
     /// Whether another server had the file at the start.
     pub(crate) was_in_use: bool,
+    /// Until then, requests for storage reports wait for that server to end.
+    pub(crate) handover_deadline: Option<Instant>,
+    pub(crate) reports: Vec<(Name, Waiter)>,
 }
 
 impl WriterHandle {
@@ -293,10 +296,7 @@ impl Recorder {
             last_stored: None,
         };
         if let Some(writer) = &mut self.writer {
-            writer
-                .batch
-                .publishers
-                .push((channel, Waiter::Session(report)));
+            writer.reports.push((channel, Waiter::Session(report)));
         }
     }
 
@@ -330,6 +330,12 @@ impl Recorder {
         let Some(writer) = &mut self.writer else {
             return;
         };
+        writer
+            .handover_deadline
+            .take_if(|deadline| *deadline <= self.machine.now() || !writer.queue.has_failed());
+        if writer.handover_deadline.is_none() {
+            writer.batch.publishers.append(&mut writer.reports);
+        }
         if !writer.batch.is_empty() {
             writer.node_id = node.uid();
             let oldest = writer.put();

@@ -94,6 +94,7 @@ impl Writer {
         self.commit()?;
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
+            drop(self.queue.inbox.barrier()); // It makes the recorder pass on the reports that it holds.
             tracing::info!("--history-file: it is complete again");
         }
         self.succeed(false)
@@ -104,6 +105,11 @@ impl Writer {
         if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
             moved.leave();
         }
+        // Marks that appear later belong to a server that is still running.
+        let is_new = self
+            .database
+            .as_ref()
+            .is_none_or(|database| database.is_replacement);
         if self.database.is_none() {
             // Another server may have added messages since.
             let latest_right = self.queue.machine.unix() + HOUR;
@@ -112,7 +118,7 @@ impl Writer {
             }
             self.database = Some(self.open()?);
         }
-        if let Some(loss) = self.inherit_loss() {
+        if is_new && let Some(loss) = self.inherit_loss() {
             self.queue.inbox.send(loss);
         }
         self.open_archive()

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::Now;
@@ -23,6 +24,9 @@ use crate::history::recorder::{Recorder, WriterHandle};
 use crate::history::restore::open_first;
 use crate::inbox::Inbox;
 use crate::observe::metrics::HistoryFile;
+
+/// How long the old server of a rolling update may keep the file before senders are warned.
+const HANDOVER_MAX: Duration = Duration::from_secs(60);
 
 /// The parts that use the history file, before they have threads.
 pub(crate) struct Storage {
@@ -101,6 +105,8 @@ impl Storage {
         let (requests, fetches) = channel();
         let recorder = Recorder::with(WriterHandle {
             was_in_use,
+            handover_deadline: was_in_use.then(|| machine.now() + HANDOVER_MAX),
+            reports: Vec::new(),
             queue: queue.clone(),
             reader: readers.clone(),
             fetches: requests,

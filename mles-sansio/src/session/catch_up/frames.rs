@@ -1,0 +1,83 @@
+//! Turns the archive's messages into frames for a member, with gap notices (spec: V2.4, V4.3).
+
+use alloc::vec::Vec;
+
+use super::CatchUp;
+use crate::api::Frame;
+use crate::channel::{Channel, Form};
+use crate::context::Context;
+use crate::history::{Archived, Fetched};
+use crate::session::Session;
+use crate::wire::envelope;
+use crate::wire::replay::{self, GAP_NOTICE};
+
+impl CatchUp {
+    /// The window may still contain messages that a full archive has dropped. They precede the first batch.
+    pub(super) fn add_older_window(&self, channel: &Channel, fetched: &mut Fetched) {
+        if let Some(first) = fetched.messages.first().filter(|_| fetched.has_hole) {
+            let window = channel.history.newest_messages().map(|(_, record)| record);
+            let older = window.filter(|record| {
+                (self.plan.floor..first.record.ts).contains(&record.ts)
+                    && record.origin != first.record.origin
+            });
+            let mut older = Vec::from_iter(older.cloned().map(|record| Archived {
+                follows_hole: first.follows_hole,
+                ..record.into()
+            }));
+            older.retain(|message| {
+                !self
+                    .plan
+                    .since
+                    .as_ref()
+                    .is_some_and(|since| since.covers(message.record.id()))
+            });
+            fetched.messages.splice(..0, older.into_iter().rev());
+        }
+    }
+
+    /// A batch may have been selected by dates that no longer hold.
+    pub(crate) fn note_new_dates(&mut self) {
+        self.has_new_gap = true;
+        if let Some(feed) = &mut self.feed {
+            feed.has_gap = true;
+        }
+    }
+
+    /// Adds the frames for one archived message.
+    pub(super) fn add(
+        &mut self,
+        cx: &Context,
+        session: &Session,
+        it: &Archived,
+        frames: &mut Vec<Frame>,
+    ) {
+        let (record, plan) = (&it.record, &mut self.plan);
+        let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
+        let form = match (plan.form(record, session, cx.node_id), it.stub) {
+            _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
+            (Form::Entry, Some(stub)) => Form::Stub(stub),
+            (form, _) => form,
+        };
+        plan.since.get_or_insert_default().add(record.id());
+        if matches!(form, Form::Receipt(_)) {
+            self.last_receipt = Some(record.id());
+        }
+        let is_unavailable = matches!(form, Form::Stub(_)) && plan.stubs().is_none();
+        // Over HTTP, each line after a hole is marked. Other clients are told once.
+        if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {
+            self.report_gap(session, frames);
+        }
+        frames.extend(match form {
+            Form::Entry if session.numbering.is_none() => Some(record.frame.clone()),
+            Form::Entry => Some(envelope::entry(record)),
+            Form::Receipt(number) => Some(envelope::receipt(record, number)),
+            Form::Stub(stub) if !is_unavailable => Some(replay::stub(record, stub)),
+            Form::Stub(_) | Form::Omitted => None,
+        });
+    }
+
+    pub(super) fn report_gap(&mut self, session: &Session, frames: &mut Vec<Frame>) {
+        self.has_gap = true;
+        frames.extend(session.notices_from().map(|_| Frame::text(GAP_NOTICE)));
+    }
+}

@@ -54,6 +54,18 @@ def open_at_exit() -> Iterator[None]:
     return reader
 
 
+def never_closed() -> None:
+    client = mles.connect(LINK)
+    for text in "abc":
+        client.send(text)
+
+
+def never_reported() -> None:
+    mock.patch("mles._storage.Reports.received").start()
+    mock.patch("mles._driver.REPORT_SECONDS", 0).start()
+    never_closed()
+
+
 def callback_at_exit() -> None:
     def report(status: mles.Status) -> None:
         if status.state == "connecting":  # Python 3.12 starts no thread for a later status.

@@ -1,5 +1,6 @@
 """Storage reports (V7)."""
 
+import asyncio
 import json
 import logging
 import ssl
@@ -72,9 +73,18 @@ class Closing(unittest.IsolatedAsyncioTestCase):
         self.client_tls, self.server_tls = server.tls, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.server_tls.load_cert_chain(server.certificate)
 
-    async def publish(self, *endings: str | int | None, text: str = "a") -> list[str | bytes]:
-        """Each session confirms a message, and then sends a report, a close code or nothing. Returns the messages."""
+    async def publish(self, *endings: str | int | None, text: str = "a", seconds: float = 0) -> list[str | bytes]:
+        """Each session confirms a message, and then sends a report, a close code or nothing. Returns the messages.
+
+        The loop's clock jumps by `seconds` before each ending.
+        """
         remaining, received = list(endings), []
+        loop = asyncio.get_running_loop()
+        loop.set_debug(False)  # It would log each jump as a slow callback.
+        clock = loop.time
+        jumping = mock.patch.object(loop, "time", lambda: clock() + seconds * (len(endings) - len(remaining)))
+        jumping.start()
+        self.addCleanup(jumping.stop)
 
         def offer_entries(_: ServerConnection, __: Request, response: Response) -> None:
             response.headers["Mles-Entries"] = "1"
@@ -85,6 +95,9 @@ class Closing(unittest.IsolatedAsyncioTestCase):
             await socket.send(json.dumps({"accepted": header["sent"], "stored": header["stored"]}) + "\n")
             received.append(await socket.recv())
             await socket.send(json.dumps({"uid": "me", "ts": 1, "at": f"{SERVER}.1", "accepted": 1}) + "\n")
+            if seconds:
+                for _ in range(2):  # After these round trips, the client is closing.
+                    await (await socket.ping())
             if (ending := remaining.pop(0)) is not None:
                 await (socket.close(ending) if isinstance(ending, int) else socket.send(ending))
             await socket.wait_closed()
@@ -101,6 +114,15 @@ class Closing(unittest.IsolatedAsyncioTestCase):
     @mock.patch("mles._driver.REPORT_SECONDS", PATIENCE)
     async def test_publish_sends_again_what_a_restart_has_lost(self) -> None:
         with self.assertNoLogs("mles", logging.WARNING):
+            self.assertEqual(await self.publish(1012, '{"stored":1}\n'), ["a", "a"])
+
+    async def test_a_lost_connection_restarts_the_wait_once(self) -> None:
+        with self.assertLogs("mles", logging.WARNING), mock.patch("mles._driver.REPORT_SECONDS", 20):
+            # The wait restarts at 8 s, and so ends at 28 s, during the fourth session.
+            self.assertEqual(len(await self.publish(*[1012] * 6, seconds=8)), 4)
+
+    async def test_a_closing_client_shortens_its_backoff(self) -> None:
+        with self.assertNoLogs("mles", logging.WARNING), mock.patch("mles._backoff.Backoff.next", return_value=30):
             self.assertEqual(await self.publish(1012, '{"stored":1}\n'), ["a", "a"])
 
     async def test_publish_warns_and_returns_the_id(self) -> None:

@@ -1,11 +1,15 @@
 """Runs the protocol on asyncio: it connects, moves frames, and wakes the callers that wait."""
 
 import asyncio
+import atexit
 import contextlib
 import copy
 import inspect
 import logging
+import math
+import os
 import ssl
+import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,6 +19,7 @@ from urllib.parse import urlsplit
 from websockets.exceptions import ConnectionClosed, WebSocketException
 from websockets.protocol import State
 
+from ._background import Loop, background
 from ._backoff import MAX_SECONDS
 from ._callbacks import Callbacks
 from ._errors import Refused, Unconfirmed, Violation
@@ -31,10 +36,14 @@ from ._storage import is_own_warning, warn_of_unstored
 INBOX_MESSAGES = 10_000
 INBOX_SIZE = 32 * 2**20
 REPORT_SECONDS = 5.0  # How long a closing client waits for the next storage report.
+_CLOSING_RETRY_SECONDS = 0.8  # The longest backoff during that wait. A shorter one could violate X2.3.
 _JOIN_SECONDS = 90.0  # A server may wait 60 s for its archive (V4.3).
 _NORMAL_CLOSURE = 1000
 
 _log = logging.getLogger("mles")
+_in_background: set["Driver"] = set()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_in_background.clear)
 
 
 @dataclass
@@ -72,10 +81,16 @@ class Driver:
         self._inbox_size = 0
         self._changed = asyncio.Event()
         self._callbacks = Callbacks()
+        self._is_leaving = False  # The client is closing, or the program is exiting.
+        self._lost_connections = 0
+        self._no_attempt_before = -math.inf  # From Retry-After.
 
     async def start(self, timeout: float | None = None) -> None:
         """Returns when the client has joined."""
         self._task = asyncio.create_task(self._run(), name="mles")
+        if isinstance(self._task.get_loop(), Loop):
+            _in_background.add(self)
+            self._task.add_done_callback(lambda _: _in_background.discard(self))
         try:
             await self._until(lambda: self.protocol.has_joined or self._error is not None, timeout)
             if not self.protocol.has_joined:
@@ -92,17 +107,33 @@ class Driver:
         if self._task is not None and not self._task.done():
             try:
                 while self.protocol.outbox.reports.are_awaited:
-                    await self._await_report(REPORT_SECONDS if timeout is None else min(timeout, REPORT_SECONDS))
+                    await self.await_reports(math.inf if timeout is None else timeout)
             finally:
                 self._task.cancel()
             await asyncio.wait([self._task])
 
-    async def _await_report(self, timeout: float) -> None:
+    async def await_reports(self, timeout: float = math.inf) -> None:
+        """Waits only for the messages that are accepted by now, because a daemon thread may never stop sending."""
         reports = self.protocol.outbox.reports
-        first = reports.first_awaited
-        await self._until(lambda: reports.first_awaited != first, timeout)
+        last, deadline = reports.last_awaited, time.monotonic() + timeout
+        self._is_leaving = True
+        self._notify()
+        while reports.first_awaited <= last:
+            await self._await_report(deadline)
+
+    async def _await_report(self, deadline: float) -> None:
+        """The first lost connection restarts the wait, which leaves time to send the messages again."""
+        reports = self.protocol.outbox.reports
+        first, lost = reports.first_awaited, self._lost_connections
+
+        def patience() -> float:
+            return min(REPORT_SECONDS, deadline - time.monotonic())
+
+        await self._until(lambda: reports.first_awaited != first or self._lost_connections != lost, patience())
+        if self._lost_connections != lost:
+            await self._until(lambda: reports.first_awaited != first, patience())
         if reports.first_awaited == first:
-            reports.give_up()
+            self._give_up_reports()
 
     async def send(self, data: str | bytes, timeout: float | None) -> str | None:
         self._check_loop()
@@ -221,7 +252,7 @@ class Driver:
                     self._set_status(Status("waiting", self._problem, delay))
                     line = "%s: %s; next attempt in %.1f s"
                     self._callbacks.call(partial(_log.info, line, self._host, self._problem, delay))
-                await asyncio.sleep(delay)
+                await self._back_off(delay)
         except asyncio.CancelledError:
             self._stop(ConnectionError("the client has ended with its event loop, or was cancelled: connect again"))
             self._give_up_reports()
@@ -234,9 +265,16 @@ class Driver:
             self._stop(failure)
         self._give_up_reports()
 
+    async def _back_off(self, delay: float) -> None:
+        end = time.monotonic() + delay
+        await self._until(lambda: self._is_leaving and self.protocol.outbox.reports.are_awaited, delay)
+        now = time.monotonic()
+        await asyncio.sleep(max(min(end - now, _CLOSING_RETRY_SECONDS), self._no_attempt_before - now))
+
     def _give_up_reports(self) -> None:
         self.protocol.outbox.reports.give_up()
         self._warn_of_unstored()
+        self._notify()
 
     async def _attempt(self) -> float:
         """Runs one connection, and returns the delay before the next one."""
@@ -244,7 +282,9 @@ class Driver:
             socket = await open_socket(self.protocol.options.url, self._context)
         except (OSError, EOFError, ImportError, asyncio.TimeoutError, WebSocketException) as error:
             self._problem = describe(error, self.protocol.options.url)
-            return max(self.protocol.closed(None), min(retry_after(error), MAX_SECONDS))
+            pause = min(retry_after(error), MAX_SECONDS)
+            self._no_attempt_before = time.monotonic() + pause
+            return max(self.protocol.closed(None), pause)
         except RuntimeError as error:
             if "shutdown" in str(error):  # Python has closed the executor of the program's loop.
                 text = "asyncio cannot look up a host after the main thread has ended: use mles instead of mles.aio"
@@ -256,6 +296,8 @@ class Driver:
         except Violation as violation:
             self._problem = f"the server has violated the protocol: {violation}"
         finally:
+            self._lost_connections += 1
+            self._notify()
             # A close frame of the server that follows ours is only an answer.
             close = socket.protocol.close_rcvd if socket.protocol.close_rcvd_then_sent else None
             await self._hang_up(socket)
@@ -309,7 +351,7 @@ class Driver:
         with contextlib.suppress(ConnectionClosed):
             while True:
                 if protocol.is_joined and not protocol.is_skipping and self._is_full():
-                    await self._until(lambda: not self._is_full() or protocol.outbox.is_waiting or self.is_closed)
+                    await self._until(lambda: not self._is_full() or protocol.outbox.is_waiting or self._is_leaving)
                     if self._is_full():  # A receipt or a report is behind messages for which there is no room.
                         protocol.skip_messages()
                 if (message := protocol.received(await socket.recv())) is not None:
@@ -339,3 +381,11 @@ class Driver:
             return
         await self._until(lambda: self.protocol.is_skipping and not self._inbox)
         self._problem = "the client fetches the messages for which it had no room"
+
+
+@atexit.register
+def _await_reports_at_exit() -> None:
+    """For blocking clients that were not closed. They stay open, because a later `atexit` function may use them."""
+    waiting = [driver for driver in _in_background.copy() if driver.protocol.outbox.reports.are_awaited]
+    if waiting:
+        background().run(lambda: asyncio.gather(*(driver.await_reports() for driver in waiting)))

@@ -23,6 +23,11 @@ class Reports:
         return self._awaited[0][0] if self._awaited else math.inf
 
     @property
+    def last_awaited(self) -> int:
+        """The number of the newest accepted message without a report, or 0."""
+        return self._awaited[-1][0] if self._awaited else 0
+
+    @property
     def are_awaited(self) -> bool:
         return bool(self._awaited)
 

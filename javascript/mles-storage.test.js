@@ -136,3 +136,29 @@ test('at most 64 MiB wait for their reports', () => {
   const w = withAccepted('a', ...Array(5).fill(new Uint8Array(13 * 2 ** 20)));
   assert.deepEqual([w.unstored.length, w.unstored[0], w.client.storing.length], [2, 'a', 4]);
 });
+
+test('finish() outlasts a late crash with four seconds of downtime', () => {
+  const w = withAccepted('a');
+  finish(w);
+  w.pass(4800);
+  for (let down = 0; down <= 4000;) {
+    w.close(1006);
+    down += w.detail.retryIn;
+    w.pass(w.detail.retryIn);
+  }
+  w.open();
+  promise(w, 0);
+  w.get(receipt(`${B}.1`, 1), report({ stored: 1 }));
+  assert.deepEqual([w.said(), w.unstored], [['a'], []]);
+});
+
+test('a second lost connection does not prolong the wait for a report', () => {
+  const w = withAccepted('a');
+  finish(w);
+  lose(w);
+  promise(w, 1);
+  w.pass(3000);
+  w.close(1006);
+  w.pass(2000);
+  assert.deepEqual(w.unstored, ['a']);
+});

@@ -23,6 +23,7 @@ const ANSWER_MS = 10_000; // for the server to answer the header of a probe
 const CONSENT_MS = 1_000; // without an answer to the header, after which the server has let this client in, or soon will
 const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
 const REPORT_MS = 5_000; // that finish() waits for the next storage report
+const REPORT_RETRY_MS = 800; // the longest backoff during that wait
 const CLOSES_MAX = 3; // close frames without an answer
 const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
 const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
@@ -725,7 +726,7 @@ export class Client extends EventTarget {
   #dials = 0;
   #lost = 0; // own messages whose state is `doubt` or `large`
   #finishing = null; // { promise, resolve, reject } of finish()
-  #reportWait = null; // { first, cancel } while finish() waits only for storage reports
+  #reportWait = null; // { first, cancel, isRestarted } while finish() waits only for storage reports
   #closes = 0; // close frames without an answer
   #taken = 0; // tries after 4002
   #ownNames; // those that the key is bound to, if the link has told
@@ -941,10 +942,15 @@ export class Client extends EventTarget {
     if (first === Infinity || lacksReceipts || this.#pending.some(isUnaccepted) || this.#guesser.doubtful.length > 0) {
       this.#endReportWait();
     } else if (this.#reportWait?.first !== first) {
-      this.#endReportWait();
-      this.#reportWait = { first, cancel: this.#clock.after(REPORT_MS, () => this.#stopWaiting()) };
+      this.#startReportWait({ first, isRestarted: false });
     }
     return this.#reportWait !== null;
+  }
+
+  /** @param {{ first: number, isRestarted: boolean }} wait */
+  #startReportWait(wait) {
+    this.#endReportWait();
+    this.#reportWait = { ...wait, cancel: this.#clock.after(REPORT_MS, () => this.#stopWaiting()) };
   }
 
   #stopWaiting() {
@@ -1221,7 +1227,8 @@ export class Client extends EventTarget {
       this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text, opened: link.opened !== null });
       return this.#finished(text, code);
     }
-    const delay = Math.round(retryDelay(this.#tries, this.#clock.random()));
+    const backoff = Math.round(retryDelay(this.#tries, this.#clock.random()));
+    const delay = this.#reportWait === null ? backoff : Math.min(backoff, REPORT_RETRY_MS);
     this.#tries += 1;
     this.#cancelRetry = this.#clock.after(delay, () => this.connect());
     this.#setStatus('waiting', { code, reason, text, opened: link.opened !== null, retryIn: delay });
@@ -1555,6 +1562,8 @@ export class Client extends EventTarget {
 
   /** Decides about the messages of a connection that has ended. Returns the message that was too large, if there is one. */
   #settle(link, code = 1006, clean = false) {
+    // finish() needs time to send the messages again. Only one restart keeps its wait bounded.
+    if (this.#reportWait?.isRestarted === false) this.#startReportWait({ first: this.#reportWait.first, isRestarted: true });
     this.#give(this.#guesser.abort());
     this.#endTest(link);
     if (link.mode === 'entries') {

@@ -22,7 +22,7 @@ const deletion = (number) =>
   `${JSON.stringify({ deleted: [{ server: A, low: number, high: number }], state: '' })}\n`;
 
 /** A client, and a server with an archive. `replay(header)` returns the frames of a replay. */
-function start(t, replay, options = {}) {
+function start(t, replay, { stored, ...options } = {}) {
   const w = { headers: [], deleted: [] };
   class WebSocket {
     constructor() {
@@ -34,7 +34,7 @@ function start(t, replay, options = {}) {
       if (typeof frame !== 'string') return;
       const header = JSON.parse(frame);
       w.headers.push(header);
-      const answer = '{"accepted":0,"start":0,"keep":"1y"}\n';
+      const answer = `${JSON.stringify({ accepted: 0, start: 0, keep: '1y', stored })}\n`;
       queueMicrotask(() => w.give(header.entries, answer, ...replay(header), header.live));
     }
 
@@ -114,4 +114,21 @@ test('deletion uses the ids of entries, and a deleted copy does not delete the m
   );
   w.give(deletion(2), deletion(1), deletion(3));
   assert.deepEqual(found, [[], [id], [own, own.id]]);
+});
+
+test('close() fires `unstored` even while a message waits for decryption', async (t) => {
+  const w = start(t, () => [], { stored: true });
+  const unstored = [];
+  w.client.addEventListener('unstored', ({ message }) => unstored.push(message.data));
+  await once(w.client, 'live');
+  const own = w.client.send('mine');
+  while (own.state !== 'sent') await once(w.client, 'sending');
+  w.give(receipt(`${A}.1`, 1));
+  const { position } = w.client;
+  w.give(entry(2, await fromBob(0, 'later')));
+  w.client.close();
+  assert.deepEqual([unstored, w.client.position], [['mine'], position]);
+  w.client.connect();
+  assert.equal((await once(w.client, 'message'))[0].data, 'later');
+  assert.deepEqual(unstored, ['mine']);
 });

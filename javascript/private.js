@@ -360,7 +360,10 @@ export class PrivateClient extends EventTarget {
   close() {
     this.#inner.close(); // first, because it may fire `unstored`
     this.#isOpen = false;
-    this.#events = this.#events.filter(({ type }) => type !== 'status' && type !== 'live');
+    const unstored = this.#events.filter(({ type }) => type === 'unstored');
+    this.#events = this.#events.filter(({ type }) => !['status', 'live', 'unstored'].includes(type));
+    // #pass() would move the position past the messages that wait for decryption.
+    for (const { message } of unstored) this.#emit('unstored', { message: this.#ownOf(message) });
   }
 
   async finish() {

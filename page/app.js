@@ -300,6 +300,7 @@ addEventListener('pageshow', () => {
   for (const { client } of channels.values()) if (client.status === 'waiting') client.connect();
 });
 addEventListener('pagehide', () => {
+  for (const { model } of channels.values()) model.markOverdue();
   save();
   for (const { client } of channels.values()) client.interrupt(); // a page that the browser keeps for "back" would keep its places
 });

@@ -172,7 +172,8 @@ export class Channel {
     const { client: { name, key }, name: channel, invitation, needsKey, isLasting, draft, context, refusal } = this;
     const { conversation: { reading }, outbox: { storedTexts: outbox }, viewport: { place } } = this.model;
     const readMark = this.isKept ? undefined : reading.mark; // otherwise another window may have read further
-    return { name, channel, key, invitation, needsKey, isLasting, wasKept: this.isKept, readMark, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
+    const notes = !this.isKept && this.model.storedNotes;
+    return { name, channel, key, invitation, needsKey, isLasting, wasKept: this.isKept, readMark, ...notes, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */
@@ -182,7 +183,7 @@ export class Channel {
     const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
     const people = this.hasHistory && { people: this.keepsCopy ? this.people : undefined };
-    saved.keep(this.name, { key, ...people, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    saved.keep(this.name, { key, ...people, ...this.model.storedNotes, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
   }
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */

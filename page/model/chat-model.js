@@ -24,6 +24,8 @@ import { Viewport } from './viewport.js';
  * @typedef {import('./session.js').Listener & { changed(): void, copyFailed(): void }} Listener
  */
 
+const NOTES_MAX = 200;
+
 export class ChatModel {
   /** Pending while the copy is being read. */
   restored = Promise.resolve();
@@ -70,6 +72,17 @@ export class ChatModel {
     return this.#session === null;
   }
 
+  /** The part of the record for `restore()` that keeps the notes of `markOverdue()`. */
+  get storedNotes() {
+    const overdue = [...this.conversation.overdue].slice(-NOTES_MAX);
+    return overdue.length === 0 ? {} : { overdue };
+  }
+
+  /** Marks the messages whose storage report is overdue, because the page is about to end. */
+  markOverdue() {
+    this.#session?.markOverdue();
+  }
+
   /**
    * Continues where an earlier page has stopped.
    *
@@ -80,6 +93,11 @@ export class ChatModel {
     const { conversation, history, outbox, viewport } = this;
     conversation.reading.mark = storedMark(record, Date.now());
     viewport.place = typeof record.place?.id === 'string' ? record.place : null;
+    if (Array.isArray(record.overdue)) {
+      conversation.overdue = new Map(
+        record.overdue.filter(Array.isArray).map(([id, note]) => [id, note]),
+      );
+    }
     outbox.restore(storedItems(record));
     this.#copy = conversation.copy = outbox.copy = copy;
     conversation.isCatchingUp = true;

@@ -50,6 +50,12 @@ export class Conversation {
   isLoading = false;
   /** @type {[Entry, Entry] | null} The first and last entry that a view shows. */
   visible = null;
+  /**
+   * The notes that were set as a page ended, by ID. A write to the copy may not finish by then.
+   *
+   * @type {Map<string, Entry['unstored']>}
+   */
+  overdue = new Map();
 
   #listener;
   /** @type {Set<string>} Names that have joined or written. */
@@ -331,6 +337,7 @@ export class Conversation {
 
   /** @param {Entry} entry */
   #note(entry) {
+    if (this.overdue.has(entry.id)) entry.unstored ??= this.overdue.get(entry.id);
     this.messages.note(entry);
     if (entry.uid !== undefined) this.#noteName(entry.uid);
   }

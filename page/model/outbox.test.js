@@ -127,3 +127,25 @@ test('a message or an edit that the server has not stored is marked, even after 
     [undefined, 'change', 'message'],
   );
 });
+
+for (const hasCopy of [false, true]) {
+  test(`a reload marks only overdue messages, ${hasCopy ? 'with' : 'without'} a copy`, async (t) => {
+    let now = Date.now();
+    t.mock.method(Date, 'now', () => now);
+    const server = Object.assign(new FakeServer(), { hasReports: true });
+    const copy = hasCopy ? new FakeCopy() : null;
+    let page = await Page.open(server, { copy });
+    for (const text of ['stored', 'overdue']) await page.say(text);
+    server.report({ stored: 1 });
+    now += 1;
+    await page.say('recent');
+    now += 1999;
+    for (let reload = 0; reload < 2; reload += 1) {
+      page.model.stopCopy(); // A page that ends cannot finish a write.
+      page.model.markOverdue();
+      page = await Page.open(server, { copy, record: page.model.storedNotes });
+      const notes = page.model.conversation.timeline.entries.map(({ unstored }) => unstored);
+      assert.deepEqual(notes, [undefined, 'message', undefined]);
+    }
+  });
+}

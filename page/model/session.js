@@ -37,6 +37,9 @@ import { covers } from './reading.js';
 export const replayOptions = (isPrivate) =>
   isPrivate ? { replayLimit: 25 } : { replayLimit: 50, stubs: INLINE_BYTES_MAX };
 
+/** A healthy server commits once a second (V7.2). */
+const REPORT_DUE_MS = 2000;
+
 export class Session {
   /** The client is on the channel, and the conversation is up to date. */
   isSettled = false;
@@ -52,6 +55,8 @@ export class Session {
   #turn = 0;
   /** The latest time of a private message, now and before this connection. */
   #newestTime = { now: -Infinity, before: -Infinity };
+  /** @type {WeakMap<import('./entry.js').Outgoing, number>} */
+  #acceptedAt = new WeakMap();
 
   /**
    * @param {Client} client
@@ -104,6 +109,18 @@ export class Session {
     // The replay was cut off, so its length does not tell whether it had skipped messages.
     if (this.#replay?.length) this.#commit(this.#isLimited);
     this.#replay = [];
+  }
+
+  /** Marks the messages whose storage report should have arrived by now. */
+  markOverdue() {
+    const { conversation } = this.#parts;
+    for (const message of this.#client.storing) {
+      if (Date.now() - (this.#acceptedAt.get(message) ?? Infinity) < REPORT_DUE_MS) continue;
+      const entry = this.#unstored(message);
+      if (entry === undefined) continue;
+      conversation.overdue.set(entry.id, entry.unstored);
+      conversation.changed();
+    }
   }
 
   get #isLimited() {
@@ -246,6 +263,7 @@ export class Session {
     const { conversation, outbox } = this.#parts;
     const item = outbox.find(outgoing);
     if (item === undefined) return;
+    this.#acceptedAt.set(outgoing, Date.now());
     outbox.confirm(item, envelope);
     // Without a receipt, the message is among those that the replay has skipped.
     if (envelope === undefined && conversation.isArchived) return;
@@ -263,7 +281,10 @@ export class Session {
     conversation.rename(entry, message.id, envelope);
   }
 
-  /** @param {import('./entry.js').Outgoing} message */
+  /**
+   * @param {import('./entry.js').Outgoing} message
+   * @returns {Entry | undefined} The entry that shows the note.
+   */
   #unstored(message) {
     const { conversation } = this.#parts;
     const { timeline } = conversation;
@@ -271,8 +292,9 @@ export class Session {
       timeline.get(message.id) ?? timeline.entries.find(({ outgoing }) => outgoing === message);
     // An edit or a reaction has no row of its own.
     const entry = own?.role === undefined || own.role === 'reply' ? own : timeline.get(own.target);
-    if (entry === undefined) return;
+    if (entry === undefined) return undefined;
     entry.unstored = entry === own ? 'message' : (entry.unstored ?? 'change');
     conversation.save([entry]);
+    return entry;
   }
 }

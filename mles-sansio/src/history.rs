@@ -249,6 +249,8 @@ pub struct Window {
     pub(crate) deleted_times: Vec<u64>,
     /// Further places where the window may have lost messages.
     pub(crate) skips: Vec<Position>,
+    /// Whether the messages of several servers can alternate.
+    pub(crate) has_peers: bool,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

@@ -11,6 +11,7 @@ use crate::api::{
     Role, Seed, Source, Stats, Timer, Violation,
 };
 use crate::bridge::{Bridges, Demand};
+use crate::channel::Noticed;
 use crate::context::{ConnEvent, Context};
 use crate::peering::Peering;
 use crate::push::Subscribers;
@@ -156,7 +157,7 @@ impl Node {
             Event::BridgeFailed { dial, why } => self.bridges.handle_dial_failure(cx, dial, why),
             Event::Timeout => self.handle_timeout(),
             Event::Restored { channel, entry } => {
-                self.restore_entry(self.cx.now, &channel, entry.into());
+                self.restore_entry(&channel, entry.into(), Noticed::Earlier);
             }
             Event::Shutdown => self.shutdown(),
         }

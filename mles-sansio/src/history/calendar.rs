@@ -1,7 +1,7 @@
 //! Dates messages, and decides whether the clock or the stored dates are wrong (spec: V8).
 //!
 //! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
-//! only as fast as time passes, so a jump does not move it.
+//! only as fast as time passes, so a large jump does not move it.
 
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Instant, Now};
@@ -61,6 +61,14 @@ impl Calendar {
         self.restored = self.restored.max(newest);
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
+            Some(stored) if (stored.date..=stored.date + AHEAD_MAX).contains(&newest) => self
+                .trust(
+                    now,
+                    TrustedTime {
+                        date: newest,
+                        ..stored
+                    },
+                ),
             Some(stored) => self.trust(now, stored),
             None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
                 self.trust(now, TrustedTime::at(now.unix))
@@ -91,18 +99,18 @@ impl Calendar {
         };
         trusted.date += elapsed.min(now.unix.saturating_sub(trusted.date));
         let lead = now.unix.saturating_sub(trusted.date);
-        (trusted.lead, trusted.observed) = match trusted.lead < SECOND {
-            true => (lead, 0),
-            false => (
-                trusted.lead.min(lead),
-                trusted.observed.saturating_add(elapsed),
-            ),
-        };
+        if lead <= AHEAD_MAX {
+            *trusted = TrustedTime::at(trusted.date + lead);
+            self.floor = trusted.date;
+        } else if trusted.lead == 0 {
+            // A later run needs to know which dates are from before the jump.
+            (trusted.lead, trusted.observed, self.stored_at) = (lead, 0, None);
+        } else {
+            trusted.lead = trusted.lead.min(lead);
+            trusted.observed = trusted.observed.saturating_add(elapsed);
+        }
         if trusted.observed >= PROBATION {
             *trusted = TrustedTime::at(trusted.date + trusted.lead); // V8.1
-        }
-        if lead <= AHEAD_MAX {
-            self.floor = trusted.date + lead;
         }
     }
 

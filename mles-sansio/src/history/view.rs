@@ -17,6 +17,8 @@ pub use page::{Page, PageRequest};
 /// Copies of a message are searched within this time around it, in microseconds, and among this many messages.
 const COPY_SPAN: u64 = 60 * 60 * 1_000_000;
 const COPY_MESSAGES: usize = 50_000;
+/// Limit on the messages that a watcher gets again because its last message is gone.
+const REPEATED_MAX: usize = 1000;
 
 /// The result of looking for one message.
 #[derive(Debug, PartialEq, Eq)]
@@ -197,11 +199,15 @@ impl<A: Queries> View<A> {
         self.scan_back(
             Position::before_time(latest),
             &mut |Archived { record, .. }| {
-                // Without an earlier message of its server, a wrong guess would repeat the whole archive.
+                // Without peers, the messages of other servers are from earlier runs.
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
-                time = if is_earlier { record.ts } else { latest };
+                time = if is_earlier || self.window.has_peers {
+                    record.ts
+                } else {
+                    latest
+                };
                 examined += 1;
-                match is_earlier || examined == COPY_MESSAGES {
+                match is_earlier || examined == REPEATED_MAX {
                     true => ControlFlow::Break(()),
                     false => ControlFlow::Continue(()),
                 }

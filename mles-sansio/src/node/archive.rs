@@ -89,6 +89,12 @@ impl Node {
                 .losses
                 .iter()
                 .any(|known| known.origin == mark.origin && known.seq >= mark.seq);
+            if !is_known {
+                channel.history.record_loss(Mark {
+                    noticed: channel.noticed_in_store(),
+                    ..mark
+                });
+            }
             channel.history.losses.record(mark);
             !is_known
         });
@@ -137,7 +143,16 @@ impl Node {
             && cx.deletions.find(name, record.id()).is_none()
             && !announces(&record.frame, &record.uid, name);
         let late = is_news.then(|| record.clone());
-        self.restore_entry(cx.now, name, record);
+        let channel = cx.channels.by_name(name).filter(|channel| {
+            cx.retentions.is_some()
+                && record.origin != cx.node_id
+                && !channel.has_accepted(cx.node_id, &record)
+        });
+        self.restore_entry(
+            name,
+            record,
+            channel.map_or(Noticed::Earlier, Channel::noticed_in_store),
+        );
         if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
             self.sessions.send_restored(&mut self.cx, group, &record);
         }
@@ -189,7 +204,7 @@ impl Node {
             let record = message.record;
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
-                None => self.restore_entry(self.cx.now, &channel, record),
+                None => self.restore_entry(&channel, record, Noticed::Earlier),
                 Some(_) if self.holds(&channel, &record) => {}
                 Some(_) => {
                     let mark = Mark::of(&loss, Noticed::Earlier);
@@ -274,6 +289,7 @@ impl Node {
                 .map(|deletion| deletion.newest)
                 .collect(),
             skips,
+            has_peers: self.cx.config.peering.takes_peers() || self.links().next().is_some(),
             from,
             expired_before,
         })
@@ -287,6 +303,14 @@ impl Node {
 }
 
 impl Channel {
+    /// What a store supplies after the channel's first entry of this run is news to the clients of this run.
+    pub(super) fn noticed_in_store(&self) -> Noticed {
+        match self.seq > self.seq_at_creation {
+            true => Noticed::After(self.seq),
+            false => Noticed::Earlier,
+        }
+    }
+
     /// The place before each entry that follows a skipped number, and precedes a loss of its origin. A channel records
     /// only the newest loss, so earlier ones may be there.
     fn skips(&self, deletions: &DeletionLog) -> Vec<Position> {

@@ -58,7 +58,8 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(&mut self, now: Now, channel: &Name, entry: Record) {
+    pub(super) fn restore_entry(&mut self, channel: &Name, entry: Record, noticed: Noticed) {
+        let now = self.cx.now;
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
             return self.cx.out.notice(Notice::NotRestored {
@@ -111,10 +112,9 @@ impl Node {
                 return None;
             }
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
-            let (who, noticed) = (None, Noticed::Earlier);
             Some((
                 for_links,
-                channel.store(entry, Arrival { who, noticed }, config),
+                channel.store(entry, Arrival { who: None, noticed }, config),
             ))
         });
         if let Some((Some(entry), dropped)) = restored.flatten() {
@@ -137,14 +137,16 @@ impl Node {
     }
 
     fn evict(&mut self, now: Now) {
+        let mut needs_room = false;
         for _ in 0..BATCH {
-            if self.cx.channels.cost() <= self.cx.config.history_bytes {
+            if !needs_room && self.cx.channels.cost() <= self.cx.config.history_bytes {
                 return;
             }
             let is_new = |conn| self.sessions.is_replay_new(conn);
             match self.cx.channels.evict_one(is_new) {
                 Eviction::Progress(None) => {}
                 Eviction::Progress(Some((group, channel, dropped))) => {
+                    needs_room = false;
                     let is_due = self.quiet_until <= now.mono;
                     if is_due && !announces(&dropped.frame, &dropped.uid, &channel) {
                         self.quiet_until = now.mono + REPORT_INTERVAL;
@@ -156,6 +158,10 @@ impl Node {
                 }
                 Eviction::PinnedBy(conn) if self.sessions.is_replay_new(conn) => break, // J3.5
                 Eviction::PinnedBy(conn) => {
+                    // If one channel fills the budget, the client's next replay would fail in the same way.
+                    needs_room = self.cx.retentions.is_some()
+                        && self.cx.channels.is_full(&self.cx.config)
+                        && !needs_room;
                     self.sessions
                         .mark_lagging(&mut self.cx, conn, LagCause::HistoryBudget)
                 }

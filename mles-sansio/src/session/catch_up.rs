@@ -167,6 +167,7 @@ impl Sessions {
             }
             let (frames, continues) =
                 progress.batch(cx, feed, fetched, known_losses, &mut catch_up.plan.mark);
+            self.feeds.merged = self.feeds.merged.max(progress.seen);
             match continues {
                 true => self.send_and_continue(cx, conn, catch_up, frames),
                 false => self.finish_feed_replay(cx, conn, frames),
@@ -183,11 +184,15 @@ impl Sessions {
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
             outlook.has_gap = fetched.has_hole && plan.has_answer(); // V4.3
             catch_up.has_gap = outlook.has_gap;
+            catch_up.has_new_gap &= !outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);
             catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
         } else if catch_up.has_gap
             && (fetched.found > catch_up.told_of || fetched.progress == Progress::Failed)
         {
+            catch_up.has_new_gap = true;
+        }
+        if core::mem::take(&mut catch_up.has_new_gap) {
             catch_up.report_gap(session, &mut frames); // V2.4
         }
         catch_up.told_of = catch_up.told_of.max(fetched.found);
@@ -226,9 +231,6 @@ impl Sessions {
             if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
                 catch_up.report_gap(session, &mut frames);
             }
-            if catch_up.has_new_gap {
-                catch_up.report_gap(session, &mut frames);
-            }
             // The numbers that `since` covers replace the limit of a watcher.
             catch_up.plan.watch = None;
             self.replay_window(cx, conn, catch_up.plan, frames);
@@ -262,11 +264,10 @@ impl Sessions {
         }
     }
 
-    /// Messages up to this time will never arrive. A catch-up that has reported a gap already reports
-    /// another one at its end.
+    /// Messages up to this time will never arrive. A catch-up reports that before its next batch.
     pub(super) fn note_gap_in_catch_up(&mut self, conn: ConnId, ts: u64) {
         if let Some(catch_up) = self.session_mut(conn).and_then(Session::catch_up_mut) {
-            catch_up.has_new_gap |= catch_up.has_gap && catch_up.plan.floor <= ts;
+            catch_up.has_new_gap |= catch_up.plan.floor <= ts;
         }
     }
 

@@ -11,6 +11,7 @@ use crate::access::{Denial, Refusal, Rules};
 use crate::api::{
     Closing, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
 };
+use crate::channel::Place;
 use crate::context::Context;
 use crate::feed::{self, List, NamesState, Scope};
 use crate::history::IdRange;
@@ -50,6 +51,8 @@ pub(super) struct Feeds {
     waiting: BTreeSet<ConnId>,
     /// The feeds that read the archive, and so get no broadcasts yet.
     pub(super) catching_up: BTreeSet<ConnId>,
+    /// The latest place that such a feed may have received.
+    pub(super) merged: Option<Place>,
     /// When each group last got a gap notice for a restored message (V2.6).
     pub(super) told_of_restore: BTreeMap<GroupId, Instant>,
     /// The replays with their sizes in bytes, oldest first. Some may have ended.

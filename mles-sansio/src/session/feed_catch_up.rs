@@ -27,7 +27,7 @@ pub(super) struct FeedProgress {
     cursor_place: Option<Place>,
     /// The feed has all messages up to this key, unless they have arrived after `seen`.
     after: FeedKey,
-    seen: Option<Place>,
+    pub(super) seen: Option<Place>,
     /// All messages from before the last request are older than this.
     asked_at: u64,
     /// The newest message at the time of the confirmation. The mark follows that message.

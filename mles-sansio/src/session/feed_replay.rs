@@ -54,6 +54,31 @@ impl Start {
         place.map_or(Self::AtTime(cursor), |place| Self::After(cursor, place))
     }
 
+    /// A replay from the archive is in the order of time. It has sent messages up to the place `merged`, so such a cursor
+    /// does not prove that the feed has every message that arrived earlier.
+    fn or_by_time(self, sources: &[Source<'_>], merged: Option<Place>) -> Self {
+        let Self::After(cursor, start) = self else {
+            return self;
+        };
+        let is_overtaken = |(channel, _): &Source<'_>| {
+            let mut later = channel
+                .history
+                .newest_messages()
+                .take_while(|(_, record)| record.ts >= cursor.ts());
+            later.any(|(place, _)| place < start)
+                || channel
+                    .history
+                    .losses
+                    .iter()
+                    .any(|mark| mark.ts >= cursor.ts())
+        };
+        if Some(start) <= merged && sources.iter().any(is_overtaken) {
+            Self::AtTime(cursor)
+        } else {
+            self
+        }
+    }
+
     fn includes(self, place: Place, ts: u64) -> bool {
         match self {
             Self::Anywhere => true,
@@ -141,12 +166,19 @@ impl Feed {
                 .any(|name| cx.is_archived_for_feeds(name))
     }
 
-    fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
+    fn replay(
+        &self,
+        cx: &Context,
+        cursor: Option<Cursor>,
+        last: u64,
+        merged: Option<Place>,
+    ) -> Replay {
         let sources = self.sources(cx);
         // V8.5: the date of the cursor's message has been corrected.
         let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
         let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
-        let start = Start::find(cursor.filter(is_usable), &sources, cx.wall_clock.started);
+        let start = Start::find(cursor.filter(is_usable), &sources, cx.wall_clock.started)
+            .or_by_time(&sources, merged);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         // Messages from before this run resume by their time, so the confirmation names the latest of them.
         let rank =
@@ -313,7 +345,7 @@ impl Sessions {
             frames,
             work,
             catch_up,
-        } = feed.replay(cx, cursor, last);
+        } = feed.replay(cx, cursor, last, self.feeds.merged);
         if catch_up.is_some() {
             let (plan, token) = Plan::new(cx, session, 0, asked);
             if let Some(token) = token {

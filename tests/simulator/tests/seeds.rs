@@ -23,7 +23,7 @@ fn the_first_seeds_pass_and_reach_every_fault_and_rare_state() {
 fn seeds_with_rare_interleavings_pass() {
     for seed in [
         262, 283, 386, 483, 535, 591, 604, 677, 814, 935, 1055, 1081, 1436, 1482, 1848, 2286, 2315,
-        2905, 2946, 3371, 5108, 5606, 5688,
+        2905, 2946, 3371, 5108, 5606, 5688, 6190, 7350, 9522, 11184, 12368,
     ] {
         simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
     }

@@ -113,7 +113,11 @@ impl Archive {
                 tables.add_new_hole(hole)?;
             }
             if turn.has_unknown_hole {
-                tables.add_unknown_hole()?;
+                let of_all = changes
+                    .losses
+                    .iter()
+                    .take_while(|((channel, _), _)| channel.is_empty());
+                tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
             }
             let messages = turn.messages.iter().filter(|it| !is_forgotten(it));
             tables.insert_all(&Vec::from_iter(messages))?;

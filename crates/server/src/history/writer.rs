@@ -210,6 +210,9 @@ impl Writer {
 
     /// Call it after a commit or a failure. Returns the size of the write-ahead log.
     fn answer_requests(&mut self) -> u64 {
+        if !self.policy.is_complete() {
+            self.update_marks();
+        }
         self.signal_waiters();
         if !self.pending.vacuums.is_empty() {
             let result = self.vacuum();

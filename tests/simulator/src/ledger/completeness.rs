@@ -138,7 +138,8 @@ impl Ledger<'_> {
             .gaps
             .first()
             .is_some_and(|gap| self.is_calm_until(gap.at));
-        if is_needless && knows_all && !lacks_any && !reader.has_moved {
+        let may_forget = self.setup.limits.history_bytes < 1 << 20; // V2.3
+        if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
                 "lacks nothing".to_owned(),
@@ -241,6 +242,8 @@ impl Ledger<'_> {
     fn has_notice(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
         let mut places = self.places_of(reader, message, copy);
         let allowed = match reader.setup.kind == Kind::Pages {
+            // Exception 4: the loss of an earlier run has the date of the next start.
+            true if self.may_trust_wrong_clock => 0..=usize::MAX,
             true => {
                 places
                     .filter(|(_, is_later)| !is_later)
@@ -276,7 +279,16 @@ impl Ledger<'_> {
             for other in
                 auditors().filter(|other| other.setup.server == server && other.reads(channel))
             {
-                if let Some(number) = shown.difference(&other.got()).next() {
+                // A message that a peer has supplied only during the replay may be covered by a notice instead.
+                let was_there = |number: &&usize| {
+                    other.gaps.is_empty()
+                        || self.messages[**number]
+                            .copies
+                            .iter()
+                            .flat_map(|copy| other.receipts(copy))
+                            .any(|receipt| receipt.at < other.connection.1)
+                };
+                if let Some(number) = shown.difference(&other.got()).find(was_there) {
                     return other.violates(
                         "all kinds of reader agree",
                         format!("lacks m{number}, which the pages show"),

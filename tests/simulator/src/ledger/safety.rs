@@ -97,6 +97,18 @@ impl Ledger<'_> {
                     }
                 }
             }
+            // Exception 4: a file that cannot be written, or that two servers share, has other dates than the window.
+            if !is_member
+                && message.copies.iter().any(Accepted::is_misdated)
+                && self.has_step(|action| {
+                    matches!(
+                        action,
+                        Action::FullDisk | Action::SlowDisk | Action::StalledDisk | Action::Overlap
+                    )
+                })
+            {
+                continue;
+            }
             // Exception 2: a server can order only the messages that it knows.
             let source = (
                 message.channel,

@@ -56,7 +56,7 @@ impl World<'_> {
         }
         let mut config =
             ClientConfig::new(format!("member{index}"), CHANNELS[member.setup.channel]);
-        (config.key, config.patient) = (secret(member.setup.key), index % 2 == 0);
+        (config.key, config.patient) = (secret(member.setup.key), index.is_multiple_of(2));
         member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         member.runs += 1;
         member.unreported.clear();

@@ -105,7 +105,7 @@ impl World<'_> {
             .map(|(at, _)| threads.started + at.as_micros());
         if !process.fetches.is_empty() || process.answer.is_some() {
             // In half of the runs, reads come from the cache, and do not wait for the disk.
-            let latency = if self.setup.seed % 2 == 0 {
+            let latency = if self.setup.seed.is_multiple_of(2) {
                 threads.machine.disk_latency()
             } else {
                 20 * MILLISECOND

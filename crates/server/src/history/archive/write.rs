@@ -176,14 +176,14 @@ impl<'a> Tables<'a> {
         self.insert_hole(channel, HoleKind::Missed, id, loss.ts as i64)
     }
 
-    /// Records that any channel may lack messages from before now.
-    pub(super) fn add_unknown_hole(&self) -> Result<(), Trouble> {
-        let (server, number) = (0, self.now);
+    /// Records that any channel may lack messages from before now, or up to `latest` if that is later.
+    pub(super) fn add_unknown_hole(&self, latest: Option<u64>) -> Result<(), Trouble> {
+        let (server, number) = (0, self.now.max(latest.unwrap_or(0)));
         self.insert_hole(
             ALL_CHANNELS,
             HoleKind::Missed,
             EntryId { server, number },
-            self.now as i64,
+            number as i64,
         )
     }
 

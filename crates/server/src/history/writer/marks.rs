@@ -9,6 +9,7 @@ use mles_sansio::history::{self, Loss};
 use mles_sansio::{Name, NodeId};
 
 use super::{Writer, opened};
+use crate::Node;
 use crate::history::archive::files::PENDING;
 use crate::history::archive::folder_of;
 use crate::history::database::Trouble;
@@ -16,15 +17,23 @@ use crate::history::database::Trouble;
 #[derive(Debug)]
 pub(super) struct Marks {
     node: NodeId,
+    /// The latest date at the start. Lost messages are later, even if the clock is not.
+    newest: u64,
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,
 }
 
 impl Marks {
-    pub(super) fn new(path: &Path, node: NodeId) -> Self {
+    pub(super) fn new(path: &Path, node: &Node) -> Self {
+        let dates = node
+            .records_after(None)
+            .map(|(_, _, record)| record.ts)
+            .chain(node.losses().map(|loss| loss.ts));
+        let (newest, node) = (dates.max().unwrap_or(0), node.uid());
         Self {
             node,
+            newest,
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
         }
@@ -89,7 +98,7 @@ impl Writer {
             Name::default(),
             NodeId(!self.marks.node.0),
             1,
-            self.queue.machine.unix(),
+            self.queue.machine.unix().max(self.marks.newest + 1),
         );
         self.pending.turn.has_unknown_hole = true;
         self.pending

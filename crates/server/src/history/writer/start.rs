@@ -50,7 +50,7 @@ impl Storage {
         let was_in_use = matches!(opened, Err(Trouble::InUse));
         let readers = Arc::new(Readers::new(&path));
         let is_keeping = !settings.retentions.keeps_nothing();
-        let marks = Marks::new(&path, node.uid());
+        let marks = Marks::new(&path, node);
         let mut writer = Writer {
             path,
             settings: settings.clone(),

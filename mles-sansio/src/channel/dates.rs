@@ -54,7 +54,8 @@ mod tests {
         };
         let now = cx.now.unix;
         accept(&mut cx, 1, now + DAY);
-        cx.channels.correct_dates(room, cx.now);
+        let correction = cx.channels.get(room).unwrap().date_correction(cx.now);
+        cx.channels.correct_dates(room, &correction);
         accept(&mut cx, 2, now + 1);
         let history = cx.channels.get(room).unwrap().history.iter();
         assert!(history.map(|entry| entry.ts).eq([now, now + 1]));

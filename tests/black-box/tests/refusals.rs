@@ -1,7 +1,9 @@
 //! What an operator sees of clients that are refused.
 
+use std::io::Write;
+
 use black_box::{
-    Binary, Server, Signal, header, header_with_auth, session_request, suite, upgrade,
+    Binary, Client, Server, Signal, header, header_with_auth, session_request, suite, tls, upgrade,
 };
 use serde_json::{Value, json};
 
@@ -11,6 +13,7 @@ suite! {
     as_json,
     a_flood_is_summed_up,
     nobody_forges_one,
+    tls_passthrough_lets_no_client_choose_its_address,
 }
 
 /// These refusals are logged, and no others.
@@ -137,4 +140,25 @@ fn nobody_forges_one(binary: &Binary) {
             "names are logged"
         );
     }
+}
+
+/// Only a second trusted proxy, in front of the one that passes TLS through, may report an address.
+fn tls_passthrough_lets_no_client_choose_its_address(binary: &Binary) {
+    let server = Server::start(
+        binary,
+        "RUST_LOG=info MLES_KEY=k --trusted-proxy 127.0.0.1 --trusted-proxy 192.0.2.2",
+    );
+    for source in ["192.0.2.1", "192.0.2.2"] {
+        let mut tcp = server.tcp();
+        tcp.write_all(format!("PROXY TCP4 {source} 127.0.0.1 56324 443\r\n").as_bytes())
+            .unwrap();
+        let stream = tls::connect(tcp, &tls::config()).unwrap();
+        let (mut client, _) = Client::open_with(stream, &["X-Forwarded-For: 192.0.2.3"]);
+        client.send(wrong_key("alice"));
+        client.expect_close(4001);
+    }
+    assert_logged(
+        &server,
+        &["192.0.2.1: wrong key (4001)", "192.0.2.3: wrong key (4001)"],
+    );
 }

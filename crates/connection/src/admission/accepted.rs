@@ -80,6 +80,13 @@ impl Accepted {
 
 impl Policy for Accepted {
     fn identify(&self, client: IpAddr) -> bool {
+        // If the proxy passes TLS through, the client itself writes `X-Forwarded-For`.
+        if self.has_tls && !self.place.admission.proxies.contain(client) {
+            self.connection.set(AdmittedConnection {
+                from_proxy: false,
+                ..self.connection.get()
+            });
+        }
         let identified = self.place.admission.identify(&self.connection, client);
         identified.is_ok()
     }

@@ -18,3 +18,12 @@ pub fn set_router(health: &Health, wants: fn(&Head<'_>) -> bool) {
 pub fn polled_upload(budget: &IncomingBudget, socket: Arc<TcpStream>) -> Reservation {
     budget.for_polled_upload(socket)
 }
+
+/// Appends the field `sent` to the line of a message that has one (Q5.1).
+pub fn write_sent(sent: Option<mles_sansio::Sent>, out: &mut String) {
+    use std::fmt::Write;
+
+    if let Some(sent) = sent {
+        let _ = write!(out, r#","sent":"{sent}""#);
+    }
+}

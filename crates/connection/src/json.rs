@@ -9,6 +9,8 @@ use mles_sansio::feed::Cursor;
 use mles_sansio::history::{IdRange, Stub};
 use mles_sansio::{EntryId, Kind};
 
+use crate::internal::write_sent;
+
 /// Begins the line of a message, up to its field `kind` (Q5.1).
 pub fn begin_message(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
     out.push('{');
@@ -26,6 +28,7 @@ pub fn begin_feed_message(
     escape(channel, out);
     let _ = write!(out, r#"","cursor":"{cursor}","#);
     write_entry(envelope.id, envelope.ts, &envelope.uid, kind, out);
+    write_sent(envelope.sent, out);
 }
 
 /// The object that reports a deletion in a feed (Z4.1).

@@ -244,6 +244,7 @@ impl Reader {
             .flatten();
         let kind = stub.map_or(kind, |(_, kind)| kind);
         json::begin_message(envelope.id, envelope.ts, &envelope.uid, kind, lines);
+        crate::internal::write_sent(envelope.sent, lines);
         if let Some((stub, _)) = stub {
             json::write_stub(stub, lines);
             return self.end_line(lines);

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::{Lines, ask, messages, publish};
 
 suite! {
+    lines_contain_sent_if_the_message_has_one,
     a_dashboard_gets_fifty_latest_values_in_20_kb,
     a_feed_follows_and_resumes_after_a_restart,
     a_feed_needs_its_permission,
@@ -146,4 +147,26 @@ fn a_silent_channel_raises_one_alarm_across_a_restart(binary: &Binary) {
     assert_eq!(next_title(&mut alarms), "**house.boiler is silent**");
     post(&server, "house.pump=on");
     assert_eq!(next_title(&mut alarms), "**house.pump is back**");
+}
+
+/// Q5.1, V6.1, Z4.1
+fn lines_contain_sent_if_the_message_has_one(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let mut shop =
+        server.join_with(r#"{"uid":"shop","channel":"orders","entries":"abc","sent":6}"#);
+    shop.send_and_settle("numbered");
+    publish(&server, "/mles/orders", "unnumbered");
+    for route in ["messages", "messages?before=now", "feed"] {
+        let response = server.request(format!(
+            "GET /mles/orders/{route} HTTP/1.0\r\nHost: localhost\r\n\r\n"
+        ));
+        let lines: Vec<Value> = response
+            .text()
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap())
+            .collect();
+        // SENDER is the start of the SHA-256 of "abc".
+        assert_eq!(lines[0]["sent"], "ba7816bf8f01cfea.7", "{route}");
+        assert_eq!(lines[1].get("sent"), None, "{route}");
+    }
 }

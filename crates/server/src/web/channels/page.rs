@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use data_encoding::BASE64;
+use mles_connection::internal::write_sent;
 use mles_connection::json;
 use mles_sansio::history::Archived;
 use mles_sansio::internal::PageRequest;
@@ -84,6 +85,7 @@ impl Channels {
 fn write_line(message: &Archived, out: &mut String) {
     let (record, payload) = (&message.record, &message.record.frame.payload);
     json::begin_message(record.id(), record.ts, &record.uid, record.frame.kind, out);
+    write_sent(record.sent, out);
     match (message.stub, record.frame.kind) {
         (Some(stub), _) => json::write_stub(stub, out),
         (None, Kind::Text) => {

@@ -1,12 +1,13 @@
 //! `mles erase`: deletes messages on a running server.
 
-use std::io::{self, BufRead, IsTerminal, Read, Write};
+use std::io::{self, Write};
 use std::process::ExitCode;
 
 use mles_server::config::EraseCommand;
 use mles_server::control::{Client, EraseOutcome, Matches};
 use mles_server::internal::{Preview, preview};
 
+use crate::confirmation::confirm;
 use crate::say;
 use crate::show::one_line;
 
@@ -26,7 +27,11 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
     }
     notes.iter().for_each(|note| say(note));
     if !command.is_confirmed {
-        confirm(counted)?;
+        let question = match counted.messages {
+            0 => "Rewrite the history file anyway?".to_owned(),
+            _ => format!("Delete {counted} permanently?"),
+        };
+        confirm(&question).map_err(|why| format!("nothing was deleted, because {why}"))?;
     }
     let outcome = server.erase(&command.filter, counted, || {
         say("Waiting for the server, which rewrites its history file. This can take minutes.");
@@ -47,26 +52,6 @@ fn print(line: &str) {
     let _ = writeln!(io::stdout(), "{}", one_line(line));
 }
 
-fn confirm(counted: Matches) -> Result<(), String> {
-    let stdin = io::stdin().lock();
-    if !stdin.is_terminal() {
-        return Err(
-            "nothing was deleted, because there is no terminal to ask for confirmation: add --yes"
-                .to_owned(),
-        );
-    }
-    let _ = match counted.messages {
-        0 => write!(io::stderr(), "Rewrite the history file anyway? [y/N] "),
-        _ => write!(io::stderr(), "Delete {counted} permanently? [y/N] "),
-    };
-    let mut answer = String::new();
-    let read = stdin.take(ANSWER_MAX).read_line(&mut answer);
-    match read.is_ok() && matches!(&*answer.trim().to_lowercase(), "y" | "yes") {
-        true => Ok(()),
-        false => Err("nothing was deleted, because you did not confirm".to_owned()),
-    }
-}
-
 /// Fails unless the messages are gone from the disk too.
 fn check(outcome: &EraseOutcome) -> Result<(), String> {
     let deleted = outcome.deleted;
@@ -82,6 +67,3 @@ fn check(outcome: &EraseOutcome) -> Result<(), String> {
     }
     Ok(())
 }
-
-/// The bytes of an answer that are read.
-const ANSWER_MAX: u64 = 4096;

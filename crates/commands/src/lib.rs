@@ -23,6 +23,7 @@ use mles_server::tls::self_signed::{data_directory, kept_certificates};
 
 mod channel_names;
 mod chat;
+mod confirmation;
 mod control;
 mod default_name;
 mod erase;

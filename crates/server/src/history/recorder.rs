@@ -306,10 +306,17 @@ impl Recorder {
             return;
         }
         for correction in corrections {
+            let hours = correction.ahead / HOUR;
+            if correction.channel.is_empty() {
+                tracing::warn!(
+                    "the clock of this machine was wrong, by up to {hours} h: on all channels, corrected any dates that \
+                     were more than an hour ahead; check how this machine gets its time"
+                );
+                continue;
+            }
             tracing::warn!(
-                "messages of a channel were dated up to {} hours ahead, because the clock of this machine was wrong: \
-                 corrected their dates, so that other servers take them; check how this machine gets its time",
-                correction.ahead / HOUR
+                "messages of a channel were dated up to {hours} hours ahead, because the clock of this machine was wrong: \
+                 corrected their dates, so that other servers take them; check how this machine gets its time"
             );
             tracing::debug!("corrected dates in {:?}", correction.channel);
         }

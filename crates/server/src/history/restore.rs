@@ -12,7 +12,6 @@ use mles_sansio::{Input, Notice, Now, Output, history};
 
 use crate::history::database::{Database, Trouble, set_aside};
 use crate::history::read::read_only;
-use crate::history::recorder::HOUR;
 
 /// Opens the file for writing, after all its entries were passed to `restore`. A damaged one is set aside, and a new one
 /// takes its place.
@@ -75,13 +74,12 @@ pub(crate) fn open_first(
     // The clock of the node's loop starts later.
     let mono = mles_sansio::Instant::default();
     let unix = machine.unix();
-    let (mut start, mut entries, mut skipped, mut newest) = (None, 0, 0, 0);
+    let (mut start, mut entries, mut skipped) = (None, 0, 0);
     let mut has_evicted = false;
     let mut restore = |input: Input| {
-        if let Input::Restore { record, .. } = &input {
+        if let Input::Restore { .. } = &input {
             start.get_or_insert_with(|| machine.now());
             entries += 1;
-            newest = newest.max(record.ts);
         }
         for output in node.step(Now { mono, unix }, input) {
             let is_skipped = matches!(output, Output::Notice(Notice::NotRestored { .. }));
@@ -127,11 +125,11 @@ pub(crate) fn open_first(
              the server and delete the file"
         );
     }
-    if newest > unix.saturating_add(HOUR) {
-        let hours = (newest - unix) / HOUR;
+    if let Some(lag) = node.clock_lag(Now { mono, unix }) {
         tracing::warn!(
-            "history: the newest message is {hours} hours ahead of this machine's clock: check the date; if it \
-             stays so for an hour, this server corrects such messages before it sends them to others"
+            "history: the clock of this machine is {} h behind the stored dates, so new messages may get wrong dates: \
+             if the clock is wrong, set it; if it is right, run 'mles trust-clock'",
+            lag.as_secs() / 3600
         );
     }
     opened

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use crate::say;
 
+mod clock;
 mod lists;
 mod output;
 mod revoke;
@@ -37,6 +38,9 @@ pub(crate) fn run(command: &ControlCommand) -> Result<ExitCode, String> {
         ControlTask::Revoke(keys) => revoke::run(keys, location, is_json),
         ControlTask::Restart => restart(location, false, is_json),
         ControlTask::CheckRestart => restart(location, true, is_json),
+        ControlTask::TrustClock { is_confirmed } => {
+            clock::trust(&server()?, *is_confirmed, is_json)
+        }
         _ => Err("this program does not support the command".to_owned()),
     }
 }

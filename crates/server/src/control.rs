@@ -19,6 +19,7 @@
 //! | `service.rs` | accepts connections, each with its own thread |
 //! | `requests.rs` | parses requests, and answers those of `mles erase` |
 //! | `operator.rs`, `lists.rs`, `diagnosis.rs` | answer the other requests |
+//! | `clock.rs` | both sides of `mles trust-clock` |
 //! | `rows.rs`, `status.rs` | the content of replies |
 //! | `node.rs` | asks the node's thread |
 //! | `http_senders.rs` | remembers who has published over HTTP |
@@ -28,6 +29,7 @@
 //! A new request needs a variant of `Request`, an arm in `Operator::operate`, and a method of [`Client`].
 
 mod client;
+pub(crate) mod clock;
 mod diagnosis;
 mod http_senders;
 mod lists;

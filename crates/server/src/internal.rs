@@ -1,6 +1,7 @@
 //! For the other crates of Mles. These items can change in any version.
 
 pub use crate::config::invite::is_omitted_from_links;
+pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::{Preview, has_label, preview};
 pub use crate::history::platform::{Platform, Scale};
 #[cfg(feature = "history")]

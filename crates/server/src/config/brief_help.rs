@@ -16,9 +16,9 @@ const EXAMPLES: [(&str, &str); 3] = [
 ];
 
 /// Commands that share the line of another command.
-const GROUPS: [(&str, [&str; 3]); 2] = [
-    ("status", ["who", "channels", "messages"]),
-    ("kick", ["revoke", "erase", "restart"]),
+const GROUPS: [(&str, &[&str]); 2] = [
+    ("status", &["who", "channels", "messages", "trust-clock"]),
+    ("kick", &["revoke", "erase", "restart"]),
 ];
 
 /// Lists the commands, the options that have a summary, and the examples.

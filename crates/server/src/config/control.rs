@@ -16,7 +16,9 @@ use crate::control::{BLOCK_MAX, ClientFilter, Location, MessageFilter};
 
 mod options;
 
-use options::{Channels, Clients, Common, Kick, Messages, Restart, Revoke, Status, Who};
+use options::{
+    Channels, Clients, Common, Kick, Messages, Restart, Revoke, Status, TrustClock, Who,
+};
 
 /// A command for a running server.
 #[derive(Clone, Debug)]
@@ -52,6 +54,11 @@ pub enum ControlTask {
     Restart,
     /// `mles restart --check`
     CheckRestart,
+    /// `mles trust-clock`
+    TrustClock {
+        /// `--yes`
+        is_confirmed: bool,
+    },
 }
 
 /// The arguments of `mles revoke`.
@@ -69,7 +76,7 @@ pub struct KeysToRevoke {
 }
 
 /// The command lines, as subcommands.
-pub(super) fn commands() -> [clap::Command; 7] {
+pub(super) fn commands() -> [clap::Command; 8] {
     [
         arguments::of::<Status>().name("status"),
         arguments::of::<Who>().name("who"),
@@ -78,6 +85,7 @@ pub(super) fn commands() -> [clap::Command; 7] {
         arguments::of::<Kick>().name("kick"),
         arguments::of::<Revoke>().name("revoke"),
         arguments::of::<Restart>().name("restart"),
+        arguments::of::<TrustClock>().name("trust-clock"),
     ]
 }
 
@@ -119,6 +127,11 @@ impl ControlCommand {
             "revoke" => {
                 let given: Revoke = arguments::parse(args)?;
                 (Ok(given.task(env)?), given.common)
+            }
+            "trust-clock" => {
+                let given: TrustClock = arguments::parse(args)?;
+                let is_confirmed = given.yes;
+                (Ok(ControlTask::TrustClock { is_confirmed }), given.common)
             }
             _ => match arguments::parse::<Restart>(args)? {
                 Restart {

@@ -151,7 +151,7 @@ impl Client {
     }
 
     /// Waits for any time.
-    fn ask<T: DeserializeOwned>(
+    pub(super) fn ask<T: DeserializeOwned>(
         &self,
         request: &Request,
         if_no_reply: &str,

@@ -93,6 +93,7 @@ impl Operator {
             (
                 Vec::from_iter(blocks.map(block_status)),
                 Vec::from_iter(slowed.take(SENDERS_SHOWN)),
+                node.clock_lag(now),
             )
         });
         match found {
@@ -100,7 +101,10 @@ impl Operator {
                 "not_responding",
                 format!("No messages are delivered: {why}."),
             ),
-            Ok((blocks, slowed)) => {
+            Ok((blocks, slowed, clock_lag)) => {
+                if let Some(lag) = clock_lag {
+                    status.warn("clock_behind", describe_lag(lag));
+                }
                 status.blocks = blocks;
                 for sender in &slowed {
                     status.warn("sender_slowed", describe_slowed(sender));
@@ -239,6 +243,14 @@ fn check_keys(status: &mut Status, keys: &Usage) {
                     the server's settings to find it.";
         status.fail("key_file_invalid", text);
     }
+}
+
+fn describe_lag(lag: Duration) -> String {
+    format!(
+        "The clock is {} h behind the dates of the history, so new messages may get wrong dates. If the clock is \
+         wrong, set it. If it is right, run 'mles trust-clock'.",
+        lag.as_secs() / 3600
+    )
 }
 
 fn describe_slowed(sender: &SlowedSender) -> String {

@@ -13,6 +13,7 @@ use mles_sansio::{HEADER_MAX, Name, Source};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::clock::ClockReading;
 use super::http_senders::HttpSenders;
 use super::lists::Emit;
 use super::node::NodeHandle;
@@ -83,6 +84,8 @@ impl Backend for Arc<Operator> {
                     false => Err(restarter.restart_and_wait(stream)),
                 }
             }
+            Request::Clock => Ok(json!(self.node.inspect(ClockReading::of)?)),
+            Request::TrustClock => Ok(json!(self.trust_clock()?)),
             Request::Count { .. } | Request::Erase { .. } | Request::Unknown => {
                 Err(requests::unsupported())
             }

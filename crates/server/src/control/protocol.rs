@@ -37,6 +37,10 @@ pub(crate) enum Request {
         #[serde(default)]
         check: bool,
     },
+    /// The reply is [`ClockReading`](super::clock::ClockReading).
+    Clock,
+    /// The reply is the reading before the change. It comes after the commit.
+    TrustClock,
     /// A request of a newer command.
     #[serde(other)]
     Unknown,

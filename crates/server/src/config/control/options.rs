@@ -175,3 +175,19 @@ pub(super) struct Restart {
     #[command(flatten)]
     pub(super) common: Common,
 }
+
+/// Confirm that the server's clock is right.
+///
+/// If the clock is far behind the dates of the history, mles status reports a problem. If the clock
+/// is wrong, set it. If the clock is right, run this command. The server then redates all messages
+/// that are more than an hour ahead of the clock, also in the archive. You cannot undo this.
+#[derive(Parser)]
+#[command(name = "mles trust-clock", verbatim_doc_comment)]
+pub(super) struct TrustClock {
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    pub(super) yes: bool,
+
+    #[command(flatten)]
+    pub(super) common: Common,
+}

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use black_box::{
-    Binary, Browser, Certificate, Launch, Random, Relay, SMOL, STD, Server, Signal, Tab, TempDir,
-    Tool, fingerprint,
+    Binary, Browser, Certificate, FakeClock, Launch, Random, Relay, SMOL, STD, Server, Signal, Tab,
+    TempDir, Tool, fingerprint,
 };
 
 #[test]
@@ -49,7 +48,7 @@ struct Soak {
     said: u64,
     /// Who does not run, and until when: servers first, then writers, then readers.
     stopped: BTreeMap<usize, Instant>,
-    clocks: Option<Clocks>,
+    clocks: Option<[FakeClock; 2]>,
     stuck: Arc<AtomicBool>,
     files: Files,
 }
@@ -58,11 +57,14 @@ impl Soak {
     /// A server that knows no peers, one that is bridged to it, and two below that.
     fn start(seed: u64) -> Self {
         let files = Files::new();
-        let clocks = Clocks::find(&files.home);
+        let clocks = FakeClock::find().zip(FakeClock::find()).map(<[_; 2]>::from);
+        if clocks.is_none() {
+            eprintln!("no clock is set: libfaketime is not installed");
+        }
         let stuck = Arc::new(AtomicBool::new(false));
         let launch = |binary| Launch::new(binary).below(&[]).line(HISTORY);
-        let with_clock = |launch: Launch, number| match &clocks {
-            Some(clocks) => clocks.give(launch, number),
+        let with_clock = |launch: Launch, number: usize| match &clocks {
+            Some(clocks) => clocks[number].give(launch),
             None => launch,
         };
         let far = with_clock(Launch::new(&STD).line(HISTORY), 0).start();
@@ -154,8 +156,8 @@ impl Soak {
                 let days = self.random.below(80);
                 match &self.clocks {
                     // Peers take no one whose clock is far off.
-                    Some(clocks) if days.is_multiple_of(2) => clocks.set(0, &format!("+{days}d")),
-                    Some(clocks) => clocks.set(1, &format!("+{}", days * 5)),
+                    Some(clocks) if days.is_multiple_of(2) => clocks[0].set(&format!("+{days}d")),
+                    Some(clocks) => clocks[1].set(&format!("+{}", days * 5)),
                     None => return,
                 }
                 format!("clock {days}")
@@ -201,8 +203,8 @@ impl Soak {
             self.signal(who, Signal::CONT);
         }
         if let Some(clocks) = &self.clocks {
-            clocks.set(0, "+0");
-            clocks.set(1, "+0");
+            clocks[0].set("+0");
+            clocks[1].set("+0");
         }
         self.say(LAST);
         let mut unproved = false;
@@ -288,39 +290,6 @@ fn be_patient(mut is_over: impl FnMut() -> bool) {
     let until = Instant::now() + Duration::from_secs(150);
     while !is_over() && Instant::now() < until {
         thread::sleep(Duration::from_millis(100));
-    }
-}
-
-/// Servers whose date can be set, if libfaketime is there.
-struct Clocks {
-    library: String,
-    files: [String; 2],
-}
-
-impl Clocks {
-    fn find(home: &TempDir) -> Option<Self> {
-        let name = "libfaketimeMT.so.1";
-        let triplet = format!("{}-linux-gnu", std::env::consts::ARCH);
-        let library = format!("/usr/lib/{triplet}/faketime/{name}");
-        if !Path::new(&library).exists() {
-            eprintln!("no clock is set: there is no {library}");
-            return None;
-        }
-        let files = ["clock-0", "clock-1"].map(|name| home.file(name, "+0\n"));
-        Some(Self { library, files })
-    }
-
-    fn give(&self, launch: Launch, number: usize) -> Launch {
-        launch
-            .env("LD_PRELOAD", &self.library)
-            .env("FAKETIME_TIMESTAMP_FILE", &self.files[number])
-            .env("FAKETIME_NO_CACHE", "1")
-            .env("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-            .env("DONT_FAKE_MONOTONIC", "1")
-    }
-
-    fn set(&self, number: usize, ahead: &str) {
-        std::fs::write(&self.files[number], format!("{ahead}\n")).unwrap();
     }
 }
 

@@ -37,6 +37,14 @@ impl Launch {
         Self::of(binary, shell)
     }
 
+    /// The same for a process that survives [`Server::fail_writes`].
+    pub fn with_fallible_disk(binary: &Binary) -> Self {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", "trap '' XFSZ && exec \"$0\" \"$@\""]);
+        shell.arg(binary.path());
+        Self::of(binary, shell)
+    }
+
     fn of(binary: &Binary, mut command: Command) -> Self {
         let home = Arc::new(TempDir::new());
         let threads = std::env::var_os("BLACK_BOX_THREADS").filter(|_| binary.has_io_threads());

@@ -301,6 +301,16 @@ impl Server {
         prlimit(Some(pid), Resource::Nofile, limit).unwrap();
     }
 
+    /// Makes every write to a file fail, as on a full disk. It requires [`Launch::with_fallible_disk`].
+    pub fn fail_writes(&self) {
+        let limit = Rlimit {
+            current: Some(0),
+            maximum: Some(0),
+        };
+        let pid = Pid::from_child(&self.process.child);
+        prlimit(Some(pid), Resource::Fsize, limit).unwrap();
+    }
+
     /// Whether two members of a fresh channel can talk: the server lives and serves.
     pub fn assert_serves(&self) {
         let mut alice = self.join("alice", "a channel to check");

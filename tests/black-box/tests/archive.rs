@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use black_box::{Binary, Launch, Response, Server, TempDir};
+use black_box::{Binary, Ended, Launch, Response, Server, TempDir};
 use serde_json::Value;
 
+mod clocks;
 mod failures;
+mod recovery;
 mod routes;
 mod servers;
 
@@ -47,12 +49,19 @@ impl Site {
     fn launch(&self, options: &str) -> Launch {
         let (keys, file) = (self.folder.path().join("keys"), self.file.display());
         let line = format!("--keys {} --history-file {file}", keys.display());
-        Launch::new(&self.binary).line(&line).line(options)
+        Launch::with_fallible_disk(&self.binary)
+            .line(&line)
+            .line(options)
     }
 
     fn start(&self, options: &str) -> Server {
         self.launch(options).start()
     }
+}
+
+/// Whether a command has written this text to stderr.
+fn mentions(command: &Ended, text: &str) -> bool {
+    command.stderr.iter().any(|line| line.contains(text))
 }
 
 /// The bytes of a request. `line` is the method and the path below `/mles/`, and may be followed by header lines.

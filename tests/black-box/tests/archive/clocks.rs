@@ -1,0 +1,120 @@
+//! Wrong clocks, and `mles trust-clock` (spec: V8).
+
+use black_box::{FakeClock, Tool};
+
+use super::*;
+
+black_box::suite!(
+    a_trusted_clock_redates_messages_durably,
+    trusting_the_clock_fails_if_the_disk_does,
+    #[ignore = "needs libfaketime"]
+    one_wrong_date_spoils_no_later_date,
+    #[ignore = "needs libfaketime"]
+    an_unset_clock_cannot_be_trusted,
+);
+
+const OPTIONS: &str = "--keep forever --limit 1";
+
+impl Site {
+    fn control(&self, server: &Server, line: &str) -> Ended {
+        let line = format!("{line} --port {}", server.address().port());
+        let home = ("XDG_DATA_HOME", server.home().path().to_str().unwrap());
+        Tool::start(&self.binary, &Vec::from_iter(line.split(' ')), &[home]).wait()
+    }
+
+    fn reports_lag(&self, server: &Server) -> bool {
+        self.control(server, "status --json").stdout[0].contains("clock_behind")
+    }
+
+    /// Starts on a file with two messages, from a server whose clock was ten and a half days ahead.
+    fn start_after_wrong_clock(&self) -> Server {
+        let server = self.start(OPTIONS);
+        for text in ["archived", "in the window"] {
+            post(&server, ADMIN, "family", text);
+        }
+        server.stop().assert_code(0);
+        let database = rusqlite::Connection::open(&self.file).unwrap();
+        for (table, column) in [("entry", "ts"), ("archived", "ts"), ("clock", "date")] {
+            let update = format!("UPDATE {table} SET {column} = {column} + 252 * 3600 * 1000000");
+            assert!(database.execute(&update, []).unwrap() > 0, "{table}");
+        }
+        drop(database);
+        self.start(OPTIONS)
+    }
+}
+
+/// V8.2, V8.4
+fn a_trusted_clock_redates_messages_durably(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    server.wait_for_warning(&["251 h behind", "mles trust-clock"]);
+    let unconfirmed = site.control(&server, "trust-clock");
+    unconfirmed.assert_code(1);
+    assert!(
+        mentions(&unconfirmed, "days behind") && mentions(&unconfirmed, "add --yes"),
+        "{unconfirmed:?}"
+    );
+    assert!(site.reports_lag(&server));
+
+    let trust = |server: &Server| -> Value {
+        let ended = site.control(server, "trust-clock --yes --json");
+        ended.assert_code(0);
+        serde_json::from_str(&ended.stdout[0]).unwrap()
+    };
+    assert_eq!(trust(&server)["changed"], true);
+    drop(server);
+
+    let server = site.start(OPTIONS);
+    assert!(!site.reports_lag(&server));
+    let repeated = trust(&server);
+    assert_eq!(repeated["changed"], false);
+    let messages = pages(&server, ADMIN, "family", "");
+    assert_eq!(column(&messages, "payload"), ["archived", "in the window"]);
+    assert!(
+        messages[1]["time"].as_str() < repeated["clock"].as_str(),
+        "{messages:?}"
+    );
+}
+
+fn trusting_the_clock_fails_if_the_disk_does(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    server.fail_writes();
+    let ended = site.control(&server, "trust-clock --yes");
+    ended.assert_code(1);
+    assert!(mentions(&ended, "a restart can undo"), "{ended:?}");
+}
+
+/// V8.3
+fn one_wrong_date_spoils_no_later_date(binary: &Binary) {
+    let (site, clock) = (Site::new(binary), FakeClock::find().expect("libfaketime"));
+    clock.set("-1d");
+    let server = clock.give(site.launch(OPTIONS)).start();
+    for (offset, text) in [
+        ("-1d", "before"),
+        ("+400d", "misdated"),
+        ("-1d", "yesterday"),
+        ("+0", "spam"),
+    ] {
+        clock.set(offset);
+        post(&server, ADMIN, "family", text);
+    }
+    site.control(&server, "erase --channel family --since 1h --yes")
+        .assert_code(0);
+    assert_eq!(
+        column(&pages(&server, ADMIN, "family", ""), "payload"),
+        ["before", "misdated", "yesterday"]
+    );
+}
+
+/// V8.3
+fn an_unset_clock_cannot_be_trusted(binary: &Binary) {
+    let (site, clock) = (Site::new(binary), FakeClock::find().expect("libfaketime"));
+    let server = clock.give(site.launch(OPTIONS)).start();
+    post(&server, ADMIN, "family", "before");
+    clock.set("-40y");
+    let ended = site.control(&server, "trust-clock --yes");
+    ended.assert_code(1);
+    assert!(mentions(&ended, "before 2020"), "{ended:?}");
+    assert!(site.reports_lag(&server));
+}

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
+use mles_sansio::history::{Input, Progress, answer_feed};
 use mles_sansio::{Key, auth};
 use serde_json::json;
 
@@ -66,4 +67,22 @@ fn below_an_upstream_a_feed_waits_for_the_history_of_exact_names() {
     assert_eq!(server.envelopes_with(exact, "at").len(), 2);
     let second = feed(&mut server, ROOM, 1);
     assert_eq!(server.envelopes_with(second, "at").len(), 1);
+}
+
+/// Z3.4
+#[test]
+fn a_feed_resumes_from_the_archive() {
+    let mut server = Server::kept(2);
+    server.step(Input::EnableFeeds);
+    let first = server.join(json!({"feed": true, "watch": 0}));
+    server.post("m1 m2 m3 m4 m5");
+    let cursor = server.envelope_with(first, "at")["cursor"].take();
+    server.hold_fetches();
+    let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
+    let archive = [(ROOM.into(), server.store.rows())];
+    while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+        let Ok(fetched) = answer_feed(&archive, &fetch, Progress::End);
+        server.deliver(fetched);
+    }
+    assert_eq!(server.take(resumed), "m2 m3 m4 m5");
 }

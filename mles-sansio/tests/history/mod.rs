@@ -3,6 +3,7 @@
 mod archives_of_peers;
 mod bridges;
 mod catch_up;
+mod clocks;
 mod deletion;
 mod feeds;
 mod gaps;
@@ -10,6 +11,8 @@ mod harness;
 mod links;
 mod prefixes;
 mod random_runs;
+mod reports;
+mod restoring;
 mod retention;
 mod slowdown;
 mod start;

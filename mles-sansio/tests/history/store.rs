@@ -62,14 +62,18 @@ impl Store {
         deletions.chain(records).chain(losses).collect()
     }
 
-    /// The answer to a request. That of a catch-up has at most `batch` messages.
-    pub(super) fn answer(&self, fetch: &Fetch, batch: usize) -> Fetched {
+    pub(super) fn rows(&self) -> MemoryRows {
         let mut rows = MemoryRows::default();
         rows.created = START;
         rows.messages = self.messages().into_iter().cloned().collect();
         let hole = |loss: &Loss| Hole::new(HoleKind::Missed, Some(loss.id()), loss.ts, u64::MAX);
         rows.holes = self.holes.iter().map(hole).collect();
-        let Ok(mut fetched) = history::answer(&rows, fetch, Progress::End);
+        rows
+    }
+
+    /// The answer to a request. That of a catch-up has at most `batch` messages.
+    pub(super) fn answer(&self, fetch: &Fetch, batch: usize) -> Fetched {
+        let Ok(mut fetched) = history::answer(&self.rows(), fetch, Progress::End);
         if fetched.messages.len() > batch && !fetch.is_refill() && !fetch.is_survey() {
             fetched.messages.truncate(batch);
             fetched.progress = Progress::More;

@@ -10,6 +10,11 @@ const FEEDS: &str = "the tester has no cases for feeds";
 const ALERTS: &str =
     "the tester has no cases for alerts and webhooks; alerts.json has vectors for their texts";
 
+const STORAGE_REPORTS: &str =
+    "the tester has no cases for storage reports, whose truth shows only after a crash";
+
+const CLOCKS: &str = "the tester cannot set the server's clock";
+
 const BLOCKS: &str = "only a server's operator can block a client";
 
 const PRIVATE_KEYS: &str =
@@ -140,6 +145,11 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "V1.5",
         "it is a rule for clients, and the tester does not offer the history extension to a client",
     ),
+    ("V2.5", "the tester cannot make the server's disk fail"),
+    (
+        "V2.6",
+        "the tester cannot make a server read its store late",
+    ),
     (
         "V3.5",
         "it shows only on a bridge, and a running server cannot be told to open one to the tester",
@@ -167,6 +177,15 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V5.6", ARCHIVES_OF_PEERS),
     ("V5.7", ARCHIVES_OF_PEERS),
     ("V5.8", "the tester cannot make the server's archive slow"),
+    ("V7.1", STORAGE_REPORTS),
+    ("V7.2", STORAGE_REPORTS),
+    ("V7.3", STORAGE_REPORTS),
+    ("V7.4", STORAGE_REPORTS),
+    ("V8.1", CLOCKS),
+    ("V8.2", CLOCKS),
+    ("V8.3", CLOCKS),
+    ("V8.4", CLOCKS),
+    ("V8.5", CLOCKS),
     (
         "L3.8",
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",
@@ -209,6 +228,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Z3.1", FEEDS),
     ("Z3.2", FEEDS),
     ("Z3.3", FEEDS),
+    ("Z3.4", FEEDS),
     ("Z4.1", FEEDS),
     ("Z5.1", FEEDS),
     ("Z5.2", FEEDS),

@@ -1,0 +1,67 @@
+//! Storage reports (spec: V7).
+
+use mles_sansio::ConnId;
+use mles_sansio::history::{Input, Output};
+use serde_json::json;
+
+use super::harness::Server;
+use super::store::ROOM;
+use crate::common::text;
+
+/// V7.1
+#[test]
+fn reports_are_offered_only_for_an_archive_that_answers() {
+    for (mut server, is_enabled, expected) in [
+        (Server::kept(9), true, json!(true)),
+        (Server::kept(9), false, json!(null)),
+        (Server::new(9), true, json!(null)),
+    ] {
+        if is_enabled {
+            server.step(Input::EnableReports);
+        }
+        assert_eq!(server.answer(json!({"stored": true}))["stored"], expected);
+    }
+}
+
+/// V7.2
+#[test]
+fn each_report_covers_the_messages_after_the_previous_one() {
+    let mut server = Server::kept(9);
+    server.step(Input::EnableReports);
+    let sender = server.join(json!({"stored": true}));
+    for message in ["m1", "m2", "m3"] {
+        server.step(text(sender, message));
+    }
+    assert_eq!(
+        server.take(sender),
+        "answer receipt(1) receipt(2) receipt(3)"
+    );
+    for last in [Some(2), None] {
+        let conn = ConnId(sender);
+        server.step(Input::Committed { conn, last });
+    }
+    assert_eq!(
+        server.envelopes_with(sender, "stored"),
+        [json!({"stored": 2})]
+    );
+    assert_eq!(
+        server.envelopes_with(sender, "unstored"),
+        [json!({"unstored": 3})]
+    );
+    let requests = server
+        .history_outputs()
+        .filter(|output| matches!(output, Output::Commit(_)));
+    assert_eq!(requests.count(), 2);
+}
+
+/// V7.4
+#[test]
+fn a_restored_sender_continues_its_numbers() {
+    let mut first_run = Server::kept(9);
+    let sender = first_run.join(json!({}));
+    first_run.step(text(sender, "m1"));
+    let sent = first_run.store.messages()[0].sent.unwrap();
+    let mut second_run = Server::kept(9);
+    second_run.step(Input::RestoreSender(ROOM.into(), sent));
+    assert_eq!(second_run.answer(json!({}))["accepted"], 1);
+}

@@ -1,0 +1,32 @@
+//! A store that has failed, or that is read late (spec: V2.5, V2.6).
+
+use mles_sansio::history::{Input, Loss};
+use serde_json::json;
+
+use super::harness::{A, B, Server, id, record};
+use crate::common::START;
+
+/// V2.5
+#[test]
+fn a_loss_on_every_channel_concerns_only_readers_from_before_it() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, 10));
+    server.step(Input::RestoreLoss(Loss::new("".into(), B, 1, START + 20)));
+    assert_eq!(
+        server.replay(json!({"since": id(A, 1), "start": START})),
+        "answer+gap"
+    );
+    assert_eq!(server.replay(json!({"start": START + 21})), "answer");
+}
+
+/// V2.6
+#[test]
+fn a_member_gets_a_message_that_is_restored_late() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, 10));
+    let member = server.join(json!({"start": START}));
+    assert_eq!(server.take(member), "answer a1");
+    server.restore(record(A, 1, 10));
+    server.restore(record(A, 2, 20));
+    assert_eq!(server.take(member), "a2");
+}

@@ -118,6 +118,11 @@ impl Cluster {
         }
     }
 
+    /// The number of kills and rolling restarts.
+    pub(crate) fn faults(&self) -> u32 {
+        self.kills.iter().sum::<u32>() + self.rolling_restarts
+    }
+
     pub(crate) fn failures(&self) -> String {
         let (servers, restarts) = (&self.kills[..ARCHIVE], self.rolling_restarts);
         let (archive, database) = (self.kills[ARCHIVE], self.kills[DATABASE]);

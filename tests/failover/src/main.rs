@@ -19,12 +19,15 @@ use std::time::{Duration, Instant};
 
 use black_box::{Binary, Random};
 use cluster::{Cluster, PROCESSES};
-use members::Members;
+use members::{MEMBERS, Members, SEND_INTERVAL};
 use moderator::Moderator;
 
 mod cluster;
 mod members;
 mod moderator;
+
+/// The time allowed for a message to get from its first server to the others.
+const TRANSIT: Duration = Duration::from_millis(100);
 
 black_box::suite! {
     #[ignore = "takes minutes, and needs haproxy and redis-server: run by .ci/run deep"]
@@ -67,6 +70,18 @@ fn random_kills(binary: &Binary) {
     assert_eq!(report.disordered, 0, "disordered");
     assert_eq!(archives.revived, 0, "revived");
     assert_eq!(archives.different, 0, "the servers return different pages");
+    assert_eq!(archives.disguised, 0, "copies differ in sent");
+
+    // A fault affects only the messages in transit. Each of them can be accepted a second time, and its first id can
+    // count as a gap: once in the pages, and once for each member of its channel.
+    let in_transit = (TRANSIT.div_duration_f64(SEND_INTERVAL) * (channels * MEMBERS) as f64).ceil();
+    let affected = in_transit as usize * cluster.faults() as usize;
+    assert!(archives.copies <= affected, "too many copies");
+    assert!(archives.gaps <= affected, "too many gaps in pages");
+    assert!(
+        report.gaps <= (affected * MEMBERS) as u64,
+        "too many gap notices"
+    );
 }
 
 fn number(name: &str, default: u64) -> u64 {

@@ -12,10 +12,10 @@ use smol::future::or;
 use crate::cluster::{Cluster, PEOPLE};
 
 /// The members of each channel: two devices of each person.
-const MEMBERS: usize = 2 * PEOPLE.len();
+pub(crate) const MEMBERS: usize = 2 * PEOPLE.len();
 
 /// Between two messages of a member.
-const SEND_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const SEND_INTERVAL: Duration = Duration::from_secs(10);
 
 /// For the last messages to arrive, after the last kill.
 const PATIENCE: Duration = Duration::from_secs(120);

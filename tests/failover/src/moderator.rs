@@ -25,6 +25,8 @@ pub(crate) struct Archives {
     pub(crate) revived: usize,
     /// Messages that two servers have accepted, because the first one was killed before its receipt arrived.
     pub(crate) copies: usize,
+    /// Copies that a reader cannot recognize by their `sent`.
+    pub(crate) disguised: usize,
     pub(crate) gaps: usize,
     /// Channels and servers whose pages differ from those of the archive server.
     pub(crate) different: usize,
@@ -70,6 +72,8 @@ impl Moderator {
             sum.missing += sent.iter().filter(is_missing).count();
             sum.revived += texts.intersection(&self.deleted).count();
             sum.copies += lines.len() - texts.len();
+            let numbers = BTreeSet::from_iter(lines.iter().map(|line| line["sent"].as_str()));
+            sum.disguised += numbers.len().abs_diff(texts.len());
             sum.gaps += lines.iter().filter(|it| it["gap"] == true).count();
             let others = (0..ARCHIVE).map(|number| pages(cluster.server(number), channel));
             sum.different += others.filter(|it| *it != lines).count();

@@ -192,7 +192,7 @@ fn execute_history(runtime: &mut Runtime, output: history::Output) -> Result<()>
             runtime.connections.get(conn)?.reading = Reading::Running;
             write_for(runtime, "unpause", conn, Value::Null)
         }
-        other => Err(unsupported(&other)),
+        other @ (Output::Commit(_) | Output::TrustedTime(_) | _) => Err(unsupported(&other)),
     }
 }
 

@@ -29,6 +29,7 @@ mod invariants;
 mod publish;
 mod push;
 mod released;
+mod restore;
 mod silence;
 
 /// A Mles server without its sockets.

@@ -42,7 +42,7 @@ pub(crate) struct Channels {
     /// The latest time stamp of any channel.
     pub(crate) latest_date: u64,
     /// The logical clock of all histories, which orders their messages by arrival.
-    clock: u64,
+    pub(crate) clock: u64,
     /// The observers whose scope has a prefix. A new channel may match it.
     pub(super) prefixes: Vec<(GroupId, Scope)>,
     pub(crate) forgotten: Forgotten,

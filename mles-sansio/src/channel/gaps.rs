@@ -59,6 +59,18 @@ impl Comparison<'_> {
         is_before_window || self.losses().next().is_some() || self.is_unplaced() // V4.3
     }
 
+    /// Those of the client's losses that this run has noticed after the client's last entry from it.
+    pub(crate) fn untold(&self) -> impl Iterator<Item = EntryId> {
+        let latest_own = self
+            .since
+            .and_then(|since| since.highest(EntryId::new(self.own, 0).server));
+        self.losses()
+            .filter(
+                move |mark| matches!(mark.noticed, Noticed::After(seq) if latest_own <= Some(seq)),
+            )
+            .map(Mark::id)
+    }
+
     /// The losses that the client lacks.
     pub(crate) fn losses(&self) -> impl Iterator<Item = &Mark> {
         let marks = self.channel.history.losses.iter();

@@ -66,8 +66,11 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
             .id
             .is_some_and(|id| since.get(&id.server) >= Some(&id.number));
         let is_stubbed = hole.kind == HoleKind::PayloadExpired && fetch.stubs.is_some();
-        // A client with a later message was told of the hole before.
-        !is_covered && !is_stubbed && hole.ts >= start && hole.found >= left_at
+        // A client with a later message was told of the hole before, unless it has that message from another server.
+        let is_untold = hole
+            .id
+            .is_some_and(|id| fetch.untold.iter().any(|loss| loss.server == id.server));
+        !is_covered && !is_stubbed && hole.ts >= start && (hole.found >= left_at || is_untold)
     });
     fetched.start = start;
     fetched.found = holes.iter().map(|hole| hole.found).max();

@@ -61,6 +61,8 @@ pub struct Fetch {
     /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
     pub bytes: u64,
     pub(crate) feed: Option<Box<FeedFetch>>,
+    /// Those losses of which this server cannot have told the client.
+    pub(crate) untold: Vec<EntryId>,
 }
 
 impl Fetch {
@@ -83,6 +85,7 @@ impl Fetch {
             unknown_id: None,
             losses: Vec::new(),
             bytes: FETCH_BYTES,
+            untold: Vec::new(),
             feed: None,
         }
     }

@@ -7,14 +7,13 @@ use alloc::vec::Vec;
 use super::Node;
 use super::deletion::Cause;
 use crate::access::Rights;
-use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
+use crate::api::{ConnId, EntryId, GroupId, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
 use crate::history::log::DeletionLog;
 use crate::history::{
     self, Archived, Deletion, Fetch, Fetched, Input, Loss, Position, Purpose, Window,
 };
 use crate::publish::{Caller, Rejection};
-use crate::wire::header::announces;
 
 impl Node {
     pub(super) fn handle_history(&mut self, input: Input) {
@@ -75,86 +74,6 @@ impl Node {
                 self.sessions.set_backlog(&mut self.cx, backlog);
                 self.peering.links.set_backlog(&mut self.cx, backlog);
             }
-        }
-    }
-
-    fn restore_loss(&mut self, loss: &Loss) {
-        let mark = Mark::of(loss, Noticed::Earlier);
-        let Some(group) = self.cx.channels.id(&loss.channel) else {
-            return self.cx.channels.forgotten.restore(&loss.channel, mark);
-        };
-        let is_new = self.cx.channels.update(group, |channel| {
-            let is_known = channel
-                .history
-                .losses
-                .iter()
-                .any(|known| known.origin == mark.origin && known.seq >= mark.seq);
-            if !is_known {
-                channel.history.record_loss(Mark {
-                    noticed: channel.noticed_in_store(),
-                    ..mark
-                });
-            }
-            channel.history.losses.record(mark);
-            !is_known
-        });
-        if is_new == Some(true) {
-            self.report_restored_loss(group, mark);
-        }
-    }
-
-    /// V2.5
-    fn restore_loss_of_all(&mut self, loss: &Loss) {
-        let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
-        let former = channels.forgotten.of_all_channels;
-        if former.is_some_and(|former| former.origin == mark.origin) {
-            return;
-        }
-        channels.forgotten.of_all_channels = Some(mark);
-        for group in Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group)) {
-            self.cx.channels.update(group, |channel| {
-                let inherited = &mut channel.history.losses.inherited;
-                inherited.retain(|known| Some(*known) != former);
-                inherited.push(mark);
-            });
-            self.report_restored_loss(group, mark);
-        }
-    }
-
-    /// A store may become readable only after clients and peers have joined.
-    fn report_restored_loss(&mut self, group: GroupId, mark: Mark) {
-        self.sessions.report_gap(&mut self.cx, group, mark.ts); // V2.6
-        self.peering.links.report_loss(&self.cx, group, None, mark);
-    }
-
-    /// Restores an entry. Readers that have had their replay without it get it now (V2.6).
-    pub(super) fn restore_record(&mut self, name: &Name, record: Record) {
-        let cx = &self.cx;
-        let is_read =
-            |channel: &Channel| channel.members_with_token > 0 || !channel.observers.is_empty();
-        let is_news = cx
-            .channels
-            .by_name(name)
-            .map_or(cx.out.stats.sessions > 0, |channel| {
-                is_read(channel) && !channel.has_accepted(cx.node_id, &record)
-            });
-        let is_news = is_news
-            && cx.retentions.is_some()
-            && cx.deletions.find(name, record.id()).is_none()
-            && !announces(&record.frame, &record.uid, name);
-        let late = is_news.then(|| record.clone());
-        let channel = cx.channels.by_name(name).filter(|channel| {
-            cx.retentions.is_some()
-                && record.origin != cx.node_id
-                && !channel.has_accepted(cx.node_id, &record)
-        });
-        self.restore_entry(
-            name,
-            record,
-            channel.map_or(Noticed::Earlier, Channel::noticed_in_store),
-        );
-        if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
-            self.sessions.send_restored(&mut self.cx, group, &record);
         }
     }
 
@@ -303,14 +222,6 @@ impl Node {
 }
 
 impl Channel {
-    /// What a store supplies after the channel's first entry of this run is news to the clients of this run.
-    pub(super) fn noticed_in_store(&self) -> Noticed {
-        match self.seq > self.seq_at_creation {
-            true => Noticed::After(self.seq),
-            false => Noticed::Earlier,
-        }
-    }
-
     /// The place before each entry that follows a skipped number, and precedes a loss of its origin. A channel records
     /// only the newest loss, so earlier ones may be there.
     fn skips(&self, deletions: &DeletionLog) -> Vec<Position> {

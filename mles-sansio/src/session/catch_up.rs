@@ -359,6 +359,7 @@ impl Session {
             stubs: plan.stubs(),
             feed: None,
             bytes: history::FETCH_BYTES,
+            untold: window.untold().filter(|_| first.is_some()).collect(),
             is_first: first.is_some(),
             unknown_id: first.and_then(|outlook| outlook.unknown_id),
         };

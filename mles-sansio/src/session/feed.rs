@@ -51,7 +51,7 @@ pub(super) struct Feeds {
     waiting: BTreeSet<ConnId>,
     /// The feeds that read the archive, and so get no broadcasts yet.
     pub(super) catching_up: BTreeSet<ConnId>,
-    /// The latest place that such a feed may have received.
+    /// Feeds may have received the messages up to this place in another order than that of their arrival.
     pub(super) merged: Option<Place>,
     /// When each group last got a gap notice for a restored message (V2.6).
     pub(super) told_of_restore: BTreeMap<GroupId, Instant>,
@@ -297,6 +297,11 @@ impl Sessions {
         self.feeds.catching_up.remove(&conn);
         self.feeds.told_of_restore.remove(&session.group);
         self.feeds.leave(cx, &feed.scope).map(Effect::Released)
+    }
+
+    /// Feeds may have received the latest message earlier, from the server that has stored it.
+    pub(crate) fn doubt_order_of_arrival(&mut self, cx: &Context) {
+        self.feeds.merged = Some(Place::Accepted(cx.channels.clock));
     }
 
     pub(super) fn feed(&self, conn: ConnId) -> Option<&Feed> {

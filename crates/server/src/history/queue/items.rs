@@ -131,7 +131,7 @@ pub(crate) struct Batch {
     /// For the archive.
     pub(crate) kept: Vec<Stored>,
     pub(crate) changes: Changes,
-    /// Each gets a signal when the file has the messages of its channel, as with [`Queue::commit`].
+    /// Each gets a signal when the file has the messages of its channel, as with `Queue::commit`.
     pub(crate) publishers: Vec<(Name, Waiter)>,
 }
 

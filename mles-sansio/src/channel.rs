@@ -88,6 +88,8 @@ pub(crate) struct Channel {
     name_group: Option<NameGroup>,
     /// This node's numbers up to this one are from before the channel was last forgotten.
     pub(crate) seq_at_creation: u64,
+    /// Whether it has accepted an entry from a client or a peer.
+    pub(crate) has_new_entry: bool,
     /// From this time on, each message is in the history, among its losses, or deleted.
     pub(crate) known_from: u64,
     /// The highest ids that the upstream had at the join, if it reports what it cannot supply (V2.3).
@@ -309,6 +311,10 @@ impl Channel {
         let evicted = self.evicted_meanwhile.values();
         let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
         let awaited = awaited.filter_map(|(_, entry)| entry.as_ref());
+        // A refill may have put an evicted entry back.
+        let awaited =
+            Vec::from_iter(awaited.filter(|entry| self.history.get(entry.order()).is_none()))
+                .into_iter();
         let may_be_member = |uid: &Name| self.bridges > 0 || self.has_session_of(uid);
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
         for entry in awaited.clone() {

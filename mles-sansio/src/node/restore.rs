@@ -93,7 +93,7 @@ impl Node {
 impl Channel {
     /// What a store supplies after the channel's first entry of this run is news to the clients of this run.
     fn noticed_in_store(&self) -> Noticed {
-        match self.seq > self.seq_at_creation {
+        match self.has_new_entry {
             true => Noticed::After(self.seq),
             false => Noticed::Earlier,
         }

@@ -30,6 +30,8 @@ pub(super) struct FeedProgress {
     pub(super) seen: Option<Place>,
     /// All messages from before the last request are older than this.
     asked_at: u64,
+    /// The time of the oldest message that has arrived since the last batch, although it is older than that.
+    late: Option<u64>,
     /// The newest message at the time of the confirmation. The mark follows that message.
     end: Option<FeedKey>,
     /// A gap that the next batch has to report.
@@ -47,10 +49,31 @@ impl FeedProgress {
             after: FeedKey::before_time(cursor.ts()),
             seen: place,
             asked_at: 0,
+            late: None,
             end: None,
             has_gap,
             told: [None; 2],
         }
+    }
+
+    /// A peer can deliver a message that is older than the feed's position.
+    pub(super) fn note_arrival(&mut self, ts: u64) {
+        if ts < self.asked_at || ts <= self.after.position.ts {
+            self.late = Some(self.late.map_or(ts, |late| late.min(ts)));
+        }
+    }
+
+    /// The time of a late message, if a window may have evicted it already.
+    fn take_evicted_late(&mut self, sources: &[Source<'_>]) -> Option<FeedKey> {
+        let late = self.late.take()?;
+        let has_lost = |(channel, _): &Source<'_>| {
+            Some(channel.history.latest_loss()) > self.seen
+                && channel.history.losses.own().any(|mark| mark.ts >= late)
+        };
+        sources
+            .iter()
+            .any(has_lost)
+            .then(|| FeedKey::before_time(late))
     }
 
     pub(super) fn is_confirmed(&self) -> bool {
@@ -125,7 +148,8 @@ impl FeedProgress {
             .losses(cx, feed, &sources, false)
             .into_iter()
             .chain(evicted.iter().copied().filter(|_| has_failed));
-        self.has_gap |= fetched.has_hole;
+        let late = self.take_evicted_late(&sources);
+        self.has_gap |= fetched.has_hole || late.as_ref().is_some_and(|late| *late <= self.after);
         for (told, lost_at) in self
             .told
             .iter_mut()
@@ -145,6 +169,7 @@ impl FeedProgress {
         let horizon = last
             .into_iter()
             .chain(is_outdated.then(|| FeedKey::before_time(self.asked_at)))
+            .chain(late)
             .min();
         let mut bytes = 0;
         for (key, message) in self.merge(&sources, archive, horizon.as_ref()) {

@@ -87,6 +87,14 @@ impl Sessions {
         }
     }
 
+    pub(crate) fn note_arrival_in_feeds(&mut self, channel: &str, ts: u64) {
+        self.visit_catching_up(channel, |_, progress, from| {
+            if from <= ts {
+                progress.note_arrival(ts);
+            }
+        });
+    }
+
     fn note_gap_in_feeds(&mut self, cx: &Context, group: GroupId, ts: u64) {
         if let Some(channel) = cx.channels.get(group) {
             self.visit_catching_up(&channel.name, |_, progress, from| {

@@ -139,6 +139,10 @@ impl Ledger<'_> {
             .first()
             .is_some_and(|gap| self.is_calm_until(gap.at));
         let may_forget = self.setup.limits.history_bytes < 1 << 20; // V2.3
+        // V2.1: a window that has evicted a message does not know whether older ones existed.
+        let may_forget = may_forget
+            || self.setup.limits.channel_bytes < self.bytes as u64
+                && self.setup.servers[setup.server].keep[setup.channel] == "latest";
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
@@ -243,7 +247,12 @@ impl Ledger<'_> {
         let mut places = self.places_of(reader, message, copy);
         let allowed = match reader.setup.kind == Kind::Pages {
             // Exception 4: the loss of an earlier run has the date of the next start.
-            true if self.may_trust_wrong_clock => 0..=usize::MAX,
+            is_pages
+                if self.may_trust_wrong_clock
+                    && (is_pages || reader.setup.kind.resumes_by_date()) =>
+            {
+                0..=usize::MAX
+            }
             true => {
                 places
                     .filter(|(_, is_later)| !is_later)

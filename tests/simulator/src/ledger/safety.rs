@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accepted, Deleted, Delivery, Ledger, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, GUEST_FROM, Key, Kind, SECOND, SKEW_MAX, seconds};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, seconds};
 
 impl Ledger<'_> {
     pub(crate) fn judge(&self, coverage: &mut Coverage) -> Result<(), Violation> {
@@ -41,7 +41,14 @@ impl Ledger<'_> {
     /// Whether some clock was wrong when a server accepted a message.
     fn had_wrong_clock(&self, copy: &Accepted) -> bool {
         let needs_operator = self.may_trust_wrong_clock && Some(copy.at()) < self.audit_at;
-        needs_operator || self.has_wrong_clock_at(copy.at())
+        // Exception 4: after an idle time, the dates from a wrong clock may be less than an hour ahead.
+        let is_tolerated = (EPOCH + copy.at()..=EPOCH + copy.at() + HOUR + SKEW_MAX)
+            .contains(&copy.date)
+            && self
+                .steps
+                .iter()
+                .any(|step| step.action == Action::ClockAhead && step.at + HOUR < copy.at());
+        needs_operator || is_tolerated || self.has_wrong_clock_at(copy.at())
     }
 
     fn check_dates(&self) -> Result<(), Violation> {

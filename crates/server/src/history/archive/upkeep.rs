@@ -112,8 +112,6 @@ impl Upkeep {
             .counted_until
             .replace(now)
             .map_or(Duration::ZERO, |at| now - at);
-        forget_empty_channels(tables)?;
-        super::senders::prune(tables.connection)?;
         let mut channels = kept_channels(tables)?;
         let waits =
             |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));
@@ -121,6 +119,10 @@ impl Upkeep {
         let verdict = guard.check(settings, (tables.now, elapsed), channels.iter().any(waits));
         guard.store(tables)?;
         self.warn_of_delay(verdict);
+        if !verdict.distrusts_clock {
+            forget_empty_channels(tables)?;
+        }
+        super::senders::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
         self.size = channels
             .iter()

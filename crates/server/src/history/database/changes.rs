@@ -11,7 +11,7 @@ use crate::history::archive::readers::Readers;
 use crate::history::archive::{Archive, senders};
 use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
-use crate::history::queue::Changes;
+use crate::history::queue::{Changes, Stored};
 
 /// Old messages that one transaction removes from the archive, besides as many as it adds.
 const UPKEEP_ROWS: usize = 1000;
@@ -79,6 +79,18 @@ impl Database {
     /// The answer to a request for a storage report.
     pub(crate) fn last_stored(&self, commit: &Commit) -> Option<u64> {
         senders::last_stored(&self.connection, commit).ok()?
+    }
+
+    /// Whether the file's log of deletions contains an entry.
+    pub(crate) fn is_deleted(&self, stored: &Stored) -> Result<bool, Trouble> {
+        let select =
+            "SELECT 1 FROM deletion WHERE channel = ? AND server = ? AND ? BETWEEN low AND high";
+        let id = stored.record.id();
+        Ok(self.connection.prepare_cached(select)?.exists((
+            &*stored.channel,
+            id.server as i64,
+            id.number as i64,
+        ))?)
     }
 
     /// Adds deletions to the log, whose messages the file does not have.

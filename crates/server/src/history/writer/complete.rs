@@ -53,7 +53,8 @@ impl Writer {
             if row != Some(0) {
                 self.comparison.held += stored.record.cost();
             }
-            if row.is_none() {
+            // A node that has ended has not learned what its predecessor deleted.
+            if row.is_none() && (self.policy.is_complete() || !database.is_deleted(&stored)?) {
                 missing.push(stored);
             }
         }

@@ -184,7 +184,7 @@ fn a_hole_is_reported_once() {
 }
 
 #[test]
-fn a_hole_during_a_catch_up_is_reported_at_its_end() {
+fn a_hole_during_a_catch_up_is_reported_before_the_next_batch() {
     // V2.4
     let (mut server, conn) = catching_up();
     let held = server.held.take();
@@ -195,7 +195,8 @@ fn a_hole_during_a_catch_up_is_reported_at_its_end() {
     server.report_lost(peer, &record(A, 1, 1));
     server.held = None;
     server.deliver(fetched);
-    assert_eq!(server.take(conn), "answer m1 m2 m3 m4 m5 gap");
+    // The second notice is for the archive's record, which could be of another hole.
+    assert_eq!(server.take(conn), "answer m1 m2 gap m3 m4 m5 gap");
 }
 
 #[test]
@@ -212,7 +213,7 @@ fn a_hole_after_an_answer_with_a_gap_is_reported_too() {
     server.report_lost(peer, &record(A, 1, 1));
     server.held = None;
     server.deliver(fetched);
-    assert_eq!(server.take(conn), "answer+gap m1 m2 m3 m4 m5 gap");
+    assert_eq!(server.take(conn), "answer+gap m1 m2 gap m3 m4 m5 gap");
 }
 
 #[test]

@@ -46,6 +46,11 @@ pub(crate) struct Context {
     pub(crate) reports_storage: bool,
     /// Whether the runtime reads its archive for feeds.
     pub(crate) serves_feeds: bool,
+    /// Whether the runtime has passed [`history::Input::EnableRepair`], and has an archive of its own.
+    pub(crate) repairs: bool,
+    pub(crate) is_replica: bool,
+    /// The number of requests that repair has passed to the archive.
+    pub(crate) repair_requests: u64,
     /// When the expiry timer is due, if it is armed.
     pub(crate) expiry_at: Option<Instant>,
     pub(crate) out: Sink,
@@ -67,6 +72,9 @@ impl Context {
             retentions: None,
             reports_storage: false,
             serves_feeds: false,
+            repairs: false,
+            is_replica: false,
+            repair_requests: 0,
             calendar: None,
             expiry_at: None,
             out: Sink::default(),

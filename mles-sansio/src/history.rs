@@ -39,6 +39,7 @@ mod deletion;
 mod fetch;
 pub(crate) mod log;
 mod lookup;
+pub(crate) mod repair;
 mod retention;
 mod rows;
 pub(crate) mod view;
@@ -52,6 +53,7 @@ pub use calendar::TrustedTime;
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
+pub use repair::{Copies, Merge, RepairStatus, Tombstone, answer_names};
 pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
 
@@ -110,6 +112,16 @@ pub enum Input {
     },
     /// The last message of a sender that the archive contains (V7.4). Restore senders after messages, oldest first.
     RestoreSender(Name, Sent),
+    /// The runtime stores tombstones, answers [`Output::Copy`], and uses [`answer_names`]. Its archive and those of its
+    /// peers then repair each other (V9).
+    EnableRepair {
+        /// Whether to copy all kept channels from the upstream, and not only those that are used here.
+        is_replica: bool,
+    },
+    /// The archive may have lost messages or payloads, so it has to be compared with the peers soon.
+    Repair,
+    /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
+    Copied(FetchId, Option<Box<Merge>>),
 }
 
 /// What the node asks of the runtime.
@@ -141,6 +153,9 @@ pub enum Output {
     Commit(Box<Commit>),
     /// Store this for [`Input::RestoreTime`].
     TrustedTime(Box<TrustedTime>),
+    /// After the earlier messages and deletions of the channel, store the result of [`Copies::merge`]. Answer once with
+    /// [`Input::Copied`].
+    Copy(Box<Copies>),
 }
 
 /// Asks whether the messages of a sender are stored (V7.2).

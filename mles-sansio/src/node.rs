@@ -29,6 +29,7 @@ mod invariants;
 mod publish;
 mod push;
 mod released;
+mod repair;
 mod restore;
 mod silence;
 

@@ -19,6 +19,7 @@ use crate::api::{
 use crate::channel::accept::Accepted;
 use crate::context::{ConnEvent, Context};
 use crate::history::wire::{HistoryFrame, start_of};
+use crate::wire::repair_frame::RepairFrame;
 
 mod dialer;
 mod handshake;
@@ -181,6 +182,11 @@ impl Peering {
             check(sender)?;
             self.links.handle_history_frame(cx, conn, parsed);
             return Ok(());
+        }
+        if let Some((sender, parsed)) = link.repair.as_ref().and_then(|_| RepairFrame::parse(frame))
+        {
+            check(sender)?;
+            return self.links.handle_repair_frame(cx, conn, parsed);
         }
         let parsed = PrefixFrame::parse(frame).filter(|_| link.names.is_some()); // Z5.1
         let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4

@@ -9,4 +9,5 @@ pub(crate) mod json;
 pub mod link_frame;
 pub mod prefix_frame;
 pub(crate) mod push;
+pub(crate) mod repair_frame;
 pub(crate) mod replay;

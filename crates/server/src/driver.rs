@@ -210,6 +210,7 @@ fn execute_history(
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
         history::Output::Commit(commit) => recorder.report(*commit),
+        history::Output::Copy(copies) => recorder.copy(copies),
         history::Output::TrustedTime(time) => recorder.record_time(*time),
         history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
         history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),

@@ -19,6 +19,10 @@ mod peers;
 /// The archive cannot be read. Pass [`Fetched::failed`] to the node then.
 pub fn answer<R: Rows>(rows: &R, fetch: &Fetch, end: Progress) -> Result<Fetched, R::Error> {
     let mut fetched = Fetched::new(fetch, end);
+    if let Some(query) = &fetch.repair {
+        fetched.repair = super::repair::answer(rows, fetch, query)?.map(Into::into);
+        return Ok(fetched);
+    }
     if fetch.is_survey() {
         fetched.survey = Some(peers::survey(rows, &fetch.channel)?);
     }
@@ -91,7 +95,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
             && !first.follows_hole
             && first.record.seq <= id.number
         {
-            first.follows_hole = rows.at_or_after(id)?.is_some_and(|row| row.id == id);
+            first.follows_hole = rows.has_row(id)?;
         }
     }
     if let Some(first) = fetched.messages.first_mut() {

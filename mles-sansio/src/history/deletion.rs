@@ -35,6 +35,20 @@ impl IdRange {
         self.server == id.server && (self.low..=self.high).contains(&id.number)
     }
 
+    pub(crate) fn first(self) -> EntryId {
+        EntryId {
+            server: self.server,
+            number: self.low,
+        }
+    }
+
+    pub(crate) fn last(self) -> EntryId {
+        EntryId {
+            server: self.server,
+            number: self.high,
+        }
+    }
+
     /// Parses the JSON object that [`Display`](fmt::Display) writes.
     #[must_use]
     pub fn parse(object: &str) -> Option<Self> {

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::repair::{Query, Reply};
 use super::{FeedBatch, FeedFetch, Loss};
 use crate::api::{Config, ConnId, EntryId, GroupId, Name, Record};
 
@@ -23,6 +24,7 @@ pub(crate) enum Purpose {
     /// The number distinguishes the requests of one link.
     Link(ConnId, u64),
     Survey(GroupId),
+    Repair(ConnId, u64),
     /// The request is not from this node.
     Foreign,
 }
@@ -61,6 +63,7 @@ pub struct Fetch {
     /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
     pub bytes: u64,
     pub(crate) feed: Option<Box<FeedFetch>>,
+    pub(crate) repair: Option<Box<Query>>,
     /// Those losses of which this server cannot have told the client.
     pub(crate) untold: Vec<EntryId>,
 }
@@ -87,6 +90,7 @@ impl Fetch {
             bytes: FETCH_BYTES,
             untold: Vec::new(),
             feed: None,
+            repair: None,
         }
     }
 
@@ -139,6 +143,7 @@ pub struct Fetched {
     /// The answer to a survey. Without it, the archives of peers do not fill each other.
     pub survey: Option<Survey>,
     pub(crate) feed: Option<Box<FeedBatch>>,
+    pub(crate) repair: Option<Box<Reply>>,
     /// When the archive recorded the latest of the holes, if that is known.
     pub(crate) found: Option<u64>,
 }
@@ -169,6 +174,7 @@ impl Fetched {
             survey: None,
             found: None,
             feed: None,
+            repair: None,
         }
     }
 
@@ -185,6 +191,7 @@ impl Fetched {
             survey: None,
             found: None,
             feed: None,
+            repair: None,
         }
     }
 }
@@ -261,12 +268,28 @@ pub struct Stub {
     pub size: u64,
     /// Whether the archive no longer has the payload.
     pub is_expired: bool,
+    /// Whether a fault is the reason for that, and not a limit. A peer may then supply the payload.
+    pub is_lost: bool,
 }
 
 impl Stub {
     /// The stub for a payload of this length.
     #[must_use]
     pub fn new(size: u64, is_expired: bool) -> Self {
-        Self { size, is_expired }
+        Self {
+            size,
+            is_expired,
+            is_lost: false,
+        }
+    }
+
+    /// The stub for a payload that the archive should have.
+    #[must_use]
+    pub fn lost(size: u64) -> Self {
+        Self {
+            size,
+            is_expired: true,
+            is_lost: true,
+        }
     }
 }

@@ -1,8 +1,9 @@
 //! Finds single rows of an archive. No lookup reads more than a few rows for each server.
 
 use alloc::vec::Vec;
+use core::ops::ControlFlow;
 
-use super::{Hole, Position, Rows, Scan};
+use super::{Hole, Position, Rows, Scan, Tombstone};
 use crate::api::EntryId;
 
 /// The highest number that an archive is asked for.
@@ -19,6 +20,19 @@ pub(super) trait Lookup: Rows {
     fn at_or_before(&self, id: EntryId) -> Result<Option<Position>, Self::Error> {
         let found = self.position(Scan::from_id(id).backward(), 0)?;
         Ok(found.filter(|row| row.id.server == id.server))
+    }
+
+    fn has_row(&self, id: EntryId) -> Result<bool, Self::Error> {
+        Ok(self.at_or_after(id)?.is_some_and(|row| row.id == id))
+    }
+
+    fn tombstone_of(&self, id: EntryId) -> Result<Option<Tombstone>, Self::Error> {
+        let mut first = None;
+        self.tombstones(id, &mut |tombstone| {
+            first = Some(tombstone);
+            ControlFlow::Break(())
+        })?;
+        Ok(first.filter(|tombstone| tombstone.range.contains(id)))
     }
 
     fn oldest_from(&self, ts: u64) -> Result<Option<Position>, Self::Error> {

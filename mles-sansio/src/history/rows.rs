@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 use core::ops::ControlFlow;
 
-use super::Archived;
+use super::{Archived, Tombstone};
 use crate::api::{EntryId, NodeId, Record};
 
 /// The place of a message in the order of M3.2.
@@ -183,6 +183,21 @@ pub trait Rows {
     fn deleted_at(&self, _id: EntryId) -> Result<Option<u64>, Self::Error> {
         Ok(None)
     }
+
+    /// For repair: passes the tombstones that end at or after an id to `visit`, in ascending order, until it breaks. No
+    /// two of them may overlap or touch.
+    fn tombstones(
+        &self,
+        _from: EntryId,
+        _visit: &mut dyn FnMut(Tombstone) -> ControlFlow<()>,
+    ) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
+    /// For repair: whether the archive has removed anything to stay within its present size limit.
+    fn has_been_full(&self) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
 }
 
 /// A channel's archive in memory. It has no index, so it suits tests and small archives.
@@ -195,6 +210,8 @@ pub struct MemoryRows {
     pub holes: Vec<Hole>,
     /// See [`Rows::created`].
     pub created: u64,
+    /// See [`Rows::tombstones`]. They are sorted.
+    pub tombstones: Vec<Tombstone>,
 }
 
 impl Rows for MemoryRows {
@@ -233,5 +250,19 @@ impl Rows for MemoryRows {
 
     fn created(&self) -> Result<u64, Infallible> {
         Ok(self.created)
+    }
+
+    fn tombstones(
+        &self,
+        from: EntryId,
+        visit: &mut dyn FnMut(Tombstone) -> ControlFlow<()>,
+    ) -> Result<(), Infallible> {
+        _ = self
+            .tombstones
+            .iter()
+            .copied()
+            .filter(|tombstone| tombstone.range.last() >= from)
+            .try_for_each(visit);
+        Ok(())
     }
 }

@@ -24,7 +24,7 @@ impl Node {
             }
             Input::RestoreDeletion(deletion) => self.delete(deletion, Cause::Restored),
             Input::RestoreLoss(loss) if loss.channel.is_empty() => self.restore_loss_of_all(&loss),
-            Input::RestoreLoss(loss) => self.restore_loss(&loss),
+            Input::RestoreLoss(loss) => self.restore_loss(&loss, None),
             Input::Delete {
                 caller,
                 message,
@@ -49,8 +49,16 @@ impl Node {
                     let links = &mut self.peering.links;
                     links.handle_survey(&mut self.cx, group, fetched.survey);
                 }
+                Purpose::Repair(conn, _) => {
+                    self.peering
+                        .links
+                        .handle_repair_fetched(&mut self.cx, conn, *fetched)
+                }
                 Purpose::Foreign => {}
             },
+            Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
+            Input::Repair => self.peering.links.schedule_repair(&self.cx, None),
+            Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
             Input::EnableReports => self.cx.reports_storage = true,
             Input::EnableFeeds => self.cx.serves_feeds = true,
             Input::RestoreTime { trusted, newest } => {
@@ -88,6 +96,7 @@ impl Node {
         if let Some((mark, was_followed)) = recorded {
             self.sessions.report_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
+            self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.3
             let loss = Box::new(loss);
             cx.emit_history(history::Output::Hole { loss, was_followed }); // V4.6
         }

@@ -24,6 +24,8 @@ pub(super) enum Cause {
     /// A client or the operator of this server.
     Local,
     Link(ConnId),
+    /// The archive of this link has the deletion, and the own archive does not.
+    Tombstone(ConnId),
     Restored,
 }
 
@@ -117,7 +119,8 @@ impl Node {
         }
         let is_new = !cx.deletions.contains(&deletion);
         // A repeated local deletion reaches the store again, which may have missed the first.
-        if cause == Cause::Local || is_new && cause != Cause::Restored {
+        if matches!(cause, Cause::Local | Cause::Tombstone(_)) || is_new && cause != Cause::Restored
+        {
             cx.emit_history(history::Output::Deleted(Box::new(deletion.clone())));
         }
         if is_new {
@@ -126,7 +129,7 @@ impl Node {
             self.sessions
                 .report_deletion_in_catch_up(cx, &deletion.channel, range);
             let link = match cause {
-                Cause::Link(conn) => Some(conn),
+                Cause::Link(conn) | Cause::Tombstone(conn) => Some(conn),
                 Cause::Local | Cause::Restored => None,
             };
             cx.deletions.add(deletion, link);

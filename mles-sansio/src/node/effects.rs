@@ -124,6 +124,7 @@ impl Node {
                 peering::Effect::LinkLost => self.silence.note_link_change(&self.cx, true),
                 peering::Effect::Deletion(conn, it) => self.delete(*it, Cause::Link(conn)), // V5.2
                 peering::Effect::Hole(conn, group, loss) => self.record_hole(conn, group, *loss),
+                peering::Effect::Copies(conn, copies) => self.store_copies(conn, copies),
                 peering::Effect::UpstreamLost => {
                     self.bridges.recheck_all();
                     self.release_feeds(NamesState::Incomplete);
@@ -245,6 +246,7 @@ impl Node {
                 self.observe(group, &record);
             }
             if let Some((channel, who)) = accepted.stored {
+                self.peering.links.offer_unjoined(&self.cx, &channel, group);
                 self.cx.store_time(true);
                 self.cx.out.emit(Output::Store {
                     channel,

@@ -3,13 +3,14 @@
 use alloc::vec::Vec;
 
 use super::Node;
-use crate::api::{GroupId, Name, Record};
+use crate::api::{ConnId, GroupId, Name, Record};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::history::Loss;
 use crate::wire::header::announces;
 
 impl Node {
-    pub(super) fn restore_loss(&mut self, loss: &Loss) {
+    /// `from` is a link whose other end has the message.
+    pub(super) fn restore_loss(&mut self, loss: &Loss, from: Option<ConnId>) {
         let mark = Mark::of(loss, Noticed::Earlier);
         let Some(group) = self.cx.channels.id(&loss.channel) else {
             return self.cx.channels.forgotten.restore(&loss.channel, mark);
@@ -30,7 +31,7 @@ impl Node {
             !is_known
         });
         if is_new == Some(true) {
-            self.report_restored_loss(group, mark);
+            self.report_restored_loss(group, mark, from);
         }
     }
 
@@ -48,14 +49,14 @@ impl Node {
                 inherited.retain(|known| Some(*known) != former);
                 inherited.push(mark);
             });
-            self.report_restored_loss(group, mark);
+            self.report_restored_loss(group, mark, None);
         }
     }
 
     /// A store may become readable only after clients and peers have joined.
-    fn report_restored_loss(&mut self, group: GroupId, mark: Mark) {
+    fn report_restored_loss(&mut self, group: GroupId, mark: Mark, from: Option<ConnId>) {
         self.sessions.report_gap(&mut self.cx, group, mark.ts); // V2.6
-        self.peering.links.report_loss(&self.cx, group, None, mark);
+        self.peering.links.report_loss(&self.cx, group, from, mark);
     }
 
     /// Restores an entry. Readers that have had their replay without it get it now (V2.6).

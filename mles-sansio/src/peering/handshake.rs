@@ -14,6 +14,7 @@ use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
 use crate::wire::link_frame::{self, Handshake, LinkFrame};
 use crate::wire::prefix_frame::{has_prefixes, with_prefixes};
+use crate::wire::repair_frame::{has_repair, with_repair};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -116,6 +117,7 @@ impl Peering {
         };
         let frame = LinkFrame::Handshake(handshake).compose();
         let frames = match offers_history(cx) && !probe {
+            true if cx.repairs => with_repair(&with_prefixes(&with_history(&frame))).into(), // V9.1
             true => with_prefixes(&with_history(&frame)).into(),
             false => frame.into(),
         };
@@ -211,6 +213,7 @@ impl Peering {
         let upstream = peer.is_some();
         let wake = cx.now.mono + cx.config.peering.ping_interval;
         cx.out.timers.arm(wake, Timer::KeepAlive(conn));
+        let repairs = offers_history(cx) && cx.repairs && has_history(frame) && has_repair(frame);
         let link = Link {
             node_id: handshake.uid,
             dialed_peer: peer,
@@ -240,6 +243,7 @@ impl Peering {
             retained_bytes: 0,
             deletions: (offers_history(cx) && has_history(frame)).then(|| DeletionSync::new(cx)),
             names: (offers_history(cx) && has_prefixes(frame)).then(Default::default),
+            repair: repairs.then(|| self.links.open_repair(cx, handshake.uid)),
             catch_ups: Default::default(),
             pause: Default::default(),
         };

@@ -10,7 +10,7 @@ use core::hash::{Hash, Hasher};
 
 use crate::api::{ConnId, GroupId, Instant, NodeId};
 use crate::context::Context;
-use crate::history::{Backlog, Deletion, Loss};
+use crate::history::{Backlog, Copies, Deletion, Loss};
 use crate::wire::prefix_frame::Prefixes;
 
 mod catch_up;
@@ -24,6 +24,7 @@ mod names;
 mod outgoing;
 mod pause;
 mod recheck;
+mod repair;
 mod survey;
 
 use channel_sync::ChannelSync;
@@ -48,6 +49,7 @@ pub(crate) struct Links {
     /// Whether a node below has asked for a prefix.
     pub(crate) is_asked_for_names: bool,
     backlog: Backlog,
+    former_peers: repair::FormerPeers,
     pub(super) effects: VecDeque<Effect>,
 }
 
@@ -68,6 +70,8 @@ pub(crate) enum Effect {
     Deletion(ConnId, Box<Deletion>),
     /// This link cannot supply messages of a channel.
     Hole(ConnId, GroupId, Box<Loss>),
+    /// The archive of this link has supplied what the own archive lacks.
+    Copies(ConnId, Box<Copies>),
 }
 
 impl Links {
@@ -132,6 +136,7 @@ impl Links {
             conn.hash(state);
             link.hash(now, state);
         }
+        self.former_peers.hash(now, state);
         self.stale_channels.len().hash(state);
         for (conn, channels) in &self.stale_channels {
             conn.hash(state);

@@ -145,9 +145,12 @@ impl Peering {
     /// Removes a link that was closed by either end.
     pub(super) fn remove_link(&mut self, cx: &mut Context, conn: ConnId, why: Parting) {
         self.links.remove_channels(cx, conn);
-        let Some(link) = self.links.by_conn.remove(&conn) else {
+        let Some(mut link) = self.links.by_conn.remove(&conn) else {
             return;
         };
+        if let Some(repair) = link.repair.take() {
+            self.links.close_repair(cx, *repair);
+        }
         cx.out
             .timers
             .disarm(link.keep_alive_at, Timer::KeepAlive(conn));

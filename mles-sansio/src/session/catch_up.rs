@@ -358,6 +358,7 @@ impl Session {
             last: plan.last().filter(|_| first.is_some()),
             stubs: plan.stubs(),
             feed: None,
+            repair: None,
             bytes: history::FETCH_BYTES,
             untold: window.untold().filter(|_| first.is_some()).collect(),
             is_first: first.is_some(),

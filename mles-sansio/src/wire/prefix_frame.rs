@@ -96,12 +96,7 @@ impl PrefixFrame {
             Self::Want(prefixes) => ("want", &prefixes.0, None),
             Self::Found { names, complete } => ("found", names, *complete),
         };
-        let mut list = String::new();
-        for name in names {
-            list.push_str(if list.is_empty() { "\"" } else { ",\"" });
-            json::escape(name, &mut list);
-            list.push('"');
-        }
+        let list = write_names(names);
         let complete = complete.map_or(String::new(), |it| format!(r#","complete":{it}"#));
         Frame::text(format!(
             r#"{{"uid":"{uid}","peer":true,"{field}":[{list}]{complete}}}"#
@@ -147,7 +142,18 @@ fn cost(name: &Name) -> usize {
     name.len() + 3
 }
 
-fn parse_names(list: &Value<'_>) -> Option<Vec<Name>> {
+/// The elements of a JSON array.
+pub(super) fn write_names(names: &[Name]) -> String {
+    let mut list = String::new();
+    for name in names {
+        list.push_str(if list.is_empty() { "\"" } else { ",\"" });
+        json::escape(name, &mut list);
+        list.push('"');
+    }
+    list
+}
+
+pub(super) fn parse_names(list: &Value<'_>) -> Option<Vec<Name>> {
     let Value::Other(array) = list else {
         return None;
     };

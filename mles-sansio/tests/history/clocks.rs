@@ -11,7 +11,10 @@ const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 fn trusting(date: u64) -> Server {
     let mut server = Server::new(9);
     let trusted = Some(TrustedTime::at(date));
-    server.step(Input::RestoreTime { trusted, newest: START });
+    server.step(Input::RestoreTime {
+        trusted,
+        newest: START,
+    });
     server
 }
 

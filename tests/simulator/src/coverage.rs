@@ -19,6 +19,7 @@ states! {
     ArchiveIsBehind,
     BackupIsRestored,
     CatchUpHasSeveralParts,
+    CopiesAreStored,
     DatesAreCorrected,
     FeedReadsArchive,
     LossIsReported,

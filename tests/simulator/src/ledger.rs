@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::plan::{EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
 
+pub(crate) mod archives;
 mod completeness;
 mod faults;
 mod safety;

@@ -39,6 +39,7 @@ pub(crate) struct ServerSetup {
     /// The retention of each channel; empty if no rule matches it.
     pub(crate) keep: Vec<&'static str>,
     pub(crate) skew: Time,
+    pub(crate) is_replica: bool,
 }
 
 /// Sizes are in bytes.
@@ -229,10 +230,20 @@ impl fmt::Display for Plan {
     /// The setup, as far as the steps use it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:?}", self.setup.limits)?;
-        for (index, ServerSetup { peers, keep, skew }) in self.setup.servers.iter().enumerate() {
+        for (
+            index,
+            ServerSetup {
+                peers,
+                keep,
+                skew,
+                is_replica,
+            },
+        ) in self.setup.servers.iter().enumerate()
+        {
             writeln!(
                 f,
-                "Server {index} dials {peers:?}, keeps {keep:?}, and is {} ahead.",
+                "Server {index} dials {peers:?}, keeps {keep:?}{}, and is {} ahead.",
+                if *is_replica { " as a replica" } else { "" },
                 seconds(*skew)
             )?;
         }

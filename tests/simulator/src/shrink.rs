@@ -30,6 +30,9 @@ pub(crate) fn shrink(mut plan: Plan, still_fails: impl Fn(&Plan) -> bool) -> Pla
         }
         for server in (0..plan.setup.servers.len()).rev() {
             attempt(&mut plan, &|plan| plan.setup.servers[server].skew = 0);
+            attempt(&mut plan, &|plan| {
+                plan.setup.servers[server].is_replica = false
+            });
             attempt(&mut plan, &|plan| remove_server(plan, server));
         }
         attempt(&mut plan, &|plan| plan.setup.limits.scale = 0);

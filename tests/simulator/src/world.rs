@@ -15,6 +15,7 @@ use servers::Server;
 use watchers::Watcher;
 
 mod actions;
+mod archives;
 mod audit;
 mod members;
 mod network;

@@ -16,9 +16,10 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 10] = [
+pub(super) const NOT_IN_CONFIG: [&str; 11] = [
     "keep",
     "keep-bytes",
+    "replica",
     "archive-server",
     "control",
     "send-rate",

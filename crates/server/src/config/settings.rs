@@ -207,6 +207,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// starting with large messages such as photos. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
 
+        /// Copy every channel that `keep` matches from the peer, even if no client uses the channel on this server.
+        /// Either server can then restore the other one's archive. Requires `keep` and a peer key.
+        "replica": Switch, default: "false";
+
         /// Read the archive of this server instead of storing one. Use it for servers behind a load balancer, so that
         /// all of them return the same older messages. Both servers need the same `keep` and the same peer key, and
         /// must use the same `backbone`. In a network of peers, the archive server must be the root. Its certificate is

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `insert`, `write` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
+//! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `files` | payloads that are stored apart |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
@@ -21,6 +22,7 @@ use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
+mod copies;
 pub(crate) mod files;
 mod guard;
 mod insert;
@@ -29,6 +31,7 @@ pub(crate) mod readers;
 pub(crate) mod senders;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tombstones;
 mod upkeep;
 pub(crate) mod write;
 
@@ -44,6 +47,15 @@ pub(crate) struct Archive {
     settings: ArchiveSettings,
     pub(crate) files: Files,
     upkeep: Upkeep,
+    pub(crate) findings: Findings,
+}
+
+/// What the archive has left out since the node was last told.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    /// Tombstones that have refused a message, which the node therefore does not know.
+    pub(crate) refused: Vec<Deletion>,
+    pub(crate) lacks_payload: bool,
 }
 
 /// Whether a file has the tables of the archive.
@@ -67,6 +79,7 @@ impl Archive {
             settings: settings.clone(),
             files,
             upkeep: Upkeep::default(),
+            findings: Findings::default(),
         };
         archive.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
@@ -74,6 +87,7 @@ impl Archive {
             connection.execute_batch(SCHEMA)?;
         }
         connection.execute_batch(senders::TABLE)?;
+        tombstones::adopt_log(connection, &settings.retentions)?;
         archive.files.settle(connection)?;
         archive.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
@@ -92,6 +106,7 @@ impl Archive {
     ) -> Result<T, Trouble> {
         let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
         let result = work(&mut tables)?;
+        self.findings.lacks_payload |= tables.lacks_payload;
         self.upkeep.grow(tables.finish()?);
         Ok(result)
     }
@@ -104,6 +119,10 @@ impl Archive {
         changes: &Changes,
         is_forgotten: impl Fn(&Stored) -> bool,
     ) -> Result<(), Trouble> {
+        let mut messages = Vec::from_iter(turn.messages.iter().filter(|it| !is_forgotten(it)));
+        self.findings
+            .refused
+            .extend(tombstones::refuse(connection, &mut messages)?);
         self.with_tables(connection, |tables| {
             for hole in changes
                 .holes
@@ -119,8 +138,7 @@ impl Archive {
                     .take_while(|((channel, _), _)| channel.is_empty());
                 tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
             }
-            let messages = turn.messages.iter().filter(|it| !is_forgotten(it));
-            tables.insert_all(&Vec::from_iter(messages))?;
+            tables.insert_all(&messages)?;
             let correct = |it: &DateCorrection| dates::correct_archive(connection, it);
             changes.corrections.iter().try_for_each(correct)
         })
@@ -131,6 +149,7 @@ impl Archive {
         connection: &Connection,
         all: &[Deletion],
     ) -> Result<(), Trouble> {
+        tombstones::add_all(connection, all, &self.settings.retentions)?;
         self.with_tables(connection, |tables| {
             all.iter().try_for_each(|it| tables.delete(it).map(drop))
         })

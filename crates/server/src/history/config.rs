@@ -27,6 +27,8 @@ pub struct ArchiveSettings {
     pub retentions: Arc<Retentions>,
     /// The maximum size of the archive.
     pub bytes: u64,
+    /// Whether the archive gets all kept channels of the upstream.
+    pub(crate) is_replica: bool,
     /// The directory of the history file, if `--keep` has implied that file.
     pub(crate) data_directory: Option<PathBuf>,
     /// The server that has the archive, unless that is this server. [`Config::history_file`] may then be unset.
@@ -39,6 +41,7 @@ impl Default for ArchiveSettings {
         Self {
             retentions: Arc::default(),
             bytes: 4 * GIB,
+            is_replica: false,
             data_directory: None,
             server: None,
         }
@@ -73,6 +76,7 @@ impl ArchiveSettings {
         let (rules, bytes) = (joined(&rules, write_rule), show_size(self.bytes));
         (!self.retentions.keeps_nothing()).then(|| match &self.server {
             Some(server) => format!("{rules}, on the server {server}"),
+            None if self.is_replica => format!("{rules}, up to {bytes}, as a replica"),
             None => format!("{rules}, up to {bytes}"),
         })
     }
@@ -127,11 +131,16 @@ impl Check {
         }
         let show = |address: &Address| format!("https://{address}");
         let server = self.text("archive-server", Address::parse_typed, show);
+        let is_replica = self.switch("replica");
+        if is_replica {
+            self.require_peer(config, &retentions, server.is_some());
+        }
         if server.is_some() {
             self.require_network(config, &retentions);
             return ArchiveSettings {
                 retentions: Arc::new(Retentions::clone(&retentions).into_remote()),
                 bytes: self.number("keep-bytes"),
+                is_replica,
                 data_directory: None,
                 server,
             };
@@ -151,6 +160,7 @@ impl Check {
         ArchiveSettings {
             retentions,
             bytes: self.number("keep-bytes"),
+            is_replica,
             data_directory,
             server: None,
         }
@@ -168,6 +178,23 @@ impl Check {
             return;
         };
         self.lacks("archive-server", lacking);
+    }
+
+    /// Reports what `--replica` lacks.
+    fn require_peer(&mut self, config: &Config, retentions: &Retentions, is_remote: bool) {
+        let peering = &config.peering;
+        let lacking = if retentions.keeps_nothing() {
+            "an archive: add the same --keep as on the other server"
+        } else if is_remote {
+            "an archive of its own: remove --archive-server"
+        } else if peering.peers.is_empty() && peering.file.is_none() && peering.url.is_none() {
+            "the server that it copies: add --peer"
+        } else if peering.key == KeySource::None {
+            "a peer key: set MLES_PEER_KEY or --peer-key-file on both servers"
+        } else {
+            return;
+        };
+        self.lacks("replica", lacking);
     }
 
     /// Reports a pattern with two retentions. If the shorter one applied by accident, messages would be deleted.

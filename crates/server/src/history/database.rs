@@ -22,6 +22,7 @@ use crate::history::platform::Machine;
 use crate::history::queue::Stored;
 
 mod changes;
+mod copies;
 pub(crate) mod dates;
 pub(crate) mod deletions;
 mod trim;

@@ -10,7 +10,7 @@ use crate::history::platform::Machine;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
 use mles_sansio::history::{
-    Commit, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
+    Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
 };
 use mles_sansio::{Config, DateCorrection, Name, NodeId, Now, Record, silence};
 
@@ -18,7 +18,7 @@ use crate::history::config::ArchiveSettings;
 use crate::history::queue::{Batch, Queue, Stored};
 use crate::history::remote::RemoteArchive;
 use crate::history::shared::{FileReader, History};
-use crate::history::waiter::{Report, Waiter};
+use crate::history::waiter::{CopyReport, Report, Waiter};
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
@@ -297,6 +297,21 @@ impl Recorder {
         };
         if let Some(writer) = &mut self.writer {
             writer.reports.push((channel, Waiter::Session(report)));
+        }
+    }
+
+    /// Queues a peer's copies behind the messages of their channel.
+    pub(crate) fn copy(&mut self, copies: Box<Copies>) {
+        let report = CopyReport {
+            id: copies.id,
+            inbox: self.inbox.clone(),
+            stored: None,
+        };
+        if let Some(writer) = &mut self.writer {
+            writer
+                .batch
+                .publishers
+                .push((copies.channel.clone(), Waiter::Repair(copies, report)));
         }
     }
 

@@ -47,11 +47,13 @@ pub fn start(
     path: PathBuf,
     retentions: Retentions,
     bytes: u64,
+    is_replica: bool,
     platform: Arc<dyn Platform>,
 ) -> Result<(MainLoop, Writer, Services), String> {
     let settings = ArchiveSettings {
         retentions: Arc::new(retentions),
         bytes,
+        is_replica,
         ..ArchiveSettings::default()
     };
     let now = Now {

@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::SyncSender;
 
-use mles_sansio::history::{Commit, Input};
+use mles_sansio::history::{Commit, Copies, FetchId, Input, Merge};
 
 use crate::inbox::Inbox;
 
@@ -10,6 +10,22 @@ use crate::inbox::Inbox;
 pub(crate) enum Waiter {
     Thread(SyncSender<()>),
     Session(Report),
+    /// The writer stores these copies after the commit.
+    Repair(Box<Copies>, CopyReport),
+}
+
+/// Answers the node when it is dropped.
+#[derive(Debug)]
+pub(crate) struct CopyReport {
+    pub(crate) id: FetchId,
+    pub(crate) inbox: Inbox,
+    pub(crate) stored: Option<Box<Merge>>,
+}
+
+impl Drop for CopyReport {
+    fn drop(&mut self) {
+        self.inbox.send(Input::Copied(self.id, self.stored.take()));
+    }
 }
 
 /// Answers the node when it is dropped.
@@ -23,7 +39,7 @@ pub(crate) struct Report {
 impl Waiter {
     pub(crate) fn is_urgent(&self) -> bool {
         match self {
-            Self::Thread(_) => true,
+            Self::Thread(_) | Self::Repair(..) => true,
             Self::Session(report) => report.commit.is_urgent,
         }
     }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
+use mles_sansio::history::Copies;
+
 use crate::history::archive::readers::Readers;
 use crate::history::backlog::{MISSED_MAX, Missed, Turn, WriterState};
 use crate::history::config::ArchiveSettings;
@@ -12,7 +14,7 @@ use crate::history::database::{Database, Trouble};
 use crate::history::policy::{Operation, Policy};
 use crate::history::queue::{Changes, Queue, Stored, Waiting};
 use crate::history::restore::replace;
-use crate::history::waiter::Waiter;
+use crate::history::waiter::{CopyReport, Waiter};
 use crate::observe::metrics::HistoryFile;
 use complete::Comparison;
 use marks::Marks;
@@ -20,6 +22,7 @@ use marks::Marks;
 mod complete;
 mod log;
 mod marks;
+mod repair;
 mod start;
 
 pub(crate) use start::{Storage, start};
@@ -54,6 +57,7 @@ struct Pending {
     changes: Changes,
     turn: Turn,
     waiters: Vec<Waiter>,
+    copies: Vec<(Box<Copies>, CopyReport)>,
     vacuums: Vec<SyncSender<Result<(), String>>>,
 }
 
@@ -194,6 +198,7 @@ impl Writer {
             );
         }
         self.queue.finish_turn(turn.cost);
+        self.report_findings(turn.has_hole());
         self.policy.committed(self.queue.machine.now());
         Ok(())
     }
@@ -203,6 +208,7 @@ impl Writer {
         self.policy.succeeded(is_large);
         self.signal_waiters();
         self.counters.set_waiting(None);
+        self.store_copies()?;
         opened(&mut self.database)?.tidy()?;
         let log = self.answer_requests();
         self.limit_log(log)
@@ -234,6 +240,9 @@ impl Writer {
                 (Waiter::Session(mut report), Some(database)) => {
                     report.last_stored = database.last_stored(&report.commit)
                 }
+                (Waiter::Repair(copies, report), Some(_)) => {
+                    self.pending.copies.push((copies, report))
+                }
                 (_, None) => {}
             }
         }
@@ -256,6 +265,7 @@ impl Writer {
         self.policy.failed(self.queue.machine.now(), is_in_use);
         self.delayed += std::mem::take(&mut self.pending.new).len() as u64;
         self.comparison = Comparison::default();
+        self.pending.copies.clear();
         self.queue.set_writer(WriterState::Failed);
         if let Some(database) = &mut self.database {
             database.roll_back();

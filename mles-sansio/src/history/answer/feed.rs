@@ -122,6 +122,7 @@ impl Fetch {
     pub fn reads(&self, channel: &str) -> bool {
         match &self.feed {
             Some(feed) => feed.floors(channel).is_some(),
+            None if self.is_for_names() => *self.channel < *channel,
             None => *self.channel == *channel,
         }
     }

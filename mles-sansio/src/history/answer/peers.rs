@@ -106,6 +106,7 @@ mod tests {
             ]
             .into(),
             created: 1,
+            tombstones: Vec::new(),
         }
     }
 

@@ -26,6 +26,28 @@ impl Links {
         if frame.payload.len() as u64 > cx.config.peering.max_payload {
             return Err(Closing::Violation(Violation::LinkPayloadTooBig)); // F1.5
         }
+        if link
+            .repair
+            .as_ref()
+            .is_some_and(|repair| repair.is_receiving())
+        {
+            let Label {
+                uid,
+                channel,
+                origin,
+                seq,
+                ts,
+            } = label;
+            let entry = Entry {
+                origin,
+                seq,
+                ts,
+                uid,
+                frame,
+            };
+            let result = self.handle_copy(cx, conn, &channel, Record { entry, sent }); // V9.5
+            return result.map(|()| None).map_err(Closing::Violation);
+        }
         let elapsed = cx.now.mono.micros_since(link.opened_at);
         let peer_now = link.peer_clock.saturating_add(elapsed);
         // F1.6: a database passes on what any server gave it.

@@ -105,6 +105,10 @@ impl Links {
             let Some(group) = self.rechecks.take_due(cx.now.mono) else {
                 break;
             };
+            if group == super::repair::ROUNDS {
+                self.continue_repairs(cx);
+                continue;
+            }
             self.recheck(cx, group);
             self.schedule_recheck(cx, group);
         }

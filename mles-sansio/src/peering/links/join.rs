@@ -120,6 +120,7 @@ impl Links {
         }
         link.queue_channel(group);
         self.pending.insert(conn);
+        self.forget_offer(conn, name);
         self.join_upstream(cx, group);
         Ok(())
     }
@@ -187,6 +188,7 @@ impl Links {
         };
         if self.upstream != Some(conn) {
             self.leave_link(cx, conn, group);
+            self.offer_left(cx, conn, name);
         } else if let Some(sync) = self.channel_mut(conn, group) {
             if sync.state != SyncState::AwaitJoinReply {
                 return Err(Violation::LinkFrame);
@@ -195,6 +197,7 @@ impl Links {
             sync.state = SyncState::Refused { retry }; // C1.8
             cx.out.stats.link_refusals += 1;
             self.note_refusal(name);
+            self.offer_left(cx, conn, name);
             self.rechecks.add(retry, group);
             self.channel_synced(cx, group);
         }
@@ -230,6 +233,7 @@ impl Links {
         link.retained_bytes = 0;
         link.catch_ups.clear();
         link.names = link.names.take().map(|_| Default::default());
+        self.repeat_repair(cx, conn);
         if !channels.is_empty() {
             self.stale_channels.push((conn, channels));
             cx.out.timers.arm(cx.now.mono, Timer::Relief);

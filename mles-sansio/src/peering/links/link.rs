@@ -1,5 +1,6 @@
 //! State of a link between this node and another (spec: F1, R1, G1).
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
@@ -9,6 +10,7 @@ use super::channel_sync::{self, ChannelSync};
 use super::history::DeletionSync;
 use super::names::NameSync;
 use super::pause::Pause;
+use super::repair::Repair;
 use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
 use crate::wire::link_frame::Label;
 
@@ -62,6 +64,8 @@ pub(crate) struct Link {
     pub(crate) deletions: Option<DeletionSync>,
     /// Present if the link carries the names of channels (Z5.1).
     pub(crate) names: Option<NameSync>,
+    /// Present if the archives of both ends repair each other (V9.1).
+    pub(crate) repair: Option<Box<Repair>>,
     pub(crate) catch_ups: CatchUps,
     pub(crate) pause: Pause,
 }
@@ -189,6 +193,7 @@ impl Link {
             || !self.control_queue.is_empty()
             || !self.ready_channels.is_empty()
             || self.scan.is_some()
+            || self.repair.as_ref().is_some_and(|repair| repair.has_work)
     }
 
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
@@ -202,6 +207,9 @@ impl Link {
         (suspected, &self.awaited_payload, self.deletions).hash(state);
         (&self.names, self.pause).hash(state);
         self.catch_ups.hash(now, state);
+        self.repair
+            .iter()
+            .for_each(|repair| repair.hash(now, state));
         for (group, sync) in &self.channels {
             group.hash(state);
             sync.hash(now, state);

@@ -125,7 +125,7 @@ impl Links {
         let retentions = cx
             .retentions
             .iter()
-            .filter(|it| has_database && !it.is_remote());
+            .filter(|it| (has_database || cx.is_replica) && !it.is_remote()); // V9.9
         let kept = retentions.flat_map(|it| it.iter());
         let kept = kept.filter(|(_, retention)| *retention != Retention::Off);
         all.extend(kept.map(|(Channels::One(start) | Channels::Prefix(start), _)| start));
@@ -183,7 +183,7 @@ impl Links {
         };
         for (conn, link) in &mut self.by_conn {
             if let Some(answering) = link.names.as_mut().map(|it| &mut it.answering)
-                && is_named(&answering.prefixes, channel)
+                && is_named(cx, link.repair.is_some(), &answering.prefixes, channel)
                 && !link.channels.contains_key(&group)
                 && answering.news.len() < cx.config.peering.channels
             {
@@ -228,7 +228,14 @@ impl Links {
     }
 
     fn join_found(&mut self, cx: &mut Context, name: &Name) {
-        let retentions = cx.retentions.as_ref().filter(|it| !it.is_remote());
+        let follows_all = cx.is_replica
+            || self
+                .upstream_link()
+                .is_some_and(|link| link.repair.is_none());
+        let retentions = cx
+            .retentions
+            .as_ref()
+            .filter(|it| follows_all && !it.is_remote());
         let is_kept = || retentions.is_some_and(|it| it.kept(name).is_some());
         // Only an archive needs private channels.
         if !self.prefixes.matches(name) || ReservedName::of(name).is_some() && !is_kept() {
@@ -291,6 +298,7 @@ impl Links {
     /// Adds a `want`, or the next part of an answer.
     pub(super) fn write_names(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
         let link = self.by_conn.get_mut(&conn);
+        let repairs = link.as_ref().is_some_and(|link| link.repair.is_some());
         let Some(sync) = link
             .and_then(|it| it.names.as_mut())
             .filter(|it| it.has_work())
@@ -313,8 +321,9 @@ impl Links {
             Answer::Listing(_) if answering.prefixes.is_empty() => Answer::Ready { complete: true },
             Answer::Listing(after) => {
                 let channels = Vec::from_iter(cx.channels.named_after(&after).take(BATCH_CHANNELS));
-                let is_listed =
-                    |it: &&&Channel| !it.history.is_empty() && is_named(&answering.prefixes, it);
+                let is_listed = |it: &&&Channel| {
+                    !it.history.is_empty() && is_named(cx, repairs, &answering.prefixes, it)
+                };
                 names.extend(channels.iter().filter(is_listed).map(|it| it.name.clone()));
                 let last = channels.get(BATCH_CHANNELS - 1);
                 last.map_or(Answer::Waiting, |it| Answer::Listing(it.name.clone()))
@@ -338,6 +347,7 @@ impl Links {
 }
 
 /// Whether a node below may learn of this channel.
-fn is_named(prefixes: &Prefixes, channel: &Channel) -> bool {
-    prefixes.matches(&channel.name) && ReservedName::of(&channel.name).is_none() // Z5.3
+fn is_named(cx: &Context, repairs: bool, prefixes: &Prefixes, channel: &Channel) -> bool {
+    let is_offered = || repairs && super::repair::kept(cx, &channel.name).is_some(); // V9.9
+    prefixes.matches(&channel.name) && (ReservedName::of(&channel.name).is_none() || is_offered()) // Z5.3
 }

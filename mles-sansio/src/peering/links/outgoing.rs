@@ -82,6 +82,7 @@ impl Links {
             channels += 1;
             self.write_channel(cx, conn, group, &mut batch);
         }
+        self.write_repair(cx, conn, &mut batch);
         batch.frames
     }
 

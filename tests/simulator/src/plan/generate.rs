@@ -127,6 +127,7 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
         },
         keep: if is_mixed { rules(rng) } else { common.clone() },
         skew: pick(rng, &[0, 0, 20 * MILLISECOND, SKEW_MAX]),
+        is_replica: seed >> (index + 1) & 1 == 1,
     };
     let reader = |rng: &mut Rng, kinds: &[Kind]| {
         let key = pick(

@@ -1,8 +1,9 @@
 //! The end of a run: the faults are over, every kind of reader reads everything, and the ledger judges.
 
-use mles_sansio::{Now, history};
+use mles_sansio::{Node, Now, history};
 
 use super::{Detail, World};
+use crate::coverage::Rare;
 use crate::ledger::Violation;
 use crate::plan::{Key, Kind, ReaderSetup, SECOND};
 
@@ -27,6 +28,11 @@ impl World<'_> {
         } else {
             65 * SECOND
         });
+        // Exception 4: dates that are far ahead stay on their server until the clock is confirmed.
+        let unaided = match self.ledger.may_trust_wrong_clock {
+            true => Ok(()),
+            false => self.compare_archives(),
+        };
         self.tell(Detail::Steps, || {
             "New readers start on every server, and each channel gets further messages.".to_owned()
         });
@@ -114,7 +120,14 @@ impl World<'_> {
                 format!("Member {stuck} still waits."),
             ));
         }
-        self.ledger.judge(&mut self.coverage)
+        let has_copies = |node: &Node| node.repairs().any(|repair| repair.copied > 0);
+        let has_copies = self
+            .processes
+            .iter()
+            .any(|process| process.inspect(has_copies) == Some(true));
+        self.count(Rare::CopiesAreStored, has_copies);
+        self.ledger.judge(&mut self.coverage)?;
+        unaided.and_then(|()| self.compare_archives())
     }
 
     fn resume_members(&mut self) {

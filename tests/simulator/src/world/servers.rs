@@ -121,6 +121,7 @@ impl World<'_> {
                 machine.file(),
                 Retentions::new(rules.collect()),
                 bytes,
+                setup.is_replica,
                 threads.clone(),
             )
         });

@@ -21,7 +21,7 @@ use crate::history::platform::Machine;
 pub(crate) const INLINE_MAX: usize = 16 << 10;
 
 /// With less free disk space, no further file is written, in bytes.
-const FREE_MIN: u64 = 256 << 20;
+pub(crate) const FREE_MIN: u64 = 256 << 20;
 
 pub(crate) const PENDING: &str = "pending";
 
@@ -42,7 +42,7 @@ impl FileId {
 
 #[derive(Debug)]
 pub(crate) struct Files {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     log: PathBuf,
     pub(super) machine: Machine,
     /// Whether `pending` may contain a file.

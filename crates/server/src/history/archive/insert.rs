@@ -16,6 +16,13 @@ const ROWS: usize = 32;
 static INSERT_ONE: LazyLock<String> = LazyLock::new(|| statement(1));
 static INSERT_MANY: LazyLock<String> = LazyLock::new(|| statement(ROWS));
 
+/// A payload that is not in its row.
+#[derive(Clone, Copy)]
+pub(super) struct Apart {
+    pub(super) size: u64,
+    pub(super) has_file: bool,
+}
+
 impl Tables<'_> {
     /// Adds the messages that the archive does not have.
     pub(super) fn insert_all(&mut self, messages: &[&Stored]) -> Result<(), Trouble> {
@@ -66,17 +73,25 @@ impl Tables<'_> {
             return Ok(());
         }
         let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
+        self.lacks_payload |= is_apart && !has_file;
+        let size = payload.len() as u64;
+        self.insert_row(stored, is_apart.then_some(Apart { size, has_file }))
+    }
+
+    /// Adds the row of a message, but no file.
+    pub(super) fn insert_row(
+        &mut self,
+        stored: &Stored,
+        apart: Option<Apart>,
+    ) -> Result<(), Trouble> {
+        let (record, channel) = (&stored.record, self.prepare(stored)?);
+        let (id, payload) = (record.id(), &record.frame.payload);
         let mut insert = self.connection.prepare_cached(&INSERT_ONE)?;
-        bind(
-            &mut insert,
-            0,
-            (channel, stored),
-            is_apart.then_some(has_file),
-        )?;
+        bind(&mut insert, 0, (channel, stored), apart)?;
         if insert.raw_execute()? == 0 {
             return Ok(());
         }
-        let is_stub = is_apart && !has_file;
+        let is_stub = apart.is_some_and(|apart| !apart.has_file);
         if let Some(sent) = record.sent {
             self.runs.add(channel, sent, !is_stub);
         }
@@ -106,16 +121,16 @@ fn statement(rows: usize) -> String {
     )
 }
 
-/// Sets the values of one row. `has_file` is present if the payload is stored apart.
+/// Sets the values of one row.
 fn bind(
     insert: &mut Statement<'_>,
     row: usize,
     (channel, stored): (i64, &Stored),
-    has_file: Option<bool>,
+    apart: Option<Apart>,
 ) -> Result<(), Trouble> {
     let record = &stored.record;
     let (id, payload) = (record.id(), &record.frame.payload);
-    let inline: &[u8] = if has_file.is_some() { &[] } else { payload };
+    let inline: &[u8] = if apart.is_some() { &[] } else { payload };
     let values: [&dyn ToSql; 10] = [
         &channel,
         &(record.ts as i64),
@@ -124,8 +139,8 @@ fn bind(
         &&*record.uid,
         &record.sent.map(|sent| sent.to_string()),
         &stored.who.as_deref(),
-        &has_file.map(|_| payload.len() as i64),
-        &has_file.filter(|it| *it),
+        &apart.map(|apart| apart.size as i64),
+        &apart.map(|apart| apart.has_file),
         &payload_value(record.frame.kind, inline),
     ];
     for (column, value) in values.iter().enumerate() {

@@ -4,10 +4,13 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read;
+use std::ops::ControlFlow;
 use std::path::Path;
 
 use bytes::{Bytes, BytesMut};
-use mles_sansio::history::{Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub};
+use mles_sansio::history::{
+    Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub, Tombstone,
+};
 use mles_sansio::internal::Visitor;
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
@@ -82,7 +85,10 @@ impl<'a> Channel<'a> {
         let mut message = Archived::from(Record { entry, sent });
         if let Some(size) = row.get::<_, Option<i64>>(5)? {
             let has_file: Option<bool> = row.get(6)?;
-            message.stub = Some(Stub::new(size as u64, has_file != Some(true)));
+            message.stub = Some(match has_file {
+                Some(false) => Stub::lost(size as u64),
+                Some(true) | None => Stub::new(size as u64, has_file.is_none()),
+            });
         }
         Ok(message)
     }
@@ -208,6 +214,21 @@ impl Rows for Channel<'_> {
             false => stub.is_expired = true,
         }
         Ok(())
+    }
+
+    fn tombstones(
+        &self,
+        from: EntryId,
+        visit: &mut dyn FnMut(Tombstone) -> ControlFlow<()>,
+    ) -> Result<(), Trouble> {
+        super::tombstones::scan(self.connection, self.name, from, visit)
+    }
+
+    fn has_been_full(&self) -> Result<bool, Trouble> {
+        Ok(self
+            .connection
+            .prepare_cached("SELECT 1 FROM guard WHERE name = 'full'")?
+            .exists([])?)
     }
 
     fn deleted_at(&self, id: EntryId) -> Result<Option<u64>, Trouble> {

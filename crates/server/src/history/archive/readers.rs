@@ -10,11 +10,14 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Rows, answer, answer_feed};
+use mles_sansio::history::{
+    Archived, Fetch, Fetched, Input, Progress, Rows, answer, answer_feed, answer_names,
+};
 use mles_sansio::internal::{Queries, Visitor};
 use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
+use super::files::{FREE_MIN, INLINE_MAX};
 use super::read::{Channel, channel_names};
 use crate::history::database::{Trouble, connect};
 use crate::history::erase::{Candidate, Filter};
@@ -150,10 +153,26 @@ impl Readers {
         fetch.bytes = queue.machine.scale().of(fetch.bytes);
         let end = match fetch.is_refill() || fetch.is_survey() {
             true => Progress::End,
-            false if fetch.is_for_feed() => flush_feed(queue, &fetch),
+            false if fetch.is_for_feed() || fetch.is_for_names() => flush_feed(queue, &fetch),
             false => flush(queue, &fetch.channel),
         };
+        if fetch.precedes_copies()
+            && queue
+                .machine
+                .free_space(&self.folder)
+                .is_ok_and(|free| free < FREE_MIN)
+        {
+            fetch.stubs = Some(INLINE_MAX as u64);
+        }
         let query = |connection: &Connection| {
+            if fetch.is_for_names() {
+                let select = "SELECT name FROM kept WHERE name > ?1 UNION SELECT channel FROM tombstone WHERE channel > ?1 ORDER BY 1";
+                let mut select = connection.prepare_cached(select)?;
+                let names = select.query_map([&*fetch.channel], |row| {
+                    row.get::<_, String>(0).map(Name::from)
+                })?;
+                return Ok(answer_names(names, &fetch, end)?);
+            }
             if fetch.is_for_feed() {
                 let mut names = channel_names(connection)?;
                 names.retain(|name| fetch.reads(name));
@@ -229,7 +248,7 @@ impl FileReader for Readers {
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {
-        length <= super::files::INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
+        length <= INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
     }
 }
 

@@ -124,6 +124,10 @@ impl Upkeep {
         }
         super::senders::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
+        tables.execute(
+            "DELETE FROM guard WHERE name = 'full' AND value < ?",
+            [self.limit],
+        )?;
         self.size = channels
             .iter()
             .filter(|it| it.counts())
@@ -177,6 +181,10 @@ impl Upkeep {
                  messages early; raise --keep-bytes to keep more"
             );
         }
+        tables.execute(
+            "INSERT OR REPLACE INTO guard VALUES ('full', ?)",
+            [self.limit],
+        )?; // V9.7
         let mut channels = kept_channels(tables)?;
         channels.retain(Kept::counts);
         self.size = channels.iter().map(|it| it.bytes).sum();

@@ -31,6 +31,8 @@ pub(crate) struct Tables<'a> {
     /// By how many bytes each channel has grown.
     pub(super) growth: BTreeMap<i64, i64>,
     pub(super) runs: Runs,
+    /// Whether a payload was left out for lack of space.
+    pub(super) lacks_payload: bool,
 }
 
 /// What a removal needs to know of a row.
@@ -58,6 +60,7 @@ impl<'a> Tables<'a> {
             channels: BTreeMap::new(),
             last_origin: None,
             runs: Runs::default(),
+            lacks_payload: false,
             growth: BTreeMap::new(),
         }
     }
@@ -127,10 +130,9 @@ impl<'a> Tables<'a> {
     ) -> Result<bool, Trouble> {
         let expired =
             "SELECT 1 FROM hole WHERE channel = ? AND kind = 1 AND server = ? AND seq >= ?";
-        let deleted = "SELECT 1 FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
         Ok(self.has_row(channel, id)?
             || self.exists(expired, key(channel, id))?
-            || self.exists(deleted, params![name, id.server as i64, id.number as i64])?)
+            || super::tombstones::find(self.connection, name, id)?.is_some())
     }
 
     /// Records a loss that the node has just learned of, unless the archive is already past it.
@@ -187,7 +189,7 @@ impl<'a> Tables<'a> {
         )
     }
 
-    fn insert_hole(
+    pub(super) fn insert_hole(
         &self,
         channel: i64,
         kind: HoleKind,

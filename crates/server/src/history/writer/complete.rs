@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use mles_sansio::{BATCH, Input};
+use mles_sansio::{BATCH, Input, history};
 
 use super::{TRIM_MIN, Writer, opened};
 use crate::history::backlog::WriterState;
@@ -95,7 +95,7 @@ impl Writer {
         self.commit()?;
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
-            drop(self.queue.inbox.barrier()); // It makes the recorder pass on the reports that it holds.
+            self.queue.inbox.send(history::Input::Repair); // It also makes the recorder pass on the reports that it holds.
             tracing::info!("--history-file: it is complete again");
         }
         self.succeed(false)

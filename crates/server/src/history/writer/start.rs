@@ -47,6 +47,15 @@ impl Storage {
     ) -> Result<Option<Self>, String> {
         let machine = &queue.machine;
         let opened = open_first(&path, node, machine);
+        let (unix, is_replica) = (machine.unix(), settings.is_replica);
+        node.step(
+            Now {
+                unix,
+                ..Now::default()
+            },
+            mles_sansio::history::Input::EnableRepair { is_replica },
+        )
+        .for_each(drop);
         let was_in_use = matches!(opened, Err(Trouble::InUse));
         let readers = Arc::new(Readers::new(&path));
         let is_keeping = !settings.retentions.keeps_nothing();

@@ -1,0 +1,101 @@
+//! Stores what the core has chosen from a peer's answer (spec: V9.6, V9.7).
+
+use mles_sansio::history::{Copies, HoleKind, Merge};
+use mles_sansio::{EntryId, Record};
+use rusqlite::{Connection, OptionalExtension};
+
+use super::Archive;
+use super::files::FileId;
+use super::insert::Apart;
+use super::read::Channel;
+use super::write::{Tables, key};
+use crate::history::database::Trouble;
+use crate::history::queue::Stored;
+
+impl Archive {
+    pub(crate) fn merge(
+        &mut self,
+        connection: &Connection,
+        copies: Copies,
+    ) -> Result<Merge, Trouble> {
+        let name = copies.channel.clone();
+        let merge = copies.merge(&Channel::open(connection, &self.files.folder, &name)?)?;
+        if !merge.is_empty() {
+            self.with_tables(connection, |tables| tables.merge(&merge))?;
+        }
+        Ok(merge)
+    }
+}
+
+impl Tables<'_> {
+    fn merge(&mut self, merge: &Merge) -> Result<(), Trouble> {
+        let channel = self.channel(&merge.channel)?;
+        let mut whole = Vec::with_capacity(merge.messages.len());
+        for message in &merge.messages {
+            let stored = Stored {
+                channel: merge.channel.clone(),
+                record: message.record.clone(),
+                who: None,
+            };
+            match message.stub {
+                Some(stub) => self.insert_row(
+                    &stored,
+                    Some(Apart {
+                        size: stub.size,
+                        has_file: false,
+                    }),
+                )?,
+                None => whole.push(stored),
+            }
+        }
+        self.insert_all(&Vec::from_iter(&whole))?;
+        for record in &merge.payloads {
+            self.restore_payload(channel, record)?;
+        }
+        for &id in &merge.filled {
+            self.execute(
+                "DELETE FROM hole WHERE channel = ? AND kind IN (0, 1) AND server = ? AND seq = ?",
+                key(channel, id),
+            )?;
+        }
+        merge
+            .holes
+            .iter()
+            .try_for_each(|end| self.insert_hole(channel, HoleKind::Missed, end.id, end.ts as i64))
+    }
+
+    fn restore_payload(&mut self, channel: i64, record: &Record) -> Result<(), Trouble> {
+        let (id, payload) = (record.id(), &record.frame.payload);
+        if !self.files.write(FileId(channel, id), payload)? {
+            self.lacks_payload = true;
+            return Ok(());
+        }
+        let row = key(channel, id);
+        self.execute(
+            "UPDATE archived SET has_file = 1 WHERE channel = ? AND server = ? AND seq = ?",
+            row,
+        )?;
+        *self.growth.entry(channel).or_default() += payload.len() as i64;
+        // The hole for payloads ends at the newest stub of a server.
+        if self.execute(
+            "DELETE FROM hole WHERE channel = ? AND kind = 2 AND server = ? AND seq = ?",
+            row,
+        )? == 0
+        {
+            return Ok(());
+        }
+        let select = "SELECT seq, ts FROM archived WHERE channel = ? AND server = ? AND seq < ? \
+            AND size IS NOT NULL AND has_file IS NOT 1 ORDER BY seq DESC LIMIT 1";
+        let earlier = self.connection.query_row(select, row, |row| {
+            Ok((row.get(0).map(i64::unsigned_abs)?, row.get(1)?))
+        });
+        earlier.optional()?.map_or(Ok(()), |(number, ts)| {
+            self.insert_hole(
+                channel,
+                HoleKind::PayloadExpired,
+                EntryId { number, ..id },
+                ts,
+            )
+        })
+    }
+}

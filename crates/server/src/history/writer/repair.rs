@@ -1,0 +1,37 @@
+//! The writer's part in repair between peers (spec: V9).
+
+use mles_sansio::history::Input;
+
+use super::{Writer, opened};
+use crate::history::database::Trouble;
+
+impl Writer {
+    /// Stores each answer of a peer in a transaction of its own.
+    pub(super) fn store_copies(&mut self) -> Result<(), Trouble> {
+        while let Some((copies, mut report)) = self.pending.copies.pop() {
+            let database = opened(&mut self.database)?;
+            database.begin(&[])?;
+            let merge = database.merge(*copies)?;
+            database.commit()?;
+            report.stored = merge.map(Box::new);
+            self.policy.committed(self.queue.machine.now());
+            self.report_findings(false);
+        }
+        Ok(())
+    }
+
+    /// Tells the node what a commit has left out.
+    pub(super) fn report_findings(&mut self, has_hole: bool) {
+        let findings = self
+            .database
+            .as_mut()
+            .map(|database| database.take_findings())
+            .unwrap_or_default();
+        if has_hole || findings.lacks_payload {
+            self.queue.inbox.send(Input::Repair); // V9.3
+        }
+        for deletion in findings.refused {
+            self.queue.inbox.send(Input::Erase(deletion)); // V9.7
+        }
+    }
+}

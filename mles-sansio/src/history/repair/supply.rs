@@ -1,0 +1,126 @@
+//! Answers a peer's inventory with what it lacks (spec: V9.5, V9.6).
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
+
+use super::inventory::{covers, fit_holes, tombstones, within};
+use super::{Inventory, LIST_MAX, SPAN_ROWS, Span, Supply, Wanted};
+use crate::api::EntryId;
+use crate::history::lookup::Lookup;
+use crate::history::{Fetch, Hole, HoleKind, Position, Rows, Scan};
+
+/// The server in the id of a hole whose messages are unknown.
+const UNKNOWN: u64 = 0;
+
+pub(super) fn supply<R: Rows>(
+    rows: &R,
+    fetch: &Fetch,
+    wanted: Wanted,
+    peer: &Inventory,
+) -> Result<Supply, R::Error> {
+    let (mut span, mut start) = (wanted.span, wanted.start.max(fetch.expired_before));
+    if wanted.only_latest {
+        start = start.max(newest_time(rows)?.unwrap_or(0));
+    }
+    let mut deleted = tombstones(rows, &mut span, LIST_MAX)?;
+    // `too_old` has the last such message of each server.
+    let (mut messages, mut too_old) = (Vec::new(), BTreeMap::new());
+    let (mut examined, mut stubs, mut cost) = (0, 0, 0);
+    rows.scan(Scan::from_id(span.first()), &mut |mut message| {
+        let id = message.record.id();
+        if id > span.last || examined == SPAN_ROWS || stubs == LIST_MAX || cost >= fetch.bytes {
+            span.end_before(id);
+            return ControlFlow::Break(());
+        }
+        examined += 1;
+        if covers(&peer.have, id.into()) || covers(&peer.deleted, id.into()) {
+            return ControlFlow::Continue(());
+        }
+        let size = message.apply_stubs(Some(wanted.max));
+        if message.record.ts < start {
+            too_old.insert(id.server, Position::of(&message.record));
+        } else if size > 0 || !covers(&peer.stubs, id.into()) {
+            cost += size + message.overhead() + fetch.channel.len() as u64;
+            stubs += usize::from(message.stub.is_some());
+            messages.push(message);
+        }
+        ControlFlow::Continue(())
+    })?;
+    let own = rows.holes()?;
+    let mut holes = Vec::from_iter(own.iter().filter_map(end_of).chain(too_old.into_values()));
+    for &asked in &peer.holes {
+        if doubts(rows, &own, asked)? {
+            holes.push(asked); // V9.6
+        }
+    }
+    fit_holes(&mut holes, &mut span, LIST_MAX);
+    messages.retain(|message| span.contains(message.record.id()));
+    deleted.retain(|tombstone| {
+        within(tombstone.range, span).is_some_and(|part| !covers(&peer.deleted, part))
+    });
+    // The peer's readers must know that more follows, because the link may fail before that.
+    if let Some(newest) = messages.last() {
+        let end = EntryId {
+            number: Span::ALL.last.number,
+            ..newest.record.id()
+        };
+        holes.extend(rows.at_or_before(end)?.filter(|row| row.id > span.last));
+    }
+    for message in messages
+        .iter_mut()
+        .filter(|message| message.lacks_payload(Some(wanted.max)))
+    {
+        rows.load(message)?;
+    }
+    Ok(Supply {
+        last: span.last,
+        messages,
+        deleted,
+        holes,
+    })
+}
+
+pub(super) fn newest_time<R: Rows>(rows: &R) -> Result<Option<u64>, R::Error> {
+    Ok(rows
+        .position(Scan::from_position(Position::END).backward(), 0)?
+        .map(|newest| newest.ts))
+}
+
+fn end_of(hole: &Hole) -> Option<Position> {
+    let unknown = EntryId {
+        server: UNKNOWN,
+        number: hole.ts,
+    };
+    (hole.kind != HoleKind::PayloadExpired)
+        .then(|| Position::new(hole.ts, hole.id.unwrap_or(unknown)))
+}
+
+/// Whether an archive may lack the messages that end at `end`. Joins take numbers too, so a number without a row is no
+/// loss if a later row follows without a hole (V9.6).
+pub(super) fn doubts<R: Rows>(rows: &R, holes: &[Hole], end: Position) -> Result<bool, R::Error> {
+    let mut id = end.id;
+    if id.server == UNKNOWN {
+        return Ok(rows.created()? > end.ts);
+    }
+    if let Some(tombstone) = rows.tombstone_of(id)? {
+        id.number = tombstone.range.low.saturating_sub(1);
+    }
+    let Some(next) = rows.at_or_after(id)?.filter(|_| id.number > 0) else {
+        return Ok(id.number > 0);
+    };
+    for hole in holes
+        .iter()
+        .filter(|hole| hole.kind != HoleKind::PayloadExpired)
+    {
+        let is_inside = match hole.id {
+            None => next.id != id && end.ts <= hole.ts,
+            // If the end of a hole has arrived after all, the place of the rest is unknown.
+            Some(last) => hole.reaches(id) && (last < next.id || rows.has_row(last)?),
+        };
+        if is_inside {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,105 @@
+//! What copies from a peer's archive mean for the rest of the node (spec: V9.7, V9.8).
+
+use alloc::boxed::Box;
+
+use super::Node;
+use super::deletion::Cause;
+use crate::api::{ConnId, Name, Record};
+use crate::channel::{Mark, Noticed, Refill};
+use crate::history::{Copies, Deletion, FetchId, Merge, Output, Purpose, RepairStatus};
+
+/// The sender of an older copy is not expected to send it again. In microseconds.
+const RESEND_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
+
+impl Node {
+    /// The state of repair on each link whose two ends support it.
+    pub fn repairs(&self) -> impl Iterator<Item = RepairStatus> {
+        self.peering.links.repairs()
+    }
+
+    pub(super) fn enable_repair(&mut self, is_replica: bool) {
+        let cx = &mut self.cx;
+        cx.repairs = cx
+            .retentions
+            .as_ref()
+            .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
+        cx.is_replica = is_replica && cx.repairs;
+    }
+
+    pub(super) fn store_copies(&mut self, link: ConnId, copies: Box<Copies>) {
+        for tombstone in &copies.supply.deleted {
+            let mut deletion =
+                Deletion::new(copies.channel.clone(), tombstone.range, tombstone.newest);
+            // Old tombstones must not displace recent deletions from the log.
+            deletion.ts = tombstone.newest.min(self.cx.now.unix);
+            self.delete(deletion, Cause::Tombstone(link)); // V9.7
+        }
+        if !copies.supply.deleted.is_empty() {
+            self.peering
+                .links
+                .offer_repaired(&self.cx, link, &copies.channel);
+        }
+        self.cx.emit_history(Output::Copy(copies));
+    }
+
+    pub(super) fn finish_copies(&mut self, id: FetchId, merge: Option<&Merge>) {
+        let Purpose::Repair(link, _) = id.0 else {
+            return;
+        };
+        if let Some(merge @ Merge { channel, .. }) = merge.filter(|merge| !merge.is_empty()) {
+            for of_origin in merge
+                .messages
+                .chunk_by(|one, other| one.record.origin == other.record.origin)
+            {
+                let mut records = of_origin.iter().map(|message| &message.record);
+                let is_lacking = |record: &&Record| {
+                    !self.holds(channel, record) && self.deletion_of(channel, record.id()).is_none()
+                };
+                if let Some(newest) = records.rfind(is_lacking) {
+                    self.note_copy(link, channel, newest);
+                }
+            }
+            let sender = |record: &Record| record.sent.map(|sent| sent.sender);
+            let runs = merge
+                .messages
+                .chunk_by(|one, other| sender(&one.record) == sender(&other.record));
+            for record in runs.filter_map(|run| Some(&run.last()?.record)) {
+                if let Some(sent) = record
+                    .sent
+                    .filter(|_| record.ts + RESEND_AGE_MAX > self.cx.now.unix)
+                {
+                    self.sessions.remember_sent(&self.cx, channel, sent); // V7.4
+                }
+            }
+            self.peering.links.offer_repaired(&self.cx, link, channel);
+        }
+        self.peering
+            .links
+            .handle_copied(&mut self.cx, link, id, merge);
+    }
+
+    /// For the window, a message that only the archive has got is a loss (V9.8).
+    fn note_copy(&mut self, link: ConnId, name: &Name, record: &Record) {
+        let loss = Mark::of_entry(record, Noticed::Earlier).to_loss(name);
+        self.restore_loss(&loss, Some(link));
+        let Some(group) = self.cx.channels.id(name) else {
+            return;
+        };
+        let (own, origins) = (
+            self.cx.node_id,
+            self.cx.channels.origin_limit(group, &self.cx.config),
+        );
+        // A join that is under way may still deliver the message.
+        let counts = record.origin != own && self.peering.links.is_synced(group);
+        self.cx.channels.update(group, |channel| {
+            if counts && !channel.has_accepted(own, record) {
+                channel
+                    .versions
+                    .record(record.origin, record.seq, record.ts, origins); // V5.6
+            }
+            if channel.refill == Refill::Done {
+                channel.refill = Refill::Due; // V4.4
+            }
+        });
+    }
+}

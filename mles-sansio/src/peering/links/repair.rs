@@ -1,0 +1,359 @@
+//! Repair between archives on a link (spec: V9). Each end is both an asker and a supplier.
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
+use core::mem::discriminant;
+
+use super::channel_sync::{ChannelSync, Source, SyncState};
+use super::outgoing::Batch;
+use super::{Effect, Links};
+use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Record, Violation};
+use crate::context::Context;
+use crate::history::repair::Query;
+use crate::history::{Fetch, FetchId, Fetched, Merge, Output, Purpose, RepairStatus, Retention};
+use crate::wire::repair_frame::RepairFrame;
+
+mod asker;
+mod rounds;
+mod supplier;
+
+use asker::Asker;
+use rounds::Rounds;
+use supplier::Supplier;
+
+/// Stands for the rounds in the schedule of rechecks. No channel has this id.
+pub(super) const ROUNDS: GroupId = GroupId::SILENCE;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Repair {
+    asker: Asker,
+    supplier: Supplier,
+    /// Whether the next batch may get a frame. An answer that waits for its channel follows that channel's frames.
+    pub(super) has_work: bool,
+}
+
+/// The rounds with the peers whose links have ended most recently.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FormerPeers(VecDeque<Rounds>);
+
+impl FormerPeers {
+    pub(super) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
+        self.0.iter().for_each(|rounds| rounds.hash(now, state));
+    }
+}
+
+impl Repair {
+    /// Whether the next message of the link is a copy.
+    pub(crate) fn is_receiving(&self) -> bool {
+        self.asker.is_receiving()
+    }
+
+    pub(super) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
+        let Self {
+            asker,
+            supplier,
+            has_work,
+        } = self;
+        asker.rounds.hash(now, state);
+        (
+            discriminant(&asker.state),
+            asker.unsent.is_some(),
+            asker.differs_until,
+            has_work,
+        )
+            .hash(state);
+        (
+            discriminant(&supplier.state),
+            &supplier.offered,
+            &supplier.unsent_offers,
+        )
+            .hash(state);
+    }
+}
+
+impl Links {
+    pub(crate) fn repairs(&self) -> impl Iterator<Item = RepairStatus> {
+        self.by_conn
+            .values()
+            .filter_map(|link| Some(link.repair.as_ref()?.asker.rounds.status))
+    }
+
+    /// For a new link. A peer that has not restarted continues its rounds (V9.3).
+    pub(crate) fn open_repair(&mut self, cx: &Context, node: NodeId) -> Box<Repair> {
+        let known = self
+            .former_peers
+            .0
+            .iter()
+            .position(|rounds| rounds.status.node == node);
+        let mut rounds = known
+            .and_then(|index| self.former_peers.0.remove(index))
+            .unwrap_or_else(|| Rounds::new(node, cx.now.mono));
+        rounds.repeat(cx.now.mono);
+        self.rechecks.add(cx.now.mono, ROUNDS);
+        Box::new(Repair {
+            asker: Asker::new(rounds),
+            supplier: Supplier::default(),
+            has_work: false,
+        })
+    }
+
+    pub(crate) fn close_repair(&mut self, cx: &Context, repair: Repair) {
+        self.former_peers.0.push_front(repair.asker.rounds);
+        self.former_peers.0.truncate(cx.config.peering.links);
+    }
+
+    fn repair_mut(&mut self, conn: ConnId) -> Option<&mut Repair> {
+        self.by_conn.get_mut(&conn)?.repair.as_deref_mut()
+    }
+
+    /// Does what has become possible on a link.
+    fn continue_repair(&mut self, cx: &mut Context, conn: ConnId) {
+        let Some(repair) = self
+            .by_conn
+            .get_mut(&conn)
+            .and_then(|link| link.repair.as_mut())
+        else {
+            return;
+        };
+        if let Some(copies) = repair.asker.take_copies(cx) {
+            self.effects.push_back(Effect::Copies(conn, copies));
+        }
+        if let Some(due) = repair.asker.proceed(cx, conn) {
+            self.rechecks.add(due, ROUNDS);
+        }
+        if repair.asker.unsent.is_some()
+            || matches!(repair.supplier.state, supplier::State::Ready { .. })
+        {
+            self.wake_repair(conn);
+        }
+    }
+
+    pub(super) fn continue_repairs(&mut self, cx: &mut Context) {
+        for conn in Vec::from_iter(self.by_conn.keys().copied()) {
+            self.continue_repair(cx, conn);
+        }
+    }
+
+    /// The own archive may lack something of a channel, or of all channels.
+    pub(crate) fn schedule_repair(&mut self, cx: &Context, channel: Option<&Name>) {
+        if channel.is_some_and(|name| kept(cx, name).is_none()) {
+            return;
+        }
+        let linked = self
+            .by_conn
+            .values_mut()
+            .filter_map(|link| Some(&mut link.repair.as_mut()?.asker.rounds));
+        for rounds in linked.chain(&mut self.former_peers.0) {
+            match channel {
+                Some(name) => rounds.add(name.clone(), cx.now.mono, cx.config.peering.channels),
+                None => rounds.add_all(cx.now.mono),
+            }
+            self.rechecks.add(cx.now.mono, ROUNDS);
+        }
+    }
+
+    /// A turn drops the messages that are on their way, and changes which channels an end takes.
+    pub(super) fn repeat_repair(&mut self, cx: &Context, conn: ConnId) {
+        if let Some(repair) = self.repair_mut(conn) {
+            repair.asker.rounds.repeat(cx.now.mono);
+            repair.supplier.offered.clear();
+            self.rechecks.add(cx.now.mono, ROUNDS);
+        }
+    }
+
+    /// Offers a kept channel on the links that `select` chooses by the channel's state there.
+    fn offer(
+        &mut self,
+        cx: &Context,
+        name: &Name,
+        group: Option<GroupId>,
+        select: impl Fn(ConnId, Option<&ChannelSync>) -> bool,
+    ) {
+        for (conn, link) in &mut self.by_conn {
+            if let Some(repair) = &mut link.repair
+                && select(*conn, group.and_then(|group| link.channels.get(&group)))
+                && kept(cx, name).is_some()
+            {
+                repair.supplier.offer(name, cx.config.peering.channels);
+                if !repair.supplier.unsent_offers.is_empty() {
+                    repair.has_work = true;
+                    self.pending.insert(*conn);
+                }
+            }
+        }
+    }
+
+    /// A channel has a new entry, which some links may not carry (V9.3).
+    #[inline]
+    pub(crate) fn offer_unjoined(&mut self, cx: &Context, name: &Name, group: GroupId) {
+        if !self.by_conn.is_empty() {
+            self.offer(cx, name, Some(group), |_, sync| {
+                sync.is_none_or(|sync| matches!(sync.state, SyncState::Refused { .. }))
+            });
+        }
+    }
+
+    /// A link no longer carries a channel, so its last messages may not arrive.
+    pub(super) fn offer_left(&mut self, cx: &Context, conn: ConnId, name: &Name) {
+        self.offer(cx, name, None, |link, _| link == conn);
+        // An answer may have waited for the channel.
+        self.wake_repair(conn);
+    }
+
+    /// Repair over one link has changed a channel, which the other peers may want too.
+    pub(crate) fn offer_repaired(&mut self, cx: &Context, from: ConnId, name: &Name) {
+        self.offer(cx, name, None, |link, _| link != from);
+    }
+
+    /// A peer that joins a channel starts to archive it, so it no longer declines offers.
+    pub(super) fn forget_offer(&mut self, conn: ConnId, name: &Name) {
+        if let Some(repair) = self.repair_mut(conn) {
+            repair.supplier.offered.remove(name);
+        }
+    }
+
+    fn wake_repair(&mut self, conn: ConnId) {
+        if let Some(repair) = self.repair_mut(conn) {
+            repair.has_work = true;
+            self.pending.insert(conn);
+        }
+    }
+
+    pub(crate) fn handle_repair_frame(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        frame: RepairFrame,
+    ) -> Result<(), Violation> {
+        let link = self.by_conn.get_mut(&conn).ok_or(Violation::LinkFrame)?;
+        let Repair {
+            asker, supplier, ..
+        } = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?; // V9.1
+        match frame {
+            RepairFrame::Offer(names) => {
+                for name in names.into_iter().filter(|name| kept(cx, name).is_some()) {
+                    asker
+                        .rounds
+                        .add(name, cx.now.mono, cx.config.peering.channels);
+                }
+            }
+            RepairFrame::Request(request) => {
+                supplier.handle_request(cx, conn, request, link.max_payload)?
+            }
+            RepairFrame::Answer { answer, is_partial } => {
+                asker.handle_answer(answer)?;
+                if is_partial {
+                    asker.rounds.note_incomplete();
+                }
+            }
+        }
+        self.continue_repair(cx, conn);
+        Ok(())
+    }
+
+    pub(super) fn handle_copy(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        channel: &Name,
+        record: Record,
+    ) -> Result<(), Violation> {
+        self.repair_mut(conn)
+            .ok_or(Violation::LinkFrame)?
+            .asker
+            .handle_message(channel, record)?;
+        self.continue_repair(cx, conn);
+        Ok(())
+    }
+
+    pub(crate) fn handle_repair_fetched(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        fetched: Fetched,
+    ) {
+        let takes_all = cx.is_replica || self.upstream != Some(conn); // V9.3
+        if let Some(repair) = self.repair_mut(conn)
+            && let Some(fetched) = repair.supplier.handle_fetched(fetched)
+        {
+            repair.asker.handle_fetched(cx, fetched, takes_all);
+        }
+        self.continue_repair(cx, conn);
+    }
+
+    pub(crate) fn handle_copied(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        id: FetchId,
+        merge: Option<&Merge>,
+    ) {
+        if let Some(repair) = self.repair_mut(conn) {
+            repair.asker.handle_copied(id, merge);
+        }
+        self.continue_repair(cx, conn);
+    }
+
+    /// Adds the frames of repair, after all others.
+    pub(super) fn write_repair(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
+        let Some(link) = self.by_conn.get_mut(&conn) else {
+            return;
+        };
+        let Some(Repair {
+            asker,
+            supplier,
+            has_work,
+        }) = link.repair.as_deref_mut()
+        else {
+            return;
+        };
+        if let Some(request) = asker.unsent.take() {
+            batch.put(RepairFrame::Request(request).compose(cx.node_id));
+        }
+        supplier.write_offer(cx, batch);
+        *has_work = !supplier.unsent_offers.is_empty();
+        if let supplier::State::Ready { channel, .. } = &supplier.state {
+            let sync = cx
+                .channels
+                .id(channel)
+                .and_then(|group| link.channels.get(&group));
+            let is_busy = link.scan.is_some()
+                || !link.ready_channels.is_empty()
+                || link.deletions.is_some_and(|sync| sync.is_due);
+            // V9.5: a copy must not overtake the delivery of the same message.
+            if !is_busy && sync.is_none_or(ChannelSync::is_up_to_date) {
+                supplier.write_answer(cx, batch);
+            }
+        }
+    }
+}
+
+impl ChannelSync {
+    /// Whether a channel that is not queued on its link has nothing more to send.
+    fn is_up_to_date(&self) -> bool {
+        match self.state {
+            SyncState::JoinPending
+            | SyncState::AwaitJoinReply
+            | SyncState::Serving { owed: 1.., .. } => false,
+            SyncState::Joined { .. } | SyncState::Serving { .. } => self.source != Source::Archive,
+            SyncState::Refused { .. } => true,
+        }
+    }
+}
+
+pub(super) fn kept(cx: &Context, channel: &str) -> Option<Retention> {
+    cx.retentions.as_ref()?.kept(channel)
+}
+
+/// Passes a query to the own archive.
+fn request(cx: &mut Context, conn: ConnId, channel: &Name, query: Query) -> FetchId {
+    cx.repair_requests += 1;
+    let mut fetch = Fetch::with_purpose(Purpose::Repair(conn, cx.repair_requests), channel.clone());
+    fetch.expired_before = kept(cx, channel).map_or(0, |keep| keep.expired_before(cx.now.unix));
+    fetch.repair = Some(Box::new(query));
+    let id = fetch.id;
+    cx.emit_history(Output::Fetch(Box::new(fetch)));
+    id
+}

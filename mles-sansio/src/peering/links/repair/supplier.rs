@@ -1,0 +1,169 @@
+//! The end of a link that offers its channels, and answers from its archive (spec: V9.3, V9.5).
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::{kept, request};
+use crate::api::{ConnId, Name, Violation};
+use crate::context::Context;
+use crate::history::repair::{NAMES_BYTES, Query, Reply, Span, Supply, Wanted};
+use crate::history::{FetchId, Fetched, Progress};
+use crate::peering::links::outgoing::Batch;
+use crate::wire::repair_frame::{Answer, CopiesHeader, RepairFrame, Request};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Supplier {
+    /// The channels that the peer has not asked about since their last offer.
+    pub(super) offered: BTreeSet<Name>,
+    pub(super) unsent_offers: Vec<Name>,
+    pub(super) state: State,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) enum State {
+    #[default]
+    Idle,
+    Reading(FetchId, Name),
+    /// Without a reply, the archive has failed.
+    Ready {
+        channel: Name,
+        reply: Option<Reply>,
+        is_partial: bool,
+    },
+}
+
+impl Supplier {
+    /// The peer finds the channels beyond `most` in its daily round.
+    pub(super) fn offer(&mut self, channel: &Name, most: usize) {
+        if self.offered.len().max(self.unsent_offers.len()) < most
+            && self.offered.insert(channel.clone())
+        {
+            self.unsent_offers.push(channel.clone());
+        }
+    }
+
+    pub(super) fn handle_request(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        asked: Request,
+        max_payload: u64,
+    ) -> Result<(), Violation> {
+        if !matches!(self.state, State::Idle) {
+            return Err(Violation::LinkFrame); // V9.2
+        }
+        if let Request::Compare(channel, wanted, _) | Request::Get(channel, wanted, _) = &asked
+            && wanted.span.after == Span::ALL.after
+        {
+            self.offered.remove(channel);
+        }
+        let ready = |channel, reply| State::Ready {
+            channel,
+            reply: Some(reply),
+            is_partial: false,
+        };
+        self.state = match asked {
+            Request::Names(after) => {
+                let query = Query::Names(cx.retentions.clone().unwrap_or_default());
+                State::Reading(request(cx, conn, &after, query), Name::default())
+            }
+            // V9.5: the archive may still contain a channel that is no longer kept, but does not serve it.
+            Request::Compare(channel, ..) if kept(cx, &channel).is_none() => {
+                ready(channel, Reply::IsSame(true))
+            }
+            Request::Get(channel, wanted, inventory) if kept(cx, &channel).is_none() => {
+                let nothing = Supply {
+                    last: wanted.span.last,
+                    messages: Vec::new(),
+                    deleted: Vec::new(),
+                    holes: inventory.holes,
+                };
+                ready(channel, Reply::Supply(nothing))
+            }
+            Request::Compare(channel, wanted, digest) => State::Reading(
+                request(cx, conn, &channel, Query::Compare(wanted, digest)),
+                channel,
+            ),
+            Request::Get(channel, wanted, inventory) => {
+                let query = Query::Supply(
+                    Wanted {
+                        max: wanted.max.min(max_payload),
+                        ..wanted
+                    },
+                    inventory,
+                );
+                State::Reading(request(cx, conn, &channel, query), channel)
+            }
+        };
+        Ok(())
+    }
+
+    /// Returns an answer of the archive that this end has not asked for.
+    pub(super) fn handle_fetched(&mut self, fetched: Fetched) -> Option<Fetched> {
+        let channel = match &self.state {
+            State::Reading(id, channel) if *id == fetched.id => channel.clone(),
+            State::Reading(..) | State::Idle | State::Ready { .. } => return Some(fetched),
+        };
+        let (reply, is_partial) = (
+            fetched.repair.map(|reply| *reply),
+            fetched.progress != Progress::End,
+        );
+        self.state = State::Ready {
+            channel,
+            reply,
+            is_partial,
+        };
+        None
+    }
+
+    pub(super) fn write_offer(&mut self, cx: &Context, batch: &mut Batch) {
+        let (mut names, mut bytes) = (Vec::new(), 0);
+        while bytes < NAMES_BYTES
+            && let Some(name) = self.unsent_offers.pop()
+        {
+            bytes += name.len() + 3;
+            names.push(name);
+        }
+        if !names.is_empty() {
+            batch.put(RepairFrame::Offer(names).compose(cx.node_id));
+        }
+    }
+
+    pub(super) fn write_answer(&mut self, cx: &Context, batch: &mut Batch) {
+        let State::Ready {
+            channel,
+            reply,
+            is_partial,
+        } = core::mem::take(&mut self.state)
+        else {
+            unreachable!("the caller has checked the state");
+        };
+        let mut messages = Vec::new();
+        let answer = match reply {
+            Some(Reply::Names(names)) => Answer::Channels(names),
+            Some(Reply::IsSame(true)) => Answer::Same,
+            Some(Reply::IsSame(false)) => Answer::Differs,
+            Some(Reply::Supply(supply)) => {
+                messages = supply.messages;
+                messages
+                    .retain(|message| cx.deletions.find(&channel, message.record.id()).is_none()); // V3.1
+                let stubs = messages
+                    .iter()
+                    .filter_map(|message| Some((message.record.id(), message.stub?.size)))
+                    .collect();
+                Answer::Copies(CopiesHeader {
+                    last: supply.last,
+                    count: messages.len() as u64,
+                    stubs,
+                    deleted: supply.deleted,
+                    holes: supply.holes,
+                })
+            }
+            Some(Reply::Inventory { .. }) | None => Answer::Failed,
+        };
+        batch.put(RepairFrame::Answer { answer, is_partial }.compose(cx.node_id));
+        for message in messages {
+            batch.put_message(channel.clone(), message.record);
+        }
+    }
+}

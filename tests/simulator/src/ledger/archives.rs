@@ -1,0 +1,83 @@
+//! Directly linked archives become equal, apart from what their own limits remove.
+
+use std::collections::BTreeMap;
+
+use super::{Id, Ledger, Violation};
+use crate::plan::{CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
+
+/// One channel in the file of a server.
+#[derive(Default)]
+pub(crate) struct Archive {
+    pub(crate) server: usize,
+    pub(crate) rows: BTreeMap<Id, Row>,
+    /// The ends of the holes: of missed messages, of expired messages, and of expired payloads.
+    pub(crate) holes: [Vec<Id>; 3],
+}
+
+pub(crate) struct Row {
+    pub(crate) date: u64,
+    pub(crate) has_payload: bool,
+}
+
+impl Ledger<'_> {
+    /// `own` must contain what `peer` contains. `is_above`: the peer is below this server in the tree.
+    pub(crate) fn compare_archives(
+        &self,
+        channel: usize,
+        [own, peer]: [&Archive; 2],
+        is_above: bool,
+        now: Time,
+    ) -> Result<(), Violation> {
+        let keeps = [own, peer].map(|archive| self.setup.servers[archive.server].keep[channel]);
+        let takes_channel =
+            is_above || self.setup.servers[own.server].is_replica || !own.rows.is_empty();
+        if keeps.contains(&"") || !takes_channel {
+            return Ok(());
+        }
+        let floor = keeps.map(|keep| match keep {
+            "1h" => EPOCH + now + SKEW_MAX - HOUR,
+            "1y" => EPOCH + now + SKEW_MAX - 365 * 24 * HOUR,
+            _ => 0,
+        });
+        let newest = own
+            .rows
+            .values()
+            .map(|row| row.date)
+            .max()
+            .filter(|_| keeps[0] == "latest");
+        let is_evicted = |kind: usize, id: Id| {
+            self.setup.limits.archive_bytes.is_some()
+                && own.holes[kind]
+                    .iter()
+                    .any(|end| end.origin == id.origin && *end >= id)
+        };
+        let is_flawless = peer.holes.iter().all(Vec::is_empty);
+        for (&id, row) in peer
+            .rows
+            .iter()
+            .filter(|(_, row)| floor.iter().all(|floor| row.date >= *floor))
+        {
+            let is_replaced = keeps[0] == "latest"
+                && peer
+                    .rows
+                    .iter()
+                    .any(|(other, later)| (later.date, *other) > (row.date, id));
+            let what = match own.rows.get(&id) {
+                None if !is_evicted(1, id) && Some(row.date) > newest && !is_replaced => "lacks",
+                Some(copy) if row.has_payload && !copy.has_payload && !is_evicted(2, id) => {
+                    "lacks the payload of"
+                }
+                Some(_) if is_flawless && own.holes[0].contains(&id) && newest.is_none() => {
+                    "has a hole up to"
+                }
+                Some(_) | None => continue,
+            };
+            let evidence = format!(
+                "In {}, server {} {what} {id}, unlike server {}.",
+                CHANNELS[channel], own.server, peer.server
+            );
+            return Err(Violation::new("linked archives become equal", evidence));
+        }
+        Ok(())
+    }
+}

@@ -120,6 +120,8 @@ pub enum Input {
     },
     /// The archive may have lost messages or payloads, so it has to be compared with the peers soon.
     Repair,
+    /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
+    RepairLater,
     /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
     Copied(FetchId, Option<Box<Merge>>),
 }

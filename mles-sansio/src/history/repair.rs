@@ -3,19 +3,22 @@
 //! | module | job |
 //! |---|---|
 //! | `inventory` | describes a span of the own archive |
+//! | `doubts` | knows where an archive may lack messages |
 //! | `supply` | finds what a peer's inventory lacks |
 //! | `merge` | decides what a peer's answer changes in the own archive |
 //!
 //! These are functions of [`Rows`]. `peering::links::repair` sends the frames.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::{Archived, Fetch, FetchId, Fetched, IdRange, Position, Progress, Retentions, Rows};
 use crate::Arc;
-use crate::api::limits::NUMBER_MAX;
+use crate::api::limits::{AHEAD_MAX, NUMBER_MAX};
 use crate::api::{EntryId, Name, NodeId};
 
+mod doubts;
 mod inventory;
 mod merge;
 mod supply;
@@ -108,6 +111,30 @@ pub(crate) struct Supply {
     pub(crate) deleted: Vec<Tombstone>,
     /// The ends of what this archive cannot supply.
     pub(crate) holes: Vec<Position>,
+}
+
+impl Supply {
+    /// Turns the messages that are far ahead of the clock into holes, until the peer has corrected their dates (F1.6).
+    /// Returns whether there are any.
+    pub(crate) fn postpone_future(&mut self, asked: &[Position], now: u64) -> bool {
+        let latest = now.saturating_add(AHEAD_MAX);
+        let future = self
+            .messages
+            .extract_if(.., |message| message.record.ts > latest);
+        let ends = BTreeMap::from_iter(
+            future.map(|Archived { record, .. }| (record.id().server, Position::of(&record))),
+        );
+        self.holes.extend(
+            asked
+                .iter()
+                .filter(|end| ends.contains_key(&end.id.server))
+                .chain(ends.values()),
+        );
+        for end in self.holes.iter_mut().filter(|end| end.ts > latest) {
+            end.ts = now;
+        }
+        !ends.is_empty()
+    }
 }
 
 /// Messages from a peer's archive. See [`Output::Copy`](super::Output::Copy).

@@ -58,6 +58,7 @@ impl Node {
             },
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
             Input::Repair => self.peering.links.schedule_repair(&self.cx, None),
+            Input::RepairLater => self.peering.links.repeat_repairs(&self.cx),
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
             Input::EnableReports => self.cx.reports_storage = true,
             Input::EnableFeeds => self.cx.serves_feeds = true,

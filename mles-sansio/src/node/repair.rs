@@ -4,9 +4,11 @@ use alloc::boxed::Box;
 
 use super::Node;
 use super::deletion::Cause;
-use crate::api::{ConnId, Name, Record};
-use crate::channel::{Mark, Noticed, Refill};
-use crate::history::{Copies, Deletion, FetchId, Merge, Output, Purpose, RepairStatus};
+use crate::api::{ConnId, Record};
+use crate::channel::Refill;
+use crate::history::{
+    Copies, Deletion, FetchId, Loss, Merge, Output, Position, Purpose, RepairStatus,
+};
 
 /// The sender of an older copy is not expected to send it again. In microseconds.
 const RESEND_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
@@ -56,7 +58,7 @@ impl Node {
                     !self.holds(channel, record) && self.deletion_of(channel, record.id()).is_none()
                 };
                 if let Some(newest) = records.rfind(is_lacking) {
-                    self.note_copy(link, channel, newest);
+                    self.note_copy(link, merge, newest);
                 }
             }
             let sender = |record: &Record| record.sent.map(|sent| sent.sender);
@@ -72,6 +74,9 @@ impl Node {
                 }
             }
             self.peering.links.offer_repaired(&self.cx, link, channel);
+            if !merge.holes.is_empty() && self.repairs().nth(1).is_some() {
+                self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.3: another peer may know better.
+            }
         }
         self.peering
             .links
@@ -79,9 +84,19 @@ impl Node {
     }
 
     /// For the window, a message that only the archive has got is a loss (V9.8).
-    fn note_copy(&mut self, link: ConnId, name: &Name, record: &Record) {
-        let loss = Mark::of_entry(record, Noticed::Earlier).to_loss(name);
-        self.restore_loss(&loss, Some(link));
+    fn note_copy(&mut self, link: ConnId, merge: &Merge, record: &Record) {
+        let (name, copy) = (&merge.channel, Position::of(record));
+        // The copies that are still to come belong to the same loss, so that members get one notice.
+        let holes = merge
+            .holes
+            .iter()
+            .map(|(_, end)| *end)
+            .filter(|end| end.id.server == copy.id.server && end.id > copy.id);
+        let end = holes.max_by_key(|end| end.id).unwrap_or(copy);
+        self.restore_loss(
+            &Loss::new(name.clone(), record.origin, end.id.number, end.ts),
+            Some(link),
+        );
         let Some(group) = self.cx.channels.id(name) else {
             return;
         };

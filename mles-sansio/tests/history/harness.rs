@@ -169,6 +169,8 @@ impl Server {
         } else if let Output::Close { conn, why } = output {
             self.groups.remove(&conn.0);
             self.closed.insert(conn.0, why.code());
+        } else if let Output::History(history::Output::Copy(copies)) = output {
+            return Some(self.store.copy((**copies).clone()).into());
         } else if let Output::History(history::Output::Fetch(fetch)) = output {
             let Some(held) = &mut self.held else {
                 let fetched = Box::new(self.store.answer(fetch, 2));
@@ -251,9 +253,14 @@ impl Server {
 
     /// A word for each frame that a connection has received since the last call.
     pub(super) fn take(&mut self, conn: u64) -> String {
-        let frames = self.received.remove(&conn).unwrap_or_default();
+        let frames = self.take_frames(conn);
         let words: Vec<_> = frames.iter().filter_map(describe).collect();
         words.join(" ")
+    }
+
+    /// The frames that a connection has received since the last call.
+    pub(super) fn take_frames(&mut self, conn: u64) -> Vec<Frame> {
+        self.received.remove(&conn).unwrap_or_default()
     }
 
     /// The envelopes and headers with this field, among the frames that were not taken.
@@ -340,6 +347,7 @@ impl Server {
         let mut fields = json!({"channel": "any", "auth": auth, "path": [], "ts": ts, "max": 1000});
         if has_history {
             (fields["history"], fields["prefixes"]) = (1.into(), true.into());
+            fields["repair"] = 1.into();
         }
         let peer = Peer { conn, uid };
         self.tell(peer, fields);

@@ -11,6 +11,8 @@ mod harness;
 mod links;
 mod prefixes;
 mod random_runs;
+mod repair;
+mod repair_runs;
 mod reports;
 mod restoring;
 mod retention;

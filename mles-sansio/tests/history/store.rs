@@ -1,9 +1,9 @@
 //! A store with an archive, for one channel.
 
 use mles_sansio::history::{
-    self, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress,
+    self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, Tombstone,
 };
-use mles_sansio::{EntryId, Frame, Input, Output, Record};
+use mles_sansio::{EntryId, Frame, Input, NodeId, Output, Record};
 
 use crate::common::START;
 
@@ -68,11 +68,45 @@ impl Store {
         rows.messages = self.messages().into_iter().cloned().collect();
         let hole = |loss: &Loss| Hole::new(HoleKind::Missed, Some(loss.id()), loss.ts, u64::MAX);
         rows.holes = self.holes.iter().map(hole).collect();
+        let mut ranges = Vec::from_iter(self.deletions.iter().map(|deletion| deletion.range));
+        ranges.sort_unstable();
+        for range in ranges {
+            match rows.tombstones.last_mut().map(|last| &mut last.range) {
+                Some(last) if last.server == range.server && last.high + 1 >= range.low => {
+                    last.high = last.high.max(range.high)
+                }
+                Some(_) | None => rows.tombstones.push(Tombstone::new(range, START)),
+            }
+        }
         rows
+    }
+
+    pub(super) fn copy(&mut self, copies: Copies) -> history::Input {
+        let id = copies.id;
+        let Ok(merge) = copies.merge(&self.rows());
+        self.records
+            .extend(merge.messages.iter().map(|message| message.record.clone()));
+        self.holes.retain(|hole| !merge.filled.contains(&hole.id()));
+        for (_, end) in &merge.holes {
+            self.holes.push(Loss::new(
+                ROOM.into(),
+                NodeId(u128::from(end.id.server) << 80),
+                end.id.number,
+                end.ts,
+            ));
+        }
+        history::Input::Copied(id, Some(Box::new(merge)))
     }
 
     /// The answer to a request. That of a catch-up has at most `batch` messages.
     pub(super) fn answer(&self, fetch: &Fetch, batch: usize) -> Fetched {
+        if fetch.is_for_names() {
+            let names = [ROOM]
+                .into_iter()
+                .filter(|name| fetch.reads(name))
+                .map(|name| Ok::<_, ()>(name.into()));
+            return history::answer_names(names, fetch, Progress::End).unwrap();
+        }
         let Ok(mut fetched) = history::answer(&self.rows(), fetch, Progress::End);
         if fetched.messages.len() > batch && !fetch.is_refill() && !fetch.is_survey() {
             fetched.messages.truncate(batch);

@@ -9,6 +9,7 @@ use serde_json::Value;
 mod clocks;
 mod failures;
 mod recovery;
+mod replicas;
 mod routes;
 mod servers;
 

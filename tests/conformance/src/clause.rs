@@ -80,13 +80,14 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 10] = [
+const DOCUMENTS: [(&str, &str); 11] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
     ("access.md", include_str!("../../../spec/access.md")),
     ("http.md", include_str!("../../../spec/http.md")),
     ("history.md", include_str!("../../../spec/history.md")),
+    ("repair.md", include_str!("../../../spec/repair.md")),
     ("push.md", include_str!("../../../spec/push.md")),
     ("private.md", include_str!("../../../spec/private.md")),
     ("devices.md", include_str!("../../../spec/devices.md")),

@@ -1,8 +1,10 @@
 //! What a span of an archive contains (spec: V9.4).
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
+use super::doubts::UNKNOWN;
 use super::{LIST_MAX, SPAN_ROWS, Span, Tombstone, Wanted};
 use crate::api::EntryId;
 use crate::history::{Archived, Hole, HoleKind, IdRange, Position, Rows, Scan};
@@ -26,12 +28,12 @@ impl Inventory {
         wanted: &mut Wanted,
         is_listed: bool,
     ) -> Result<Self, R::Error> {
+        let (holes, evictions) = (rows.holes()?, Evictions::read(rows, wanted)?);
         let (span, most) = (
             &mut wanted.span,
             if is_listed { LIST_MAX } else { SPAN_ROWS },
         );
         let (mut inventory, mut count) = (Self::default(), 0);
-        let (holes, evictions) = (rows.holes()?, Evictions::read(rows)?);
         rows.scan(Scan::from_id(span.first()), &mut |message| {
             let id = message.record.id();
             if count == SPAN_ROWS || id > span.last || inventory.have.len() > most {
@@ -59,7 +61,7 @@ impl Inventory {
             .filter_map(|hole| Some(Position::new(hole.ts, hole.id?)));
         inventory
             .holes
-            .extend(ends.filter(|end| !evictions.contains(end.id)));
+            .extend(ends.filter(|end| end.id.server != UNKNOWN && !evictions.contains(end.id)));
         fit_holes(&mut inventory.holes, span, most);
         for ranges in inventory.ranges() {
             clip(ranges, *span);
@@ -84,39 +86,50 @@ impl Inventory {
     }
 }
 
-/// What an archive has removed to stay within its present size limit. It must not copy that again (V9.7).
-pub(super) struct Evictions(Vec<Hole>);
+/// The ends of what an archive has removed for its present size limit, or for `latest`. It must not copy that again.
+#[derive(Default)]
+pub(super) struct Evictions {
+    messages: BTreeSet<EntryId>,
+    payloads: BTreeSet<EntryId>,
+}
 
 impl Evictions {
-    pub(super) fn read<R: Rows>(rows: &R) -> Result<Self, R::Error> {
-        let mut marks = if rows.has_been_full()? {
-            rows.holes()?
-        } else {
-            Vec::new()
-        };
-        marks.retain(|hole| hole.kind != HoleKind::Missed);
-        Ok(Self(marks))
+    pub(super) fn read<R: Rows>(rows: &R, wanted: &Wanted) -> Result<Self, R::Error> {
+        let mut evictions = Self::default();
+        // V9.7
+        if wanted.only_latest || rows.has_been_full()? {
+            for hole in rows.holes()? {
+                match hole.kind {
+                    HoleKind::Expired => evictions.messages.extend(hole.id),
+                    HoleKind::PayloadExpired => evictions.payloads.extend(hole.id),
+                    HoleKind::Missed => {}
+                }
+            }
+        }
+        Ok(evictions)
     }
 
     fn messages(&self) -> impl Iterator<Item = IdRange> {
-        let ends = self
-            .0
+        self.messages
             .iter()
-            .filter(|mark| mark.kind == HoleKind::Expired)
-            .filter_map(|mark| mark.id);
-        ends.map(|end| IdRange::new(end.server, 1, end.number))
+            .map(|end| IdRange::new(end.server, 1, end.number))
     }
 
     pub(super) fn contains(&self, id: EntryId) -> bool {
-        self.messages().any(|range| range.contains(id))
+        reaches(&self.messages, id)
     }
 
     pub(super) fn wants_payload(&self, message: &Archived) -> bool {
-        let is_evicted = || self.0.iter().any(|mark| mark.reaches(message.record.id()));
-        message
-            .stub
-            .is_some_and(|stub| stub.is_expired && (stub.is_lost || !is_evicted()))
+        message.stub.is_some_and(|stub| {
+            stub.is_expired && (stub.is_lost || !reaches(&self.payloads, message.record.id()))
+        })
     }
+}
+
+fn reaches(ends: &BTreeSet<EntryId>, id: EntryId) -> bool {
+    ends.range(id..)
+        .next()
+        .is_some_and(|end| end.server == id.server)
 }
 
 /// The tombstones that reach into a span. The span is shortened if they are more than `most`.

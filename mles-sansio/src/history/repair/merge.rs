@@ -3,12 +3,12 @@
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
+use super::doubts::Doubts;
 use super::inventory::{Evictions, covers, tombstones};
-use super::supply::doubts;
 use super::{Copies, Span};
 use crate::api::{EntryId, Name, Record};
 use crate::history::lookup::Lookup;
-use crate::history::{Archived, Position, Rows, Scan};
+use crate::history::{Archived, HoleKind, Position, Rows, Scan};
 
 /// Changes to one channel of an archive, for one transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,8 +22,8 @@ pub struct Merge {
     pub payloads: Vec<Record>,
     /// Remove the holes that end at these ids, except those for payloads.
     pub filled: Vec<EntryId>,
-    /// Add holes of the kind [`Missed`](crate::history::HoleKind::Missed) that end here.
-    pub holes: Vec<Position>,
+    /// Add holes that end here.
+    pub holes: Vec<(HoleKind, Position)>,
 }
 
 impl Merge {
@@ -58,7 +58,7 @@ impl Copies {
                 .iter()
                 .map(|tombstone| tombstone.range),
         );
-        let (evictions, mut neighbours) = (Evictions::read(rows)?, None::<Neighbours>);
+        let (evictions, mut neighbours) = (Evictions::read(rows, &wanted)?, None::<Neighbours>);
         for mut message in supply.messages {
             let id = message.record.id();
             // V9.7
@@ -91,19 +91,23 @@ impl Copies {
                 .filter(|id| !evictions.contains(*id)),
         );
         // Two archives must not keep an empty channel alive with expired holes.
-        let (own, start) = (
-            rows.holes()?,
+        let (doubts, start) = (
+            Doubts::read(rows, span)?,
             if merge.is_empty() { wanted.start } else { 0 },
         );
-        for end in supply
-            .holes
-            .into_iter()
-            .filter(|end| end.ts >= start && !wanted.only_latest)
-        {
-            let is_known =
-                own.iter().any(|hole| hole.id == Some(end.id)) || evictions.contains(end.id);
-            if !is_known && doubts(rows, &own, end)? {
-                merge.holes.push(end); // V9.6
+        for end in supply.holes.into_iter().filter(|end| end.ts >= start) {
+            let is_known = doubts.ends.contains_key(&end.id) || evictions.contains(end.id);
+            if is_known || !doubts.contains(end)? {
+                continue;
+            }
+            let follows = |message: &Archived| {
+                message.record.id().server == end.id.server && message.record.seq > end.id.number
+            };
+            // An expired message counts as accepted (V5.6), so it must not be the newest of its server.
+            if (wanted.only_latest || end.ts < wanted.start) && merge.messages.iter().any(follows) {
+                merge.holes.push((HoleKind::Expired, end));
+            } else if !wanted.only_latest {
+                merge.holes.push((HoleKind::Missed, end)); // V9.6
             }
         }
         Ok(merge)

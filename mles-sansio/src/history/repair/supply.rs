@@ -4,14 +4,12 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
+use super::doubts::Doubts;
 use super::inventory::{covers, fit_holes, tombstones, within};
 use super::{Inventory, LIST_MAX, SPAN_ROWS, Span, Supply, Wanted};
 use crate::api::EntryId;
 use crate::history::lookup::Lookup;
-use crate::history::{Fetch, Hole, HoleKind, Position, Rows, Scan};
-
-/// The server in the id of a hole whose messages are unknown.
-const UNKNOWN: u64 = 0;
+use crate::history::{Fetch, Position, Rows, Scan};
 
 pub(super) fn supply<R: Rows>(
     rows: &R,
@@ -47,12 +45,17 @@ pub(super) fn supply<R: Rows>(
         }
         ControlFlow::Continue(())
     })?;
-    let own = rows.holes()?;
-    let mut holes = Vec::from_iter(own.iter().filter_map(end_of).chain(too_old.into_values()));
+    let doubts = Doubts::read(rows, span)?;
+    let own = doubts.ends.iter().map(|(id, ts)| Position::new(*ts, *id));
+    let mut holes = Vec::from_iter(own.chain(too_old.values().copied()));
     for &asked in &peer.holes {
-        if doubts(rows, &own, asked)? {
+        let is_withheld = too_old
+            .get(&asked.id.server)
+            .is_some_and(|last| last.id >= asked.id);
+        if is_withheld || doubts.contains(asked)? {
             holes.push(asked); // V9.6
         }
+        holes.extend(doubts.skips_before(asked)?);
     }
     fit_holes(&mut holes, &mut span, LIST_MAX);
     messages.retain(|message| span.contains(message.record.id()));
@@ -85,42 +88,4 @@ pub(super) fn newest_time<R: Rows>(rows: &R) -> Result<Option<u64>, R::Error> {
     Ok(rows
         .position(Scan::from_position(Position::END).backward(), 0)?
         .map(|newest| newest.ts))
-}
-
-fn end_of(hole: &Hole) -> Option<Position> {
-    let unknown = EntryId {
-        server: UNKNOWN,
-        number: hole.ts,
-    };
-    (hole.kind != HoleKind::PayloadExpired)
-        .then(|| Position::new(hole.ts, hole.id.unwrap_or(unknown)))
-}
-
-/// Whether an archive may lack the messages that end at `end`. Joins take numbers too, so a number without a row is no
-/// loss if a later row follows without a hole (V9.6).
-pub(super) fn doubts<R: Rows>(rows: &R, holes: &[Hole], end: Position) -> Result<bool, R::Error> {
-    let mut id = end.id;
-    if id.server == UNKNOWN {
-        return Ok(rows.created()? > end.ts);
-    }
-    if let Some(tombstone) = rows.tombstone_of(id)? {
-        id.number = tombstone.range.low.saturating_sub(1);
-    }
-    let Some(next) = rows.at_or_after(id)?.filter(|_| id.number > 0) else {
-        return Ok(id.number > 0);
-    };
-    for hole in holes
-        .iter()
-        .filter(|hole| hole.kind != HoleKind::PayloadExpired)
-    {
-        let is_inside = match hole.id {
-            None => next.id != id && end.ts <= hole.ts,
-            // If the end of a hole has arrived after all, the place of the rest is unknown.
-            Some(last) => hole.reaches(id) && (last < next.id || rows.has_row(last)?),
-        };
-        if is_inside {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }

@@ -154,6 +154,12 @@ impl Links {
         }
     }
 
+    pub(crate) fn repeat_repairs(&mut self, cx: &Context) {
+        for conn in Vec::from_iter(self.by_conn.keys().copied()) {
+            self.repeat_repair(cx, conn);
+        }
+    }
+
     /// A turn drops the messages that are on their way, and changes which channels an end takes.
     pub(super) fn repeat_repair(&mut self, cx: &Context, conn: ConnId) {
         if let Some(repair) = self.repair_mut(conn) {

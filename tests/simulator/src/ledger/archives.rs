@@ -46,7 +46,7 @@ impl Ledger<'_> {
             .max()
             .filter(|_| keeps[0] == "latest");
         let is_evicted = |kind: usize, id: Id| {
-            self.setup.limits.archive_bytes.is_some()
+            (self.setup.limits.archive_bytes.is_some() || keeps[0] == "latest" && kind == 1)
                 && own.holes[kind]
                     .iter()
                     .any(|end| end.origin == id.origin && *end >= id)

@@ -61,7 +61,7 @@ impl Tables<'_> {
         merge
             .holes
             .iter()
-            .try_for_each(|end| self.insert_hole(channel, HoleKind::Missed, end.id, end.ts as i64))
+            .try_for_each(|(kind, end)| self.insert_hole(channel, *kind, end.id, end.ts as i64))
     }
 
     fn restore_payload(&mut self, channel: i64, record: &Record) -> Result<(), Trouble> {

@@ -27,8 +27,10 @@ impl Writer {
             .as_mut()
             .map(|database| database.take_findings())
             .unwrap_or_default();
-        if has_hole || findings.lacks_payload {
+        if has_hole {
             self.queue.inbox.send(Input::Repair); // V9.3
+        } else if findings.lacks_payload {
+            self.queue.inbox.send(Input::RepairLater);
         }
         for deletion in findings.refused {
             self.queue.inbox.send(Input::Erase(deletion)); // V9.7

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use super::rounds::{Rounds, Task};
 use super::{kept, request};
-use crate::api::limits::{AHEAD_MAX, NUMBER_MAX};
+use crate::api::limits::NUMBER_MAX;
 use crate::api::{ConnId, EntryId, Instant, Name, Record, Violation};
 use crate::context::Context;
 use crate::history::repair::{Inventory, Query, Reply, Span, Supply, Wanted};
@@ -242,24 +242,20 @@ impl Asker {
         };
         let supply = &mut copies.supply;
         (supply.last, supply.deleted, supply.holes) = (header.last, header.deleted, header.holes);
-        let latest = cx.now.unix.saturating_add(AHEAD_MAX);
-        supply
-            .holes
-            .iter_mut()
-            .filter(|end| end.ts > latest)
-            .for_each(|end| end.ts = cx.now.unix);
-        // F1.6: the peer has to correct such dates first.
-        if supply
-            .messages
-            .iter()
-            .any(|message| message.record.ts > latest)
-        {
-            self.give_up_channel();
-            return None;
+        if supply.postpone_future(&copies.asked, cx.now.unix) {
+            self.rounds.note_incomplete();
         }
-        if supply.messages.is_empty() && supply.deleted.is_empty() && supply.holes == copies.asked {
-            self.advance(header.last);
-            return None;
+        if supply.messages.is_empty() && supply.deleted.is_empty() {
+            self.rounds.count_span();
+            if supply
+                .holes
+                .iter()
+                .filter(|end| end.ts >= copies.wanted.start)
+                .eq(&copies.asked)
+            {
+                self.advance(header.last);
+                return None;
+            }
         }
         self.state = State::Storing(copies.id, header.last);
         Some(copies)

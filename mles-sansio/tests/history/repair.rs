@@ -1,0 +1,325 @@
+//! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
+
+use mles_sansio::history::{Input, Loss, Retention};
+use mles_sansio::{ConnId, Ending, Event, Record};
+use serde_json::{Value, json};
+
+use super::harness::{A, B, HOUR, Peer, SECOND, Server, config, erase, record, split};
+use super::store::ROOM;
+use crate::common::{START, text_of};
+
+const FIRST: &str = "000000000000.0";
+const LAST: &str = "ffffffffffff.9007199254740991";
+
+pub(super) fn hole_at(record: &Record) -> Loss {
+    Loss::new(ROOM.into(), record.origin, record.seq, record.ts)
+}
+
+/// A server whose archive contains these messages of A, and holes that end at these numbers.
+fn archive(numbers: &[u64], holes: &[u64]) -> Server {
+    let mut server = Server::kept(9);
+    server.step(Input::EnableRepair { is_replica: false });
+    server
+        .store
+        .records
+        .extend(numbers.iter().map(|seq| record(A, *seq, *seq)));
+    server
+        .store
+        .holes
+        .extend(holes.iter().map(|seq| hole_at(&record(A, *seq, *seq))));
+    server
+}
+
+/// The last repair frame since the previous call, or null.
+fn sent(server: &mut Server, peer: Peer) -> Value {
+    let frames = server.take_frames(peer.conn);
+    frames
+        .iter()
+        .map(|frame| split(frame).0)
+        .rfind(|fields| fields["repair"].is_string())
+        .unwrap_or_default()
+}
+
+fn exchange(server: &mut Server, peer: Peer, fields: Value) -> Value {
+    server.tell(peer, fields);
+    sent(server, peer)
+}
+
+/// Lets the first round start, and names the channel. Returns the server's next request.
+fn list_room(server: &mut Server, peer: Peer) -> Value {
+    server.wait(SECOND);
+    assert_eq!(sent(server, peer)["repair"], "names");
+    exchange(
+        server,
+        peer,
+        json!({"repair": "channels", "channels": [ROOM]}),
+    )
+}
+
+/// Links a peer, and leads the server up to its `get`.
+fn asking(server: &mut Server) -> (Peer, Value) {
+    let peer = server.link(B, true);
+    assert_eq!(list_room(server, peer)["repair"], "compare");
+    (peer, exchange(server, peer, json!({"repair": "differs"})))
+}
+
+fn copies(count: usize, tombstones: &str, holes: &str) -> Value {
+    json!({"repair": "copies", "last": LAST, "count": count, "stubs": "", "tombstones": tombstones, "holes": holes})
+}
+
+fn get(rows: &str, holes: &str) -> Value {
+    json!({"repair": "get", "of": ROOM, "after": FIRST, "last": LAST, "start": 0, "size": 99,
+        "rows": rows, "stubs": "", "tombstones": "", "holes": holes})
+}
+
+fn hole(number: u64) -> String {
+    format!("00000000000a.{number}.{}", START + number)
+}
+
+fn stored(server: &Server) -> String {
+    Vec::from_iter(
+        server
+            .store
+            .messages()
+            .iter()
+            .map(|record| text_of(&record.frame)),
+    )
+    .join(" ")
+}
+
+/// V9.1
+#[test]
+fn both_ends_must_announce_repair() {
+    for (mut server, has_extensions) in [(Server::kept(9), true), (archive(&[1], &[]), false)] {
+        let peer = server.link(B, has_extensions);
+        server.wait(9 * SECOND);
+        assert_eq!(exchange(&mut server, peer, get("", "")), Value::Null);
+        assert!(server.closed.contains_key(&peer.conn));
+    }
+}
+
+/// V9.4, V9.6, V9.7, V9.8
+#[test]
+fn copies_and_tombstones_fill_a_hole() {
+    let mut server = archive(&[1, 2, 5], &[4]);
+    let member = server.join(json!({"start": 1}));
+    assert_eq!(server.take(member), "answer+gap a1 a2 a5");
+    let (peer, request) = asking(&mut server);
+    assert_eq!(request["rows"], "00000000000a.1.2 00000000000a.5.5");
+    assert_eq!(request["holes"], hole(4));
+    server.tell(
+        peer,
+        copies(1, &format!("00000000000a.4.5.{}", START + 5), ""),
+    );
+    server.forward(peer, &record(A, 3, 3));
+    assert_eq!(server.take(member), "deleted(4) gap");
+    assert_eq!(
+        server.replay(json!({"start": 1})),
+        "answer deleted(4) a1 a2 a3"
+    );
+}
+
+/// V9.4. The digest is from `printf '00000000000a.1.2\n\n\n00000000000a.4' | sha256sum`.
+#[test]
+fn equal_archives_exchange_only_a_digest() {
+    let mut server = archive(&[1, 2], &[4]);
+    let peer = server.link(B, true);
+    let mut request = list_room(&mut server, peer);
+    assert_eq!(request["digest"], "775f7d90acf7ee5f7c4ca0fbc121252c");
+    assert_eq!(
+        exchange(&mut server, peer, request.clone())["repair"],
+        "same"
+    );
+    request["last"] = "00000000000a.3".into();
+    assert_eq!(exchange(&mut server, peer, request)["repair"], "differs");
+}
+
+/// V9.5, V9.6
+#[test]
+fn a_supplier_repeats_only_the_holes_that_it_doubts() {
+    let mut server = archive(&[1, 3, 7], &[6]);
+    let peer = server.link(B, true);
+    server.take(peer.conn);
+    server.tell(
+        peer,
+        get("00000000000a.1.1", &[2, 5, 9].map(hole).join(" ")),
+    );
+    assert_eq!(
+        server.envelope_with(peer.conn, "holes")["holes"],
+        [5, 6, 9].map(hole).join(" ")
+    );
+    assert_eq!(server.take(peer.conn), "a3 a7");
+}
+
+/// V9.6
+#[test]
+fn an_asker_takes_only_the_holes_that_it_doubts() {
+    let mut server = archive(&[1, 3, 7], &[6]);
+    let (peer, _) = asking(&mut server);
+    server.tell(peer, copies(1, "", &[2, 5, 9].map(hole).join(" ")));
+    server.forward(peer, &record(A, 6, 6));
+    assert_eq!(
+        Vec::from_iter(server.store.holes.iter().map(|hole| hole.seq)),
+        [5, 9]
+    );
+}
+
+/// V9.7
+#[test]
+fn a_copy_revives_neither_a_deleted_nor_an_expired_message() {
+    let mut server = Server::with(config(9), Retention::For(HOUR));
+    server.step(Input::EnableRepair { is_replica: false });
+    server.wait(2 * HOUR);
+    let recent = |seq| record(A, seq, 2 * HOUR.as_micros() as u64 + seq);
+    server.store.records.push(recent(4));
+    let (peer, _) = asking(&mut server);
+    server.step(erase(&recent(2)));
+    server.tell(peer, copies(3, "", ""));
+    for copy in [record(A, 1, 1), recent(2), recent(3)] {
+        server.forward(peer, &copy);
+    }
+    assert_eq!(stored(&server), "a3 a4");
+}
+
+/// V9.7
+#[test]
+fn a_copy_with_another_time_stays_between_its_neighbours() {
+    let mut server = archive(&[2, 5], &[4]);
+    let (peer, _) = asking(&mut server);
+    server.tell(peer, copies(2, "", ""));
+    server.forward(peer, &record(A, 3, 1));
+    server.forward(peer, &record(A, 4, 99));
+    assert_eq!(stored(&server), "a2 a3 a4 a5");
+}
+
+/// V9.2, V9.5
+#[test]
+fn frames_that_do_not_fit_the_request_end_the_link() {
+    let faults: [fn(&mut Server, Peer); 5] = [
+        |server, peer| server.tell(peer, json!({"repair": "same"})),
+        |server, peer| server.tell(peer, copies(0, "00000000000a.5.4.1", "")),
+        |server, peer| {
+            let mut without_progress = copies(0, "", "");
+            without_progress["last"] = FIRST.into();
+            server.tell(peer, without_progress);
+        },
+        |server, peer| {
+            server.tell(peer, copies(2, "", ""));
+            [3, 2]
+                .into_iter()
+                .for_each(|seq| server.forward(peer, &record(A, seq, seq)));
+        },
+        |server, peer| {
+            server.hold_fetches();
+            (0..2).for_each(|_| server.tell(peer, get("", "")));
+        },
+    ];
+    for (index, fault) in faults.into_iter().enumerate() {
+        let mut server = archive(&[1], &[]);
+        let (peer, _) = asking(&mut server);
+        fault(&mut server, peer);
+        assert!(server.closed.contains_key(&peer.conn), "fault {index}");
+        assert_eq!(stored(&server), "a1");
+    }
+}
+
+/// V9.3, V9.9
+#[test]
+fn only_a_replica_copies_an_unused_channel_from_above() {
+    for (is_replica, expected) in [(false, "names"), (true, "get")] {
+        let mut server = Server::kept(9);
+        server.step(Input::EnableRepair { is_replica });
+        let peer = server.link_above(B);
+        assert_eq!(
+            server.envelopes_with(peer.conn, "want").len(),
+            usize::from(is_replica)
+        );
+        assert_eq!(list_room(&mut server, peer)["repair"], expected);
+    }
+}
+
+/// V9.3
+#[test]
+fn reconnects_share_one_comparison_and_a_day_brings_the_next() {
+    let mut server = archive(&[1], &[]);
+    let finish_round = |server: &mut Server, peer| {
+        let has_begun = sent(server, peer)["repair"] == "names";
+        if has_begun {
+            server.tell(peer, json!({"repair": "channels", "channels": []}));
+        }
+        usize::from(has_begun)
+    };
+    let mut rounds = 0;
+    for _ in 0..10 {
+        let peer = server.link(B, true);
+        server.wait(2 * SECOND);
+        rounds += finish_round(&mut server, peer);
+        server.step(Event::Closed {
+            conn: ConnId(peer.conn),
+            how: Ending::Lost,
+        });
+    }
+    assert_eq!(rounds, 1);
+    let peer = server.link(B, true);
+    for (pause, expected) in [(60 * SECOND, 1), (23 * HOUR, 0), (HOUR, 1)] {
+        server.wait(pause);
+        assert_eq!(finish_round(&mut server, peer), expected);
+    }
+}
+
+/// V9.2, V9.3
+#[test]
+fn a_failed_or_partial_answer_is_no_complete_comparison() {
+    for (answer, is_complete) in [
+        (json!({"repair": "same"}), true),
+        (json!({"repair": "same", "partial": true}), false),
+        (json!({"repair": "failed"}), false),
+    ] {
+        let mut server = archive(&[1], &[]);
+        let peer = server.link(B, true);
+        list_room(&mut server, peer);
+        server.tell(peer, answer);
+        exchange(
+            &mut server,
+            peer,
+            json!({"repair": "channels", "channels": []}),
+        );
+        let status = server.world.node.repairs().next().unwrap();
+        assert_eq!(
+            (status.compared_at.is_some(), status.is_incomplete),
+            (is_complete, !is_complete)
+        );
+        server.wait(60 * SECOND);
+        assert_eq!(sent(&mut server, peer).is_null(), is_complete);
+    }
+}
+
+/// V9.6
+#[test]
+fn messages_that_have_expired_on_the_supplier_fill_no_hole() {
+    let mut server = Server::with(config(9), Retention::For(HOUR));
+    server.step(Input::EnableRepair { is_replica: false });
+    server
+        .store
+        .records
+        .extend((1..6).map(|seq| record(A, seq, seq)));
+    server.wait(2 * HOUR);
+    let (peer, holes) = (server.link(B, true), [2, 5].map(hole).join(" "));
+    let answer = exchange(&mut server, peer, get("00000000000a.3.3", &holes));
+    assert_eq!(
+        (&answer["count"], &answer["holes"]),
+        (&json!(0), &json!(holes))
+    );
+}
+
+/// V9.7
+#[test]
+fn a_copy_from_the_future_holds_up_no_other_copy() {
+    let mut server = archive(&[1], &[]);
+    let (peer, _) = asking(&mut server);
+    server.tell(peer, copies(2, "", ""));
+    server.forward(peer, &record(A, 2, 2 * HOUR.as_micros() as u64));
+    server.forward(peer, &record(B, 1, 9));
+    assert_eq!(stored(&server), "a1 b1");
+    assert_eq!(server.store.holes[0].seq, 2);
+}

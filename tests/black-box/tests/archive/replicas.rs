@@ -1,0 +1,96 @@
+//! Archives that repair each other (`spec/repair.md`).
+
+use black_box::Pair;
+
+use super::*;
+
+black_box::pairs!(either_server_recovers_from_an_empty_disk);
+
+black_box::suite!(
+    a_replica_needs_its_settings,
+    a_raised_size_limit_brings_evicted_photos_back
+);
+
+const OPTIONS: &str = "--keep 1y --keep meter=latest --limit 3";
+const CHANNELS: [&str; 3] = ["family", "meter", "_0pppppppppppppppppppp"];
+
+fn start_replica(site: &Site, root: &Server, options: &str) -> Server {
+    site.launch(OPTIONS)
+        .line("--replica")
+        .line(options)
+        .below(&[root])
+        .start()
+}
+
+/// Waits until a server has compared all channels with its peer.
+fn wait_for_comparison(server: &Server) {
+    until("the archives are compared", || {
+        server.number("archive_peers_compared") == 1
+    });
+}
+
+fn contents(server: &Server) -> [Vec<Value>; 3] {
+    CHANNELS.map(|channel| pages(server, ADMIN, channel, "last=50"))
+}
+
+fn either_server_recovers_from_an_empty_disk(pair: &Pair) {
+    let sites = [&pair.0, &pair.1, &pair.0].map(Site::new);
+    let root = sites[0].launch(OPTIONS).below(&[]).start();
+    post(&root, ALICE, "family", photo("cat", 100_000));
+    let secret = post(&root, ALICE, "family", "my PIN is 1234");
+    for number in 0..30 {
+        post(&root, ALICE, CHANNELS[number % 3], format!("text {number}"));
+    }
+    assert_eq!(
+        ask(&root, ADMIN, &format!("DELETE family/messages/{secret}")).status,
+        204
+    );
+    let expected = contents(&root);
+    assert_eq!(expected.each_ref().map(Vec::len), [11, 1, 10]);
+
+    let replica = start_replica(&sites[1], &root, "");
+    wait_for_comparison(&replica);
+    let _ = (root.stop(), replica.stop());
+
+    let root = sites[2].launch(OPTIONS).below(&[]).start();
+    let replica = start_replica(&sites[1], &root, "");
+    wait_for_comparison(&root);
+    let _ = replica.stop();
+    assert_eq!(contents(&root), expected);
+    assert!(
+        sites
+            .iter()
+            .all(|site| !is_on_disk(site.folder.path(), "my PIN"))
+    );
+}
+
+fn a_raised_size_limit_brings_evicted_photos_back(binary: &Binary) {
+    let sites = [binary; 2].map(Site::new);
+    let root = sites[0].launch(OPTIONS).below(&[]).start();
+    (0..4).for_each(|_| drop(post(&root, ALICE, "family", photo("dog", 400_000))));
+    (0..3).for_each(|_| drop(post(&root, ALICE, "family", "text")));
+    // Each start compares again.
+    for (limit, copies, expired) in [("1MiB", 4, 2), ("1MiB", 0, 2), ("2MiB", 2, 0)] {
+        let replica = start_replica(&sites[1], &root, &format!("--keep-bytes {limit}"));
+        wait_for_comparison(&replica);
+        let lines = pages(&replica, ADMIN, "family", "last=50&stubs=100");
+        assert_eq!(
+            lines.iter().filter(|line| line["expired"] == true).count(),
+            expired
+        );
+        assert_eq!(replica.number("archive_copied"), copies);
+        let _ = replica.stop();
+    }
+}
+
+fn a_replica_needs_its_settings(binary: &Binary) {
+    for (options, advice) in [
+        ("--peer wss://a", "--keep"),
+        ("--keep 1y", "--peer"),
+        ("--keep 1y --peer wss://a --open-peering", "MLES_PEER_KEY"),
+    ] {
+        let ended = Launch::new(binary).line("--replica").line(options).run();
+        ended.assert_code(2);
+        assert!(mentions(&ended, advice), "{ended:?}");
+    }
+}

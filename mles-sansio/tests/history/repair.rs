@@ -114,8 +114,8 @@ fn copies_and_tombstones_fill_a_hole() {
     server.forward(peer, &record(A, 3, 3));
     assert_eq!(server.take(member), "deleted(4) gap");
     assert_eq!(
-        server.replay(json!({"start": 1})),
-        "answer deleted(4) a1 a2 a3"
+        server.replay(json!({"start": 1, "notices": null})),
+        "answer a1 a2 a3"
     );
 }
 

@@ -97,7 +97,9 @@ impl Copies {
         );
         for end in supply.holes.into_iter().filter(|end| end.ts >= start) {
             let is_known = doubts.ends.contains_key(&end.id) || evictions.contains(end.id);
-            if is_known || !doubts.contains(end)? {
+            // Beyond the span, the peer announces a message. If that is deleted, it will never come.
+            let is_void = end.id > span.last && rows.tombstone_of(end.id)?.is_some();
+            if is_known || is_void || !doubts.contains(end)? {
                 continue;
             }
             let follows = |message: &Archived| {

@@ -22,6 +22,8 @@ pub(super) fn supply<R: Rows>(
         start = start.max(newest_time(rows)?.unwrap_or(0));
     }
     let mut deleted = tombstones(rows, &mut span, LIST_MAX)?;
+    // An archive may remove the rows of a large deletion in several steps.
+    let own_deleted = Vec::from_iter(deleted.iter().map(|tombstone| tombstone.range));
     // `too_old` has the last such message of each server.
     let (mut messages, mut too_old) = (Vec::new(), BTreeMap::new());
     let (mut examined, mut stubs, mut cost) = (0, 0, 0);
@@ -32,7 +34,10 @@ pub(super) fn supply<R: Rows>(
             return ControlFlow::Break(());
         }
         examined += 1;
-        if covers(&peer.have, id.into()) || covers(&peer.deleted, id.into()) {
+        if [&peer.have, &peer.deleted, &own_deleted]
+            .iter()
+            .any(|ranges| covers(ranges, id.into()))
+        {
             return ControlFlow::Continue(());
         }
         let size = message.apply_stubs(Some(wanted.max));
@@ -68,7 +73,13 @@ pub(super) fn supply<R: Rows>(
             number: Span::ALL.last.number,
             ..newest.record.id()
         };
-        holes.extend(rows.at_or_before(end)?.filter(|row| row.id > span.last));
+        if let Some(last) = rows.at_or_before(end)?.filter(|row| row.id > span.last) {
+            let next = rows.at_or_after(EntryId {
+                number: span.last.number + 1,
+                ..end
+            })?;
+            holes.extend(next.filter(|next| *next != last).into_iter().chain([last]));
+        }
     }
     for message in messages
         .iter_mut()

@@ -21,6 +21,7 @@ use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
+mod delete;
 pub(crate) mod files;
 mod guard;
 mod insert;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
+use mles_sansio::history::{HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
@@ -235,28 +235,6 @@ impl<'a> Tables<'a> {
         self.insert_hole(channel, kind, id, ts)
     }
 
-    /// Removes the messages of a deletion. Returns their number.
-    pub(crate) fn delete(&mut self, deletion: &Deletion) -> Result<u64, Trouble> {
-        let Some(channel) = super::read::channel_id(self.connection, &deletion.channel)? else {
-            return Ok(0);
-        };
-        let (range, mut count) = (deletion.range, 0);
-        let values = [
-            channel,
-            range.server as i64,
-            range.low as i64,
-            range.high as i64,
-        ];
-        loop {
-            let rows = self.rows("AND server = ? AND seq BETWEEN ? AND ? LIMIT 1000", values)?;
-            if rows.is_empty() {
-                return Ok(count);
-            }
-            count += rows.len() as u64;
-            rows.iter().try_for_each(|row| self.remove(channel, row))?;
-        }
-    }
-
     /// The rows of a channel that fit the rest of a query. The first value is the channel.
     pub(super) fn rows(&self, rest: &str, values: impl Params) -> Result<Vec<Row>, Trouble> {
         let select = format!(
@@ -285,7 +263,7 @@ impl<'a> Tables<'a> {
         )
     }
 
-    fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
+    pub(super) fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
         if row.file_bytes > 0 {
             self.files.retire(FileId(channel, row.id))?;
         }

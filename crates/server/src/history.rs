@@ -49,6 +49,8 @@ mod database;
 #[cfg(feature = "history")]
 mod flusher;
 #[cfg(feature = "history")]
+mod location;
+#[cfg(feature = "history")]
 mod lock;
 #[cfg(feature = "history")]
 mod policy;

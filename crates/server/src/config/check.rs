@@ -26,6 +26,8 @@ pub(crate) struct Check {
     pub(crate) warnings: Vec<String>,
     /// What `--check-config` shows in place of the default of the table, by key.
     pub(crate) values: BTreeMap<&'static str, String>,
+    /// The value of `history-file` in the configuration file, even if another layer replaces it.
+    pub(super) written_history_file: Option<RawValue>,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
     incomplete: bool,
 }
@@ -45,6 +47,9 @@ impl Check {
         }
         for key in settings::all().map(|setting| setting.key) {
             check.given.extend(document.take(key).map(|raw| (key, raw)));
+            if key == "history-file" {
+                check.written_history_file = check.given(key).cloned();
+            }
             check.add(key, texts(options, key), env);
         }
         check.incomplete = document.damaged;

@@ -149,6 +149,7 @@ impl Settings {
             ntfy: check.switch("ntfy"),
             expectations: check.expectations(),
             file: check.path("config"),
+            history_file_warning: check.history_file_warning(&config),
             config,
         };
         let only_checks = options.get_flag("check-config") || options.get_flag("check-restart");

@@ -44,6 +44,8 @@ pub struct Settings {
     pub expectations: Option<Expectations>,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
+    /// Present if a variable overrides the history file that the configuration file names.
+    pub(crate) history_file_warning: Option<String>,
 }
 
 impl From<Config> for Settings {
@@ -60,6 +62,7 @@ impl From<Config> for Settings {
             ntfy: false,
             expectations: None,
             file: None,
+            history_file_warning: None,
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use std::net::SocketAddr;
 
-use super::check::joined;
+use super::check::{Check, joined};
 use super::server::{Config, Settings};
 use crate::keys::patterns::{text_of, wildcard_warning};
 
 impl Settings {
-    /// Rules of `--keep` and `--expect` that may not have the intended effect.
+    /// Rules of `--keep` and `--expect`, and a `history-file`, that may not have the intended effect.
     pub(crate) fn rule_warnings(&self) -> Vec<String> {
         let kept = self
             .archive
@@ -22,7 +22,32 @@ impl Settings {
         let mut warnings = crate::silence::warnings(self);
         warnings.extend(wildcard_warning(kept).map(|warning| format!("--keep: {warning}")));
         warnings.extend(wildcard_warning(watched).map(|warning| format!("--expect: {warning}")));
+        warnings.extend(self.history_file_warning.clone());
         warnings
+    }
+}
+
+impl Check {
+    /// The packages set the variable, so the operator may not know of it. The variable still wins, because the
+    /// messages so far are in its file.
+    pub(super) fn history_file_warning(&self, config: &Config) -> Option<String> {
+        let (written, used) = (
+            self.written_history_file.as_ref()?,
+            config.history_file.as_ref()?,
+        );
+        let wanted = written.paths(false).ok()?.pop()?;
+        let [real_wanted, real_used] =
+            [&wanted, used].map(|path| path.canonicalize().unwrap_or_else(|_| path.clone()));
+        (self.origin("history-file") == "MLES_HISTORY_FILE" && real_wanted != real_used).then(|| {
+            format!(
+                "{}: history-file has no effect, because MLES_HISTORY_FILE names '{}'; to use '{}', stop the server, \
+                 move the files, and empty the variable (under systemd, add Environment=MLES_HISTORY_FILE= with \
+                 'systemctl edit mles')",
+                written.origin,
+                used.display(),
+                wanted.display()
+            )
+        })
     }
 }
 

@@ -9,8 +9,6 @@
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
-use std::path::Path;
-
 use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
@@ -33,6 +31,7 @@ mod tests;
 mod upkeep;
 pub(crate) mod write;
 
+pub(crate) use crate::history::location::folder_of;
 use files::Files;
 use upkeep::Upkeep;
 use write::Tables;
@@ -175,9 +174,4 @@ impl Archive {
         // Otherwise the next transaction, or the next start, does it.
         let _ = self.files.settle(connection);
     }
-}
-
-/// The folder of the payloads that are stored apart.
-pub(crate) fn folder_of(path: &Path) -> std::path::PathBuf {
-    mles_common::io::file::with_suffix(path, "-files")
 }

@@ -17,6 +17,7 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension};
 use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
 use crate::history::flusher::Flusher;
+use crate::history::location::{log_of, target};
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
 use crate::history::queue::Stored;
@@ -82,6 +83,7 @@ pub(crate) struct Database {
     /// Dropped after the connection.
     _lock: Lock,
     path: PathBuf,
+    log_path: PathBuf,
     /// Device and number of the file, and of the write-ahead log.
     file: Option<(u64, u64)>,
     log: Option<(u64, u64)>,
@@ -162,7 +164,8 @@ impl Database {
             file: identity(lock.database.metadata()),
             _lock: lock,
             path: path.to_owned(),
-            log: identity(with_suffix(path, "-wal").metadata()),
+            log_path: log_of(path),
+            log: identity(log_of(path).metadata()),
             channels: HashMap::new(),
             forgotten: HashMap::new(),
             last_id,
@@ -181,7 +184,7 @@ impl Database {
     /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
     pub(crate) fn is_in_place(&self) -> bool {
         identity(self.path.metadata()) == self.file
-            && identity(with_suffix(&self.path, "-wal").metadata()) == self.log
+            && identity(self.log_path.metadata()) == self.log
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
@@ -193,10 +196,7 @@ impl Database {
 
     /// Bytes of the file, and of its write-ahead log.
     pub(crate) fn sizes(&self) -> [u64; 2] {
-        ["", "-wal"].map(|end| {
-            let file = std::fs::metadata(with_suffix(&self.path, end));
-            file.map_or(0, |file| file.len())
-        })
+        [&self.path, &self.log_path].map(|path| path.metadata().map_or(0, |file| file.len()))
     }
 
     /// Drops the list of deleted channels. It is for a server that still has them in memory.
@@ -404,6 +404,7 @@ pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Tr
 
 /// Renames a damaged file and its write-ahead log to the first free name, and returns that.
 pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
+    let path = &target(path);
     let first = with_suffix(path, ".damaged");
     let has_archive = |path: &Path| archive::folder_of(path).exists();
     // An archive may be the only copy of its messages, so it is never replaced.

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
-use mles_common::io::file::with_suffix;
 use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use crate::history::database::{PAGE_SIZE, Trouble, checkpoint, connect};
+use crate::history::location::log_of;
 use crate::history::platform::Machine;
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
@@ -27,7 +27,7 @@ impl Flusher {
     pub(crate) fn new(path: &Path, machine: &Machine) -> Result<Self, Trouble> {
         Ok(Self {
             connection: Arc::new(Mutex::new(connect(path)?)),
-            log: with_suffix(path, "-wal"),
+            log: log_of(path),
             machine: machine.clone(),
             thread: None,
             trouble: Arc::default(),

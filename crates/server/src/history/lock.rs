@@ -2,19 +2,22 @@
 
 use std::fs::File;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
 use rustix::fs::{FlockOperation, fcntl_lock, flock};
 use rustix::io::Errno;
 
 use crate::history::database::Trouble;
+use crate::history::location::{explain, target};
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
 pub(crate) struct Lock {
     /// `…-lock`, beside the database.
     _own: File,
+    /// The same beside a symbolic link to the database, where earlier versions have their lock.
+    _beside_link: Option<File>,
     pub(crate) database: File,
     /// The error if the disk does not support locks.
     pub(crate) unsupported: Option<Errno>,
@@ -24,8 +27,14 @@ impl Lock {
     /// Takes the lock, and creates the files that are missing. No connection of this process may have the database open:
     /// closing any descriptor of a file releases the locks of SQLite, too.
     pub(crate) fn take(path: &Path) -> Result<Self, Trouble> {
-        let own = open(&with_suffix(path, "-lock"))?;
+        let [own_path, link_path] = lock_files(path);
+        let own = open(&own_path)?;
         let unsupported = lock(&own, FlockOperation::NonBlockingLockExclusive)?;
+        let is_other = link_path.canonicalize().ok() != own_path.canonicalize().ok();
+        let beside_link = is_other.then(|| File::open(link_path).ok()).flatten();
+        if let Some(file) = &beside_link {
+            lock(file, FlockOperation::NonBlockingLockExclusive)?;
+        }
         // Servers without the other file lock the database itself, exclusively.
         let database = open(path)?;
         lock(&database, FlockOperation::NonBlockingLockShared)?;
@@ -36,6 +45,7 @@ impl Lock {
         }
         Ok(Self {
             _own: own,
+            _beside_link: beside_link,
             database,
             unsupported,
         })
@@ -43,7 +53,8 @@ impl Lock {
 
     /// Whether a server has the lock.
     pub(crate) fn is_taken(path: &Path) -> bool {
-        [&with_suffix(path, "-lock"), path].into_iter().any(|file| {
+        let [own, beside_link] = lock_files(path);
+        [&own, &beside_link, path].into_iter().any(|file| {
             let file = File::open(file).map_err(Trouble::from);
             let lock = file.and_then(|file| lock(&file, FlockOperation::NonBlockingLockShared));
             matches!(lock, Err(Trouble::InUse))
@@ -51,10 +62,15 @@ impl Lock {
     }
 }
 
+fn lock_files(path: &Path) -> [PathBuf; 2] {
+    [&target(path), path].map(|file| with_suffix(file, "-lock"))
+}
+
 fn open(path: &Path) -> Result<File, Trouble> {
     let mut options = File::options();
     options.read(true).write(true).create(true).truncate(false);
-    Ok(options.mode(0o600).open(path)?)
+    let opened = options.mode(0o600).open(path);
+    opened.map_err(|error| Trouble::Passing(explain(path, &error)))
 }
 
 /// Returns the error if the disk does not support locks.

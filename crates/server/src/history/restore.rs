@@ -11,6 +11,7 @@ use mles_common::io::file::with_suffix;
 use mles_sansio::{Input, Notice, Now, Output, history};
 
 use crate::history::database::{Database, Trouble, set_aside};
+use crate::history::location::{explain, target};
 use crate::history::read::read_only;
 
 /// Opens the file for writing, after all its entries were passed to `restore`. A damaged one is set aside, and a new one
@@ -42,11 +43,11 @@ pub(crate) fn open(
 /// Which of the files can't be opened, and why: SQLite does not say that.
 fn inaccessible(path: &Path) -> Option<String> {
     ["", "-wal", "-shm", "-lock"].into_iter().find_map(|end| {
-        let file = with_suffix(path, end);
+        let file = with_suffix(&target(path), end);
         let error = File::options().read(true).write(true).open(&file).err()?;
         let is_there = error.kind() != ErrorKind::NotFound;
         let why = match end {
-            "" => error.to_string(),
+            "" => explain(path, &error),
             _ => format!("'{}': {error}", file.display()),
         };
         is_there.then_some(why)

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mles_common::io::file::with_suffix;
 use mles_sansio::EntryId;
 use rusqlite::Connection;
 
 use crate::history::database::Trouble;
+use crate::history::location::log_of;
 use crate::history::platform::Machine;
 
 /// Larger payloads are stored apart, in bytes.
@@ -56,7 +56,7 @@ impl Files {
     pub(crate) fn new(path: &Path, is_short_of_space: Arc<AtomicBool>, machine: &Machine) -> Self {
         Self {
             folder: super::folder_of(path),
-            log: with_suffix(path, "-wal"),
+            log: log_of(path),
             machine: machine.clone(),
             is_unsettled: true,
             is_short_of_space,

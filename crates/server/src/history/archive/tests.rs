@@ -1,5 +1,6 @@
 //! The archive in a file, without a node and without the writer's thread.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 

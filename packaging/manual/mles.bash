@@ -463,7 +463,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__erase)
-            opts="-c -y -p -h --name --channel --id --since --address --yes --json --port --control --help"
+            opts="-c -y -p -h --name --channel --id --since --before --no-rewrite --address --yes --json --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -486,6 +486,10 @@ _mles() {
                     return 0
                     ;;
                 --since)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --before)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -751,7 +755,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__history)
-            opts="-h --export --forget --backup --help"
+            opts="-h --export --forget --backup --check --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -98,7 +98,7 @@ complete -c mles -n "__fish_mles_needs_command" -f -a "pub" -d 'Publish to a cha
 complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a channel and print its messages'
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
 complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "who" -d 'List the connected clients'
 complete -c mles -n "__fish_mles_needs_command" -f -a "channels" -d 'List the channels in the server\'s memory'
@@ -179,7 +179,8 @@ complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Rea
 complete -c mles -n "__fish_mles_using_subcommand secret" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand history" -l export -d 'Print the messages of this channel, one JSON object per line' -r
 complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete the messages of this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read' -r -F
+complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read. The copy gets this name when it is complete and verified' -r -F
+complete -c mles -n "__fish_mles_using_subcommand history" -l check -d 'Verify the file or backup, with every message and payload file. The exit status is 1 if anything is damaged or missing'
 complete -c mles -n "__fish_mles_using_subcommand history" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand status" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand status" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
@@ -233,9 +234,11 @@ complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select mess
 complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, and its edits. This option requires --channel' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l before -d 'Select messages that are older than this time, which is written as for --since' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand erase" -l no-rewrite -d 'Do not rewrite the history file. This is faster and needs little disk space, but the file does not shrink, and deleted text can remain in it'
 complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
 complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -244,7 +247,7 @@ complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subc
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete or back up the channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
 complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'

@@ -5,9 +5,10 @@ use std::process::ExitCode;
 
 use mles_server::config::EraseCommand;
 use mles_server::control::{Client, EraseOutcome, Matches};
-use mles_server::internal::{Preview, preview};
+use mles_server::internal::{Preview, erase_previewed, preview};
 
 use crate::confirmation::confirm;
+use crate::progress::{self, with_progress};
 use crate::say;
 use crate::show::one_line;
 
@@ -18,8 +19,10 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
         matches: counted,
         notes,
         ..
-    } = preview(&server, &command.filter, || {
-        say("Waiting for the server to count the messages.");
+    } = with_progress("Counting messages", |_| {
+        preview(&server, &command.filter, || {
+            note_wait("Waiting for the server to count the messages.")
+        })
     })?;
     let socket = server.socket().display();
     if !command.is_json {
@@ -28,13 +31,24 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
     notes.iter().for_each(|note| say(note));
     if !command.is_confirmed {
         let question = match counted.messages {
-            0 => "Rewrite the history file anyway?".to_owned(),
+            0 if !command.skips_rewrite => "Rewrite the history file anyway?".to_owned(),
             _ => format!("Delete {counted} permanently?"),
         };
         confirm(&question).map_err(|why| format!("nothing was deleted, because {why}"))?;
     }
-    let outcome = server.erase(&command.filter, counted, || {
-        say("Waiting for the server, which rewrites its history file. This can take minutes.");
+    let outcome = with_progress("Waiting for the server", |report| {
+        let on_wait = || {
+            note_wait(
+                "Waiting for the server, which updates its history file. This can take minutes.",
+            )
+        };
+        erase_previewed(
+            &server,
+            command,
+            counted,
+            on_wait,
+            progress::is_shown().then_some(report),
+        )
     })?;
     check(&outcome)?;
     let Matches {
@@ -45,6 +59,12 @@ pub(crate) fn run(command: &EraseCommand) -> Result<ExitCode, String> {
         false => format!("Deleted {}.", outcome.deleted),
     });
     Ok(ExitCode::SUCCESS)
+}
+
+fn note_wait(line: &str) {
+    if !progress::is_shown() {
+        say(line);
+    }
 }
 
 /// The exit code reports the deletion, so it does not depend on whether anybody reads stdout.

@@ -1,36 +1,60 @@
 //! `mles history`: what a server's history file has.
 
+use std::fs::File;
 use std::io::{self, BufWriter, Write};
+use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::ExitCode;
 
 use data_encoding::BASE64;
 use mles_sansio::{Entry, Kind};
 use mles_server::config::{HistoryCommand, HistoryTask};
-use mles_server::history::contents::{ChannelSummary, back_up, channels, export, forget};
+use mles_server::history::contents::{ChannelSummary, channels, export};
+use mles_server::internal::{Checked, HistoryRequest, back_up, check, forget};
 use serde_json::json;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::channel_names::spell;
+use crate::progress::{self, with_progress};
 use crate::show::{escape_json_controls, time};
 use crate::{after_write, say};
 
-pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
-    let HistoryCommand { file, task } = command;
+const OPENING: &str = "Opening the file";
+
+pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
+    let HistoryCommand { file, task } = &request.command;
     check_file(file)?;
     let mut stdout = BufWriter::new(io::stdout().lock());
     let mut written = Ok(());
     match task {
-        HistoryTask::List => written = stdout.write_all(table(&channels(file)?).as_bytes()),
+        HistoryTask::List if request.checks => written = writeln!(stdout, "{}", verify(file)?),
+        HistoryTask::List => {
+            let channels = with_progress("Counting messages", |_| channels(file))?;
+            written = stdout.write_all(table(&channels).as_bytes());
+        }
         HistoryTask::Export(channel) => {
             let channel = listed(file, channel)?;
             let channel = &composed(file, &channel)?.unwrap_or(channel);
-            export(file, channel, |entry| {
-                written = writeln!(stdout, "{}", line(channel, entry));
-                written.is_ok()
-            })?;
+            let mut print = || {
+                export(file, channel, |entry| {
+                    written = writeln!(stdout, "{}", line(channel, entry));
+                    written.is_ok()
+                })
+            };
+            // A pipe may lead to the same terminal.
+            match is_stdout_a_file() {
+                true => with_progress("Exporting messages", |_| print())?,
+                false => print()?,
+            }
         }
-        HistoryTask::BackUp(copy) => back_up(file, copy)?,
+        HistoryTask::BackUp(copy) => {
+            for warning in with_progress(OPENING, |report| back_up(file, copy, report))? {
+                say(&format!("warning: {warning}"));
+            }
+            if progress::is_shown() {
+                say(&format!("wrote and verified '{}'", copy.display()));
+            }
+        }
         HistoryTask::Forget(channel) => {
             let channel = &listed(file, channel)?;
             // If a guess were enough, repeating the command could delete a second channel.
@@ -41,7 +65,7 @@ pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
                     "'{file}' has no channel '{channel}' with combining accents: to delete '{other}', copy its name from this message"
                 ));
             }
-            let forgotten = forget(file, channel)?;
+            let forgotten = with_progress(OPENING, |report| forget(file, channel, report))?;
             let (messages, channel) = (forgotten.messages, spell(channel));
             say(&format!("deleted {messages} messages of '{channel}'"));
             if forgotten.server_runs {
@@ -54,6 +78,32 @@ pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
     let written = written.and_then(|()| stdout.flush());
     let failed = after_write(written).break_value();
     failed.unwrap_or(Ok(ExitCode::SUCCESS))
+}
+
+/// Returns the summary of an intact file. Otherwise it prints the problems, and fails.
+fn verify(file: &Path) -> Result<String, String> {
+    let Checked {
+        recent,
+        archived,
+        files,
+        problems,
+        ..
+    } = with_progress(OPENING, |report| check(file, report))?;
+    problems.iter().for_each(|problem| say(problem));
+    let file = file.display();
+    match problems.is_empty() {
+        true => Ok(format!(
+            "'{file}' is intact (archived messages: {archived}, payload files: {files}, history entries: {recent})."
+        )),
+        false => Err(format!("'{file}' is damaged or incomplete")),
+    }
+}
+
+fn is_stdout_a_file() -> bool {
+    let stdout = io::stdout().as_fd().try_clone_to_owned();
+    stdout
+        .and_then(|stdout| File::from(stdout).metadata())
+        .is_ok_and(|found| found.is_file())
 }
 
 /// SQLite reports a missing file or a directory without naming the cause.

@@ -14,9 +14,10 @@ use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{
-    CommandConfig, Config, ControlCommand, EraseCommand, HistoryCommand, InviteCommand,
-    SecretCommand, Settings, Task, variable_warnings,
+    CommandConfig, Config, ControlCommand, EraseCommand, InviteCommand, SecretCommand, Settings,
+    Task, variable_warnings,
 };
+use mles_server::internal::HistoryRequest;
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -36,6 +37,7 @@ mod invite;
 mod messages;
 mod missing_secret;
 mod program;
+mod progress;
 mod publish;
 mod secret;
 mod show;
@@ -76,7 +78,7 @@ fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
         Ok(Some(command)) => return exit_code(control::run(&command)),
         Err(exit) => return startup::quit(&exit),
     }
-    match HistoryCommand::load(std::env::args_os()) {
+    match HistoryRequest::load(std::env::args_os()) {
         Ok(None) => client_or_server(),
         Ok(Some(command)) => exit_code(history(&command)),
         Err(exit) => startup::quit(&exit),
@@ -87,7 +89,7 @@ fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
 use history::run as history;
 
 #[cfg(not(feature = "history"))]
-fn history(_: &HistoryCommand) -> Result<ExitCode, String> {
+fn history(_: &HistoryRequest) -> Result<ExitCode, String> {
     Err("this program was built without SQLite: build it with the feature history".to_owned())
 }
 

@@ -22,7 +22,7 @@ mod document;
 mod erase;
 mod exit;
 mod filter_names;
-mod history_file;
+pub(crate) mod history_file;
 mod hyphens;
 pub(crate) mod invite;
 mod key_file_location;

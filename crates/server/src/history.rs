@@ -28,6 +28,7 @@ pub(crate) mod counters;
 pub(crate) mod erase;
 pub(crate) mod latest;
 pub(crate) mod platform;
+pub(crate) mod progress;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")

@@ -21,6 +21,8 @@ pub struct EraseCommand {
     pub filter: MessageFilter,
     /// Whether the operator has confirmed in advance.
     pub is_confirmed: bool,
+    /// Whether the server leaves out the rewrite of its history file.
+    pub skips_rewrite: bool,
     /// Whether the result is printed as JSON.
     pub is_json: bool,
     /// Where to find the server.
@@ -38,8 +40,8 @@ pub struct EraseCommand {
 /// Names accept the codes that mles history shows, such as \u{200b}.
 ///
 /// The command looks for the server in your data directory and in /var/lib/mles. Run it as the
-/// server's user, or with sudo. The exit status is 1 if the deletion was not stored, or if the file
-/// was not rewritten.
+/// server's user, or with sudo. The exit status is 1 if the deletion was not stored, or if the
+/// rewrite has failed.
 #[derive(Parser)]
 #[command(name = "mles erase", verbatim_doc_comment)]
 struct Erase {
@@ -62,6 +64,15 @@ struct Erase {
     /// Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z.
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
+
+    /// Select messages that are older than this time, which is written as for --since.
+    #[arg(long, value_name = "TIME")]
+    before: Option<String>,
+
+    /// Do not rewrite the history file. This is faster and needs little disk space, but the file
+    /// does not shrink, and deleted text can remain in it.
+    #[arg(long)]
+    no_rewrite: bool,
 
     /// Not supported, because the server does not store the address of a message.
     #[arg(long, value_name = "ADDRESS", hide = true)]
@@ -104,6 +115,7 @@ impl EraseCommand {
         Ok(Some(Self {
             filter: filter.map_err(|error| Exit::mistakes(&[error]))?,
             is_confirmed: given.yes,
+            skips_rewrite: given.no_rewrite,
             is_json: given.json,
             server: given.server.resolve(env),
         }))
@@ -128,20 +140,31 @@ impl Erase {
                 return Err("--id requires --channel".to_owned());
             }
         }
-        let since = self.since.as_deref().map(|text| {
-            let since = time::Parser::for_command(now).parse(text);
-            since.ok_or_else(|| format!("--since: '{text}' is not a time: give {}", time::FORMS))
-        });
+        let [since, before] =
+            [("--since", &self.since), ("--before", &self.before)].map(|(option, text)| {
+                let text = text.as_deref()?;
+                let time = time::Parser::for_command(now).parse(text);
+                Some(time.ok_or_else(|| {
+                    format!("{option}: '{text}' is not a time: give {}", time::FORMS)
+                }))
+            });
         let filter = MessageFilter {
             who: name("WHO", self.who.as_deref())?,
             name: name("--name", self.name.as_deref())?,
             channel: name("--channel", self.channel.as_deref())?,
             id: self.id.clone(),
             since: since.transpose()?,
+            before: before.transpose()?,
         };
+        if filter.before.is_some() && filter.since >= filter.before {
+            return Err(
+                "--since must be earlier than --before, as in --since 7d --before 1d".to_owned(),
+            );
+        }
         if filter == MessageFilter::default() {
             return Err(
-                "select the messages to delete: give WHO, --name, --channel or --since".to_owned(),
+                "select the messages to delete: give WHO, --name, --channel, --since or --before"
+                    .to_owned(),
             );
         }
         Ok(filter)
@@ -182,6 +205,7 @@ mod tests {
             channel: Some("-yeDzAAAAAAAAAAAAAAAAA".to_owned()),
             id: Some("4f1c09ab77e2.813".to_owned()),
             since: Some(86_400_000_000),
+            before: None,
         };
         assert_eq!((command.filter, command.is_confirmed), (expected, true));
     }
@@ -195,6 +219,8 @@ mod tests {
             ("--id 813 -c club", "not a message ID"),
             ("--name= -c club", "--name is empty"),
             (&format!("-c {}", "x".repeat(4097)), "--channel is too long"),
+            ("--before 2026", "--before: '2026' is not a time"),
+            ("--since 1d --before 7d", "must be earlier"),
             ("--since yesterday", "not a time"),
             ("guest --port 1 --control c", "cannot be used with"),
         ] {

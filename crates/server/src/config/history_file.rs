@@ -31,7 +31,17 @@ pub enum HistoryTask {
     BackUp(PathBuf),
 }
 
-/// List, export, delete or back up the channels in a history file.
+/// A command line of `mles history`. [`HistoryTask`] is released, and can't get further variants.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HistoryRequest {
+    /// The file and the task.
+    pub command: HistoryCommand,
+    /// Whether to verify the file instead of listing its channels.
+    pub checks: bool,
+}
+
+/// List, export, delete, back up or verify channels in a history file.
 ///
 /// Without an option, this command lists the channels. Invisible characters in channel names appear
 /// as codes, such as \u{200b}. The options accept these codes.
@@ -53,9 +63,15 @@ struct History {
     #[arg(long, value_name = "CHANNEL", group = "task")]
     forget: Option<String>,
 
-    /// Copy the whole history to this new file, which only you can read.
+    /// Copy the whole history to this new file, which only you can read. The copy gets this name
+    /// when it is complete and verified.
     #[arg(long, value_name = "COPY", group = "task")]
     backup: Option<PathBuf>,
+
+    /// Verify the file or backup, with every message and payload file. The exit status is 1 if
+    /// anything is damaged or missing.
+    #[arg(long, group = "task")]
+    check: bool,
 }
 
 const NAME: &str = "history";
@@ -70,6 +86,19 @@ impl HistoryCommand {
     ///
     /// # Errors
     /// `--help`, `--version`, or what is wrong, in one line.
+    pub fn load(args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
+        let request = HistoryRequest::load(args)?;
+        if request.as_ref().is_some_and(|request| request.checks) {
+            return Err(Exit::mistakes(&[
+                "--check: this program does not support it: run mles or mles-std".to_owned(),
+            ]));
+        }
+        Ok(request.map(|request| request.command))
+    }
+}
+
+impl HistoryRequest {
+    /// Like [`HistoryCommand::load`], with all options.
     pub fn load(mut args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
         if args.nth(1).is_none_or(|command| command != NAME) {
             return Ok(None);
@@ -86,7 +115,10 @@ impl HistoryCommand {
         let task = export.or(given.forget.map(HistoryTask::Forget));
         let task = task.or(backup.map(HistoryTask::BackUp));
         let task = task.unwrap_or(HistoryTask::List);
-        Ok(Some(Self { file, task }))
+        Ok(Some(Self {
+            command: HistoryCommand { file, task },
+            checks: given.check,
+        }))
     }
 }
 

@@ -11,12 +11,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::protocol::{
-    ClientFilter, Counted, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX, Reply, Request,
-    Restarted, UNSUPPORTED, read_line, write_line,
+    ClientFilter, Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX,
+    Reply, Request, Restarted, UNSUPPORTED, read_line, write_line,
 };
 use super::rows::{ChannelRow, ClientRow, MessageRow};
 use super::socket_file::{connect, identity, name_for, port_in};
 use super::status::Status;
+use crate::history::progress::OnProgress;
 
 /// Where a command looks for the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,6 +89,17 @@ impl Client {
         counted: Matches,
         on_wait: impl FnMut(),
     ) -> Result<EraseOutcome, String> {
+        self.erase_with(filter, counted, EraseOptions::default(), on_wait, &drop)
+    }
+
+    pub(super) fn erase_with(
+        &self,
+        filter: &MessageFilter,
+        counted: Matches,
+        options: EraseOptions,
+        mut on_wait: impl FnMut(),
+        progress: OnProgress<'_>,
+    ) -> Result<EraseOutcome, String> {
         let filter = filter.clone();
         let until = if counted.messages == 0 {
             0
@@ -95,7 +107,16 @@ impl Client {
             counted.newest
         };
         let unknown = "the messages may still exist, so run the command again";
-        self.ask(&Request::Erase { filter, until }, unknown, on_wait)
+        let goes_on = || {
+            on_wait();
+            true
+        };
+        let request = Request::Erase {
+            filter,
+            until,
+            options,
+        };
+        self.exchange(&request, unknown, FIRST_NOTICE, goes_on, progress)
     }
 
     /// The server's figures and problems.
@@ -161,8 +182,7 @@ impl Client {
             on_wait();
             true
         };
-        let (reply, _) = self.exchange::<T, ()>(request, if_no_reply, FIRST_NOTICE, goes_on)?;
-        Ok(reply)
+        self.exchange(request, if_no_reply, FIRST_NOTICE, goes_on, |()| {})
     }
 
     pub(super) fn ask_briefly<T: DeserializeOwned>(
@@ -171,18 +191,22 @@ impl Client {
         if_no_reply: &str,
         timeout: Duration,
     ) -> Result<T, String> {
-        Ok(self
-            .exchange::<T, ()>(request, if_no_reply, timeout, || false)?
-            .0)
+        self.exchange(request, if_no_reply, timeout, || false, |()| {})
     }
 
     fn list<R: DeserializeOwned>(&self, request: &Request) -> Result<Vec<R>, String> {
-        Ok(self
-            .exchange::<(), R>(request, REPEAT, LIST_TIMEOUT, || false)?
-            .1)
+        let mut rows = Vec::new();
+        self.exchange::<(), R>(
+            request,
+            REPEAT,
+            LIST_TIMEOUT,
+            || false,
+            |row| rows.push(row),
+        )?;
+        Ok(rows)
     }
 
-    /// Returns the reply and the rows before it. `if_no_reply` tells the operator what it means if there is no valid
+    /// `on_row` gets the rows before the reply. `if_no_reply` tells the operator what it means if there is no valid
     /// reply. `goes_on` decides whether to keep waiting, for the first time after `patience`.
     fn exchange<T: DeserializeOwned, R: DeserializeOwned>(
         &self,
@@ -190,7 +214,8 @@ impl Client {
         if_no_reply: &str,
         mut patience: Duration,
         mut goes_on: impl FnMut() -> bool,
-    ) -> Result<(T, Vec<R>), String> {
+        mut on_row: impl FnMut(R),
+    ) -> Result<T, String> {
         let stream = connect(&self.socket).map_err(|error| unreachable(&self.socket, &error))?;
         let failed = |what: &str| {
             let socket = self.socket.display();
@@ -200,7 +225,7 @@ impl Client {
         // A server that refuses the connection closes it at once, and its reply says why.
         let _ = write_line(&stream, request);
         let mut reader = BufReader::with_capacity(64 << 10, &stream);
-        let (mut line, mut rows) = (Vec::new(), Vec::new());
+        let mut line = Vec::new();
         loop {
             match read_line(&mut reader, &mut line, Instant::now() + patience, REPLY_MAX) {
                 Ok(()) => {}
@@ -213,8 +238,8 @@ impl Client {
                 Err(NoLine::Closed) => return Err(failed("closed the connection without a reply")),
             }
             match serde_json::from_slice::<Reply<Value>>(&line).map_err(invalid)? {
-                Reply::Row(row) => rows.push(R::deserialize(row).map_err(invalid)?),
-                Reply::Ok(value) => return Ok((T::deserialize(value).map_err(invalid)?, rows)),
+                Reply::Row(row) => on_row(R::deserialize(row).map_err(invalid)?),
+                Reply::Ok(value) => return T::deserialize(value).map_err(invalid),
                 Reply::Error(why) => return Err(why),
             }
             line.clear();

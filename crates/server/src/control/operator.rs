@@ -21,6 +21,7 @@ use super::protocol::{BLOCK_MAX, ClientFilter, Reply, Request};
 use super::requests::{self, Backend};
 use crate::config::Settings;
 use crate::history::erase::{self, Count, Erased, Eraser};
+use crate::history::progress::OnProgress;
 use crate::history::shared::History;
 use crate::observe::metrics::Meter;
 use crate::program::restart::Restarter;
@@ -50,8 +51,13 @@ impl Backend for Arc<Operator> {
         Eraser(self.history.clone()).count(filter)
     }
 
-    fn erase(&self, filter: &erase::Filter) -> Result<Erased, String> {
-        Eraser(self.history.clone()).erase(filter)
+    fn erase(
+        &self,
+        filter: &erase::Filter,
+        rewrites: bool,
+        progress: OnProgress<'_>,
+    ) -> Result<Erased, String> {
+        Eraser(self.history.clone()).erase(filter, rewrites, progress)
     }
 
     fn operate(&self, request: Request, stream: &UnixStream) -> Result<Value, String> {

@@ -5,7 +5,9 @@ use jiff::tz::TimeZone;
 use mles_common::client::secret::could_be_private;
 
 use super::client::{Client, REPEAT, TIMEOUT};
-use super::protocol::{Counted, Matches, MessageFilter, Request};
+use super::protocol::{Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, Request};
+use crate::config::EraseCommand;
+use crate::history::progress::OnProgress;
 use crate::keys::patterns::wildcard_warning;
 use crate::time;
 
@@ -29,7 +31,8 @@ pub fn preview(
     on_wait: impl FnMut(),
 ) -> Result<Preview, String> {
     let Counted { matches, names } = server.count_with_names(filter, on_wait)?;
-    let mut notes = Vec::from_iter(filter.since.and_then(describe_time));
+    let times = [("Since", filter.since), ("Before", filter.before)].into_iter();
+    let mut notes = Vec::from_iter(times.filter_map(|(label, time)| describe_time(label, time?)));
     if !names.is_empty() {
         let list = Vec::from_iter(names.iter().map(|name| format!("{name:?}"))).join(", ");
         notes.push(match matches.channels.saturating_sub(names.len() as u64) {
@@ -45,6 +48,10 @@ pub fn preview(
         (
             filter.since > Some(time::micros(Timestamp::now())),
             "warning: --since is in the future",
+        ),
+        (
+            filter.before > Some(time::micros(Timestamp::now())),
+            "warning: --before is in the future, so it includes the newest messages",
         ),
         (
             has_id && matches.messages > 1,
@@ -72,6 +79,30 @@ pub fn preview(
     Ok(Preview { matches, notes })
 }
 
+/// Deletes what a preview has counted. It is [`Client::erase`] with the options of the command.
+///
+/// # Errors
+/// The server is unreachable, or reports an error.
+pub fn erase_previewed(
+    server: &Client,
+    command: &EraseCommand,
+    counted: Matches,
+    on_wait: impl FnMut(),
+    progress: Option<OnProgress<'_>>,
+) -> Result<EraseOutcome, String> {
+    let options = EraseOptions {
+        skips_rewrite: command.skips_rewrite,
+        reports_progress: progress.is_some(),
+    };
+    server.erase_with(
+        &command.filter,
+        counted,
+        options,
+        on_wait,
+        progress.unwrap_or(&drop),
+    )
+}
+
 /// Whether a line of the key file has this label. If the server cannot tell, the answer is yes.
 #[must_use]
 pub fn has_label(server: &Client, who: &str) -> bool {
@@ -83,11 +114,14 @@ pub fn has_label(server: &Client, who: &str) -> bool {
         .unwrap_or(true)
 }
 
-fn describe_time(micros: u64) -> Option<String> {
+fn describe_time(label: &str, micros: u64) -> Option<String> {
     let time = Timestamp::from_microsecond(micros.try_into().ok()?).ok()?;
     let local = time.to_zoned(TimeZone::system());
     Some(match local.offset().is_zero() {
-        true => format!("Since: {time:.0}"),
-        false => format!("Since: {time:.0} ({} local time)", local.strftime("%F %T")),
+        true => format!("{label}: {time:.0}"),
+        false => format!(
+            "{label}: {time:.0} ({} local time)",
+            local.strftime("%F %T")
+        ),
     })
 }

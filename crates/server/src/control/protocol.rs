@@ -15,7 +15,12 @@ pub(crate) enum Request {
     /// The reply is [`Counted`].
     Count { filter: MessageFilter },
     /// The reply is [`EraseOutcome`]. Messages that are newer than `until` stay.
-    Erase { filter: MessageFilter, until: u64 },
+    Erase {
+        filter: MessageFilter,
+        until: u64,
+        #[serde(default)]
+        options: EraseOptions,
+    },
     /// The reply is [`Status`](super::Status).
     Status,
     /// The rows are [`ClientRow`](super::ClientRow).
@@ -44,6 +49,15 @@ pub(crate) enum Request {
     /// A request of a newer command.
     #[serde(other)]
     Unknown,
+}
+
+/// A server of version 0.2.0 ignores these.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct EraseOptions {
+    pub(super) skips_rewrite: bool,
+    /// Asks for rows of [`Progress`](crate::history::progress::Progress).
+    pub(super) reports_progress: bool,
 }
 
 /// What the server answers.
@@ -104,6 +118,9 @@ pub struct MessageFilter {
     pub(crate) id: Option<String>,
     /// In microseconds since 1970.
     pub(crate) since: Option<u64>,
+    /// A server of version 0.2.0 refuses the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) before: Option<u64>,
 }
 
 /// The messages that a filter selects.

@@ -1,17 +1,27 @@
 //! Answers the requests of the control socket.
 
+use std::cell::RefCell;
 use std::os::unix::net::UnixStream;
 
 use mles_sansio::EntryId;
 use serde_json::{Value, json};
 
-use super::protocol::{Counted, EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED};
+use super::protocol::{
+    Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED,
+    write_line,
+};
 use crate::history::erase::{Count, Erased, Filter};
+use crate::history::progress::{OnProgress, Progress};
 
 /// The parts of the server that do the work. Each connection has a clone, and the methods may block.
 pub(crate) trait Backend: Clone + Send + 'static {
     fn count(&self, filter: &Filter) -> Result<Count, String>;
-    fn erase(&self, filter: &Filter) -> Result<Erased, String>;
+    fn erase(
+        &self,
+        filter: &Filter,
+        rewrites: bool,
+        progress: OnProgress<'_>,
+    ) -> Result<Erased, String>;
     /// Answers any other request. The rows of a list go to `stream`.
     fn operate(&self, request: Request, stream: &UnixStream) -> Result<Value, String>;
 }
@@ -22,7 +32,11 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub(super) fn answer(line: &[u8], stream: &UnixStream, backend: &impl Backend) -> Reply<Value> {
     let result = match serde_json::from_slice(line) {
         Ok(Request::Count { filter }) => count(filter, backend).map(|it| json!(it)),
-        Ok(Request::Erase { filter, until }) => erase(filter, until, backend).map(|it| json!(it)),
+        Ok(Request::Erase {
+            filter,
+            until,
+            options,
+        }) => erase(filter, until, options, stream, backend).map(|it| json!(it)),
         Ok(Request::Unknown) => Err(unsupported()),
         Ok(request) => backend.operate(request, stream),
         Err(error) => Err(format!(
@@ -49,14 +63,28 @@ fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Counted, Strin
 fn erase(
     filter: MessageFilter,
     until: u64,
+    options: EraseOptions,
+    stream: &UnixStream,
     backend: &impl Backend,
 ) -> Result<EraseOutcome, String> {
     let filter = checked(filter, Some(until))?;
-    let result = backend.erase(&filter).map(|erased| EraseOutcome {
-        deleted: matches(&erased.count),
-        not_stored: erased.stored.err(),
-        not_rewritten: erased.overwritten.err(),
-    });
+    // The last report, for as long as the command reads them. The deletion continues without the command.
+    let shown = RefCell::new(options.reports_progress.then(String::new));
+    let report = |progress: Progress| {
+        let (mut shown, text) = (shown.borrow_mut(), progress.to_string());
+        if shown.as_ref().is_some_and(|shown| *shown != text) {
+            *shown = write_line(stream, &Reply::Row(progress))
+                .ok()
+                .map(|()| text);
+        }
+    };
+    let result = backend
+        .erase(&filter, !options.skips_rewrite, &report)
+        .map(|erased| EraseOutcome {
+            deleted: matches(&erased.count),
+            not_stored: erased.stored.err(),
+            not_rewritten: erased.overwritten.err(),
+        });
     match log_line(&filter, &result) {
         Ok(line) => tracing::info!("{line}"),
         Err(line) => tracing::warn!("{line}"),
@@ -81,6 +109,8 @@ pub(super) fn checked(filter: MessageFilter, until: Option<u64>) -> Result<Filte
         editor: None,
         since: filter.since,
         until,
+        before: filter.before,
+        includes_joins: false,
     })
 }
 
@@ -105,6 +135,7 @@ pub(super) fn log_line(
         ("channel", quoted(&filter.channel)),
         ("id", filter.id.map(|id| id.to_string())),
         ("since", filter.since.map(mles_connection::json::time)),
+        ("before", filter.before.map(mles_connection::json::time)),
     ];
     let fields = fields.into_iter();
     let fields = fields.filter_map(|(name, value)| Some(format!(" {name}={}", value?)));

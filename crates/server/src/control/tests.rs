@@ -16,6 +16,7 @@ use super::service::{CONNECTIONS_MAX, Control};
 use super::socket_file::CreationLock;
 use super::*;
 use crate::history::erase::{Count, Erased, Filter};
+use crate::history::progress::OnProgress;
 use crate::test_dir::TestDir;
 
 #[derive(Clone, Default)]
@@ -30,7 +31,7 @@ impl Backend for Fake {
         Ok(self.count.clone())
     }
 
-    fn erase(&self, filter: &Filter) -> Result<Erased, String> {
+    fn erase(&self, filter: &Filter, _: bool, _: OnProgress<'_>) -> Result<Erased, String> {
         self.erased.lock().unwrap().push(filter.clone());
         Ok(Erased {
             count: self.count.clone(),
@@ -168,6 +169,7 @@ fn an_erase_is_limited_to_what_was_counted() {
             }),
             since: Some(5),
             until: Some(until),
+            ..Filter::default()
         };
         assert_eq!(*fake.erased.lock().unwrap(), [expected]);
     }

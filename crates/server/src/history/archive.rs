@@ -2,24 +2,24 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `insert`, `write` | adds and removes messages and holes |
+//! | `insert`, `write`, `delete` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `files` | payloads that are stored apart |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
-use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
 use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
+use crate::history::database::purge::{Purge, Step};
 use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
-mod delete;
+pub(crate) mod delete;
 pub(crate) mod files;
 mod guard;
 mod insert;
@@ -126,14 +126,16 @@ impl Archive {
         })
     }
 
-    pub(crate) fn delete(
+    /// Takes a step of a deletion, with the files of its payloads.
+    pub(crate) fn purge(
         &mut self,
         connection: &Connection,
-        all: &[Deletion],
-    ) -> Result<(), Trouble> {
-        self.with_tables(connection, |tables| {
-            all.iter().try_for_each(|it| tables.delete(it).map(drop))
-        })
+        purge: &mut Purge,
+    ) -> Result<Step, Trouble> {
+        let step = purge.step(connection, &mut |file| self.files.retire(file))?;
+        self.files.sync()?;
+        self.upkeep.grow(-step.archive_bytes);
+        Ok(step)
     }
 
     /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.

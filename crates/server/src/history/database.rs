@@ -25,9 +25,11 @@ use crate::history::queue::Stored;
 mod changes;
 pub(crate) mod dates;
 pub(crate) mod deletions;
+pub(crate) mod purge;
 mod trim;
-mod vacuum;
+pub(crate) mod vacuum;
 pub(crate) mod watches;
+mod window_index;
 
 /// Why a file can't be used.
 #[derive(Debug)]
@@ -75,6 +77,7 @@ pub(crate) struct Database {
     readers: Option<Open>,
     pub(crate) flusher: Flusher,
     archive: Option<Archive>,
+    purge: purge::Purge,
     /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
     empty_log_at: Option<(Instant, Duration)>,
     /// Whether it replaces a damaged file, and so lacks that one's archive.
@@ -145,19 +148,14 @@ impl Database {
         if !has_tables {
             connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
         }
-        // Earlier versions name the columns that they use, so they can still use the file.
-        for column in ["sent", "who"] {
-            if !has_column(&connection, column)? {
-                connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
-            }
-        }
-        deletions::add_tables(&connection)?;
+        upgrade(&connection)?;
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
             flusher: Flusher::new(path, machine)?,
             machine: machine.clone(),
             archive: None,
+            purge: purge::Purge::open(&connection, path, machine)?,
             empty_log_at: None,
             is_replacement: false,
             connection,
@@ -328,10 +326,22 @@ impl Database {
     pub(crate) fn roll_back(&mut self) {
         // It fails if there is none, or if SQLite has done it already.
         let _ = self.connection.execute_batch("ROLLBACK");
+        self.purge.forget_transaction();
         if let Some(archive) = &mut self.archive {
             archive.forget_transaction(&self.connection);
         }
     }
+}
+
+/// Adds the columns and tables that the files of earlier versions lack.
+pub(crate) fn upgrade(connection: &Connection) -> Result<(), Trouble> {
+    // Earlier versions name the columns that they use, so they can still use the file.
+    for column in ["sent", "who"] {
+        if !has_column(connection, column)? {
+            connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
+        }
+    }
+    deletions::add_tables(connection)
 }
 
 fn insert_statement(rows: usize) -> String {
@@ -366,7 +376,7 @@ pub(crate) fn checkpoint(connection: &Connection, mode: &str) -> rusqlite::Resul
 }
 
 /// The result of a query for one number.
-fn number(connection: &Connection, query: &str) -> Result<i64, Trouble> {
+pub(crate) fn number(connection: &Connection, query: &str) -> Result<i64, Trouble> {
     Ok(connection.query_row(query, [], |row| row.get(0))?)
 }
 

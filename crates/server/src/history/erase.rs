@@ -7,6 +7,7 @@ use mles_sansio::history::{Deletion, IdRange};
 use mles_sansio::{EntryId, Event, Kind, Name, Record, Sent, header};
 
 use crate::Node;
+use crate::history::progress::{OnProgress, Progress};
 use crate::history::shared::History;
 
 /// Deletions that the node applies at once.
@@ -18,8 +19,19 @@ const NAMES_MAX: usize = 20;
 /// How long the history file may take for one commit.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How often the command looks at the writer's progress, and after how many looks without any it stops waiting.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const IDLE_POLLS_MAX: u32 = 300;
+
+pub(super) const SEARCHING: &str = "Finding messages";
+pub(super) const REMOVING: &str = "Removing messages from the file";
+pub(super) const REWRITING: &str = "Rewriting the file";
+
+const PAUSED: &str = "the disk is full or slow, or another program is reading the file; the server removes the \
+                      remaining messages from the file as soon as it can";
 const STOPPING: &str = "the server is stopping";
-const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow";
+const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow; if the disk is \
+                            full, free about 32 MiB, and repeat the command";
 
 /// Selects messages. A message must match every field that is present.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,6 +47,10 @@ pub(crate) struct Filter {
     /// The earliest and the latest time, in microseconds since 1970.
     pub(crate) since: Option<u64>,
     pub(crate) until: Option<u64>,
+    /// The operator's own limit. Messages of exactly this time stay.
+    pub(crate) before: Option<u64>,
+    /// Also selects the joins in the file.
+    pub(crate) includes_joins: bool,
 }
 
 /// The messages that a filter selects.
@@ -67,8 +83,14 @@ impl Eraser {
         Ok(self.select(filter)?.0.count())
     }
 
-    /// It can take minutes, because it rewrites the history file.
-    pub(crate) fn erase(&self, filter: &Filter) -> Result<Erased, String> {
+    /// With `rewrites`, its time depends on the size of the history file, and can be minutes.
+    pub(crate) fn erase(
+        &self,
+        filter: &Filter,
+        rewrites: bool,
+        progress: OnProgress<'_>,
+    ) -> Result<Erased, String> {
+        progress(Progress::begin(SEARCHING));
         let (selection, is_complete) = self.select(filter)?;
         let count = selection.count();
         let mut stored = if is_complete {
@@ -82,7 +104,12 @@ impl Eraser {
                 .send(mles_sansio::silence::Input::Forget(channel.into()));
         }
         let deletions = selection.into_deletions(filter);
-        for part in deletions.chunks(PART) {
+        for (index, part) in deletions.chunks(PART).enumerate() {
+            progress(Progress::part(
+                "Deleting messages",
+                (index * PART) as u64,
+                deletions.len() as u64,
+            ));
             let commit = self.0.erase(part.to_vec()).ok_or(STOPPING)?;
             if stored.is_ok()
                 && commit.is_some_and(|it| self.0.machine.receive(&it, COMMIT_TIMEOUT).is_err())
@@ -90,19 +117,40 @@ impl Eraser {
                 stored = Err(NOT_WRITABLE.to_owned());
             }
         }
-        let overwritten = match &self.0.file {
-            Some((queue, _)) if stored.is_ok() => self
-                .0
-                .machine
-                .receive(&queue.vacuum(), Duration::MAX)
-                .unwrap_or(Err(STOPPING.to_owned())),
-            Some(_) | None => stored.clone(),
-        };
+        let overwritten = stored
+            .clone()
+            .and_then(|()| self.overwrite(rewrites, progress));
         Ok(Erased {
             count,
             stored,
             overwritten,
         })
+    }
+
+    /// Waits until the writer has removed the rows of all deleted messages.
+    fn overwrite(&self, rewrites: bool, progress: OnProgress<'_>) -> Result<(), String> {
+        let (Some((queue, reader)), machine) = (&self.0.file, &self.0.machine) else {
+            return Ok(());
+        };
+        let remaining = || reader.remaining_deleted().map_err(|why| why.to_string());
+        let total = remaining()?;
+        let (mut left, mut idle_polls) = (total, 0);
+        while left > 0 {
+            if idle_polls == IDLE_POLLS_MAX {
+                return Err(PAUSED.to_owned());
+            }
+            progress(Progress::part(REMOVING, total.saturating_sub(left), total));
+            machine.sleep(POLL_INTERVAL);
+            let earlier = std::mem::replace(&mut left, remaining()?);
+            idle_polls = if left == earlier { idle_polls + 1 } else { 0 };
+        }
+        if !rewrites {
+            return Ok(());
+        }
+        progress(Progress::begin(REWRITING));
+        machine
+            .receive(&queue.vacuum(), Duration::MAX)
+            .map_err(|_| STOPPING)?
     }
 
     /// Also returns whether the selection is complete. It is not while messages wait for the archive.
@@ -190,9 +238,19 @@ impl<'a> Candidate<'a> {
 impl Filter {
     /// The channel, if the filter selects all of its messages. A confirmed deletion always has `until`.
     fn whole_channel(&self) -> Option<&str> {
-        let has_more =
-            self.who.is_some() || self.name.is_some() || self.id.is_some() || self.since.is_some();
-        self.channel.as_deref().filter(|_| !has_more)
+        self.channel
+            .as_deref()
+            .filter(|_| self.selects_oldest() && self.before.is_none())
+    }
+
+    /// The latest time that it selects.
+    pub(super) fn latest(&self) -> u64 {
+        let before = self.before.map(|before| before.saturating_sub(1));
+        before
+            .into_iter()
+            .chain(self.until)
+            .min()
+            .unwrap_or(u64::MAX)
     }
 
     pub(super) fn matches(&self, it: &Candidate<'_>) -> bool {
@@ -208,11 +266,11 @@ impl Filter {
                         .as_ref()
                         .is_some_and(|editor| it.is_edit(id, editor))
             })
-            && (self.since.unwrap_or(0)..=self.until.unwrap_or(u64::MAX)).contains(&it.ts)
+            && (self.since.unwrap_or(0)..=self.latest()).contains(&it.ts)
     }
 
     /// Whether it selects all messages of a channel up to some time.
-    fn is_whole_channel(&self) -> bool {
+    pub(super) fn selects_oldest(&self) -> bool {
         self.who.is_none() && self.name.is_none() && self.id.is_none() && self.since.is_none()
     }
 }
@@ -223,6 +281,8 @@ pub(crate) struct Selection {
     runs: BTreeMap<Name, BTreeMap<EntryId, Deletion>>,
     /// The sender of the message that the filter names by its id.
     author: Option<Name>,
+    /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
+    spared: BTreeMap<(Name, u64), u64>,
 }
 
 impl Selection {
@@ -238,8 +298,15 @@ impl Selection {
         selection
     }
 
-    fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
+    pub(super) fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
         if !filter.matches(it) {
+            if filter.selects_oldest() {
+                let spared = self
+                    .spared
+                    .entry((it.channel.clone(), it.id.server))
+                    .or_insert(u64::MAX);
+                *spared = it.id.number.min(*spared);
+            }
             return;
         }
         if filter.id == Some(it.id) {
@@ -262,7 +329,7 @@ impl Selection {
         it.sent.into_iter().for_each(|sent| run.add_sent(sent));
     }
 
-    fn count(&self) -> Count {
+    pub(super) fn count(&self) -> Count {
         let runs = || self.runs.values().flat_map(BTreeMap::values);
         Count {
             messages: runs().map(|run| run.range.high - run.range.low + 1).sum(),
@@ -277,16 +344,19 @@ impl Selection {
         }
     }
 
-    /// Joins runs that touch. For a whole channel, one range for each server also covers its announcements.
-    fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
-        let (mut deletions, is_whole) = (Vec::<Deletion>::new(), filter.is_whole_channel());
+    /// Joins runs that touch. For the oldest messages, one range for each server also covers its announcements.
+    pub(super) fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
+        let mut deletions = Vec::<Deletion>::new();
         for mut run in self.runs.into_values().flat_map(BTreeMap::into_values) {
+            let spared = self.spared.get(&(run.channel.clone(), run.range.server));
+            let is_whole =
+                filter.selects_oldest() && spared.is_none_or(|spared| run.range.low <= *spared);
             let continues = |last: &&mut Deletion| {
                 let touches = is_whole || last.range.high + 1 == run.range.low;
                 last.channel == run.channel && last.range.server == run.range.server && touches
             };
             if let Some(last) = deletions.last_mut().filter(continues) {
-                (last.range.high, last.newest) = (run.range.high, run.newest);
+                (last.range.high, last.newest) = (run.range.high, run.newest.max(last.newest));
                 run.sent.into_iter().for_each(|sent| last.add_sent(sent));
             } else {
                 run.range.low = if is_whole { 1 } else { run.range.low };

@@ -97,6 +97,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
         visit: &mut dyn FnMut(Candidate<'_>),
     ) -> Result<(), Unavailable>;
 
+    /// The number of deleted ids whose rows the writer still has to remove.
+    fn remaining_deleted(&self) -> Result<u64, Unavailable> {
+        Ok(0)
+    }
+
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
 }

@@ -208,7 +208,7 @@ impl Services {
         };
         Some(
             Eraser(self.history.clone())
-                .erase(&filter)
+                .erase(&filter, true, &drop)
                 .ok()?
                 .stored
                 .is_ok(),

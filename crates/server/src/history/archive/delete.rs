@@ -1,30 +1,61 @@
-//! Removes deleted messages from the archive.
+//! Removes the rows of deleted messages from the archive, for `database::purge`.
 
-use mles_sansio::history::Deletion;
+use mles_sansio::history::IdRange;
+use rusqlite::Connection;
 
-use super::write::Tables;
+use super::files::FileId;
+use super::read::channel_id;
+use super::write::select_rows;
 use crate::history::database::Trouble;
+use crate::history::database::purge::{Discard, Step};
 
-impl Tables<'_> {
-    /// Removes the messages of a deletion. Returns their number.
-    pub(crate) fn delete(&mut self, deletion: &Deletion) -> Result<u64, Trouble> {
-        let Some(channel) = super::read::channel_id(self.connection, &deletion.channel)? else {
-            return Ok(0);
-        };
-        let (range, mut count) = (deletion.range, 0);
-        let values = [
-            channel,
-            range.server as i64,
-            range.low as i64,
-            range.high as i64,
-        ];
-        loop {
-            let rows = self.rows("AND server = ? AND seq BETWEEN ? AND ? LIMIT 1000", values)?;
-            if rows.is_empty() {
-                return Ok(count);
-            }
-            count += rows.len() as u64;
-            rows.iter().try_for_each(|row| self.remove(channel, row))?;
+/// Removing a file takes about as long as overwriting this many bytes.
+const FILE_COST: u64 = 20 << 10;
+
+/// Removes the first row of a range, and as many more as the step allows. Returns the lowest number that is left.
+pub(crate) fn remove_some(
+    connection: &Connection,
+    channel: &str,
+    range: IdRange,
+    step: &mut Step,
+    discard: Discard<'_>,
+) -> Result<Option<u64>, Trouble> {
+    let Some(channel) = channel_id(connection, channel)? else {
+        return Ok(None);
+    };
+    let values = [
+        channel,
+        range.server as i64,
+        range.low as i64,
+        range.high as i64,
+    ];
+    let mut delete = connection.prepare_cached("DELETE FROM archived WHERE id = ?")?;
+    let mut freed = 0;
+    let left = 'removing: loop {
+        let rows = select_rows(
+            connection,
+            "AND server = ? AND seq BETWEEN ? AND ? ORDER BY seq LIMIT 100",
+            values,
+        )?;
+        if rows.is_empty() {
+            break None;
         }
-    }
+        for row in rows {
+            if freed > 0 && step.is_exhausted() {
+                break 'removing Some(row.id.number);
+            }
+            if row.file_bytes > 0 {
+                discard(FileId(channel, row.id))?;
+                step.spend(FILE_COST);
+            }
+            delete.execute([row.rowid])?;
+            step.spend(row.bytes as u64);
+            freed += row.bytes + row.file_bytes;
+        }
+    };
+    connection
+        .prepare_cached("UPDATE kept SET bytes = bytes - ? WHERE id = ?")?
+        .execute([freed, channel])?;
+    step.archive_bytes += freed;
+    Ok(left)
 }

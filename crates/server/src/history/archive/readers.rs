@@ -1,6 +1,6 @@
 //! The connections on which other threads read the history file, while the writer has it open.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
 use super::read::{Channel, channel_names};
-use crate::history::database::{Trouble, connect};
+use crate::history::database::{Trouble, connect, purge};
 use crate::history::erase::{Candidate, Filter};
 use crate::history::queue::Queue;
 use crate::history::read::stored;
@@ -220,16 +220,30 @@ impl FileReader for Readers {
         visit: &mut dyn FnMut(Candidate<'_>),
     ) -> Result<(), Unavailable> {
         self.read(false, |connection| {
-            select_from_window(connection, filter, visit)?;
-            match super::exists(connection)? {
-                true => select_from_archive(connection, &self.folder, filter, visit),
-                false => Ok(()),
-            }
+            select(connection, &self.folder, filter, visit)
         })
+    }
+
+    fn remaining_deleted(&self) -> Result<u64, Unavailable> {
+        self.read(false, purge::remaining)
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {
         length <= super::files::INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
+    }
+}
+
+/// See [`FileReader::select`].
+pub(crate) fn select(
+    connection: &Connection,
+    folder: &Path,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    select_from_window(connection, filter, visit)?;
+    match super::exists(connection)? {
+        true => select_from_archive(connection, folder, filter, visit),
+        false => Ok(()),
     }
 }
 
@@ -246,7 +260,7 @@ fn select_from_window(
     while let Some(row) = rows.next()? {
         let channel = Name::from(row.get::<_, String>(1)?);
         let stored = stored(connection, row.get(0)?, &channel, &mut uids)?;
-        if let Some(it) = stored.filter(|it| !it.is_announcement()) {
+        if let Some(it) = stored.filter(|it| filter.includes_joins || !it.is_announcement()) {
             visit(Candidate::of(&it.channel, &it.record, it.who.as_deref()));
         }
     }
@@ -266,7 +280,7 @@ fn select_from_archive(
         Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
         None => (
             "ts BETWEEN ? AND ?",
-            [filter.since.unwrap_or(0), filter.until.unwrap_or(u64::MAX)],
+            [filter.since.unwrap_or(0), filter.latest()],
         ),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
@@ -281,6 +295,7 @@ fn select_from_archive(
     for channel in channels {
         let (channel, name): (i64, String) = channel?;
         let (name, mut rows) = (Name::from(name), select.query([channel, first, second])?);
+        let mut highest = BTreeMap::new();
         while let Some(row) = rows.next()? {
             let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
             let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
@@ -288,6 +303,8 @@ fn select_from_archive(
                 server: number(0)?,
                 number: number(1)?,
             };
+            let known = highest.entry(id.server).or_default();
+            *known = id.number.max(*known);
             let file = match text(6)?.and(row.get::<_, Option<bool>>(7)?) {
                 Some(true) => Channel::open(connection, folder, &name)?.open_payload(id)?,
                 Some(false) | None => None,
@@ -304,6 +321,30 @@ fn select_from_archive(
                     .as_deref()
                     .unwrap_or(text(6)?.unwrap_or_default().as_bytes()),
             });
+        }
+        // The selection makes one range of the oldest messages, unless a newer message is among their numbers.
+        for (server, high) in highest
+            .into_iter()
+            .filter(|_| filter.selects_oldest() && filter.latest() < u64::MAX)
+        {
+            let newer = "SELECT seq, ts FROM archived INDEXED BY archived_by_id \
+                         WHERE channel = ? AND server = ? AND seq < ? AND ts > ? ORDER BY seq LIMIT 1";
+            let mut newer = connection.prepare_cached(newer)?;
+            if let Some(row) = newer
+                .query([channel, server as i64, high as i64, second])?
+                .next()?
+            {
+                let (number, ts) = (row.get::<_, i64>(0)? as u64, row.get::<_, i64>(1)? as u64);
+                visit(Candidate {
+                    channel: &name,
+                    id: EntryId { server, number },
+                    ts,
+                    uid: "",
+                    who: None,
+                    sent: None,
+                    text_end: &[],
+                });
+            }
         }
     }
     Ok(())

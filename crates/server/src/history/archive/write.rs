@@ -36,8 +36,8 @@ pub(crate) struct Tables<'a> {
 /// What a removal needs to know of a row.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Row {
-    rowid: i64,
-    id: EntryId,
+    pub(super) rowid: i64,
+    pub(super) id: EntryId,
     ts: i64,
     /// Bytes without the file.
     pub(super) bytes: i64,
@@ -235,24 +235,8 @@ impl<'a> Tables<'a> {
         self.insert_hole(channel, kind, id, ts)
     }
 
-    /// The rows of a channel that fit the rest of a query. The first value is the channel.
     pub(super) fn rows(&self, rest: &str, values: impl Params) -> Result<Vec<Row>, Trouble> {
-        let select = format!(
-            "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
-             FROM archived WHERE channel = ? {rest}"
-        );
-        let mut select = self.connection.prepare_cached(&select)?;
-        let rows = select.query_map(values, |row| {
-            let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
-            Ok(Row {
-                rowid: row.get(0)?,
-                id: EntryId { server, number },
-                ts: row.get(3)?,
-                bytes: ROW_COST + row.get::<_, i64>(4)?,
-                file_bytes: row.get(5)?,
-            })
-        })?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        select_rows(self.connection, rest, values)
     }
 
     /// The oldest rows before a time.
@@ -263,7 +247,7 @@ impl<'a> Tables<'a> {
         )
     }
 
-    pub(super) fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
+    fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
         if row.file_bytes > 0 {
             self.files.retire(FileId(channel, row.id))?;
         }
@@ -332,4 +316,28 @@ impl<'a> Tables<'a> {
 /// The values of the columns `channel`, `server` and `seq`.
 pub(super) fn key(channel: i64, id: EntryId) -> [i64; 3] {
     [channel, id.server as i64, id.number as i64]
+}
+
+/// The rows of a channel that fit the rest of a query. The first value is the channel.
+pub(super) fn select_rows(
+    connection: &Connection,
+    rest: &str,
+    values: impl Params,
+) -> Result<Vec<Row>, Trouble> {
+    let select = format!(
+        "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
+         FROM archived WHERE channel = ? {rest}"
+    );
+    let mut select = connection.prepare_cached(&select)?;
+    let rows = select.query_map(values, |row| {
+        let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
+        Ok(Row {
+            rowid: row.get(0)?,
+            id: EntryId { server, number },
+            ts: row.get(3)?,
+            bytes: ROW_COST + row.get::<_, i64>(4)?,
+            file_bytes: row.get(5)?,
+        })
+    })?;
+    Ok(rows.collect::<Result<_, _>>()?)
 }

@@ -1,22 +1,18 @@
-//! The archive's part in listing, exporting, copying and deleting channels.
+//! The archive's part in listing and exporting channels.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fs::{self, DirBuilder, File};
 use std::ops::ControlFlow;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use mles_sansio::history::{Archived, Deletion, IdRange, Rows, Scan};
+use mles_sansio::history::{Archived, Rows, Scan};
 use mles_sansio::internal::Queries;
 use mles_sansio::{Entry, EntryId, NodeId};
 use rusqlite::Connection;
 
 use super::ChannelSummary;
-use crate::history::archive::files::{FileId, locate};
 use crate::history::archive::read::{self, Channel};
 use crate::history::archive::{exists, folder_of};
-use crate::history::database::{Trouble, deletions};
-use crate::history::read::open_to_read;
+use crate::history::database::Trouble;
 use crate::history::shared::{Found, Position};
 
 /// The id of a channel in the archive, if the file has one.
@@ -36,13 +32,12 @@ struct WindowRow {
 
 fn for_window_rows(
     connection: &Connection,
-    channel: Option<&str>,
     mut visit: impl FnMut(&str, WindowRow) -> Result<(), Trouble>,
 ) -> Result<(), Trouble> {
     let select = "SELECT name, origin, seq, ts, octet_length(payload) \
-                  FROM entry JOIN channel ON channel.id = entry.channel WHERE name = ifnull(?, name)";
+                  FROM entry JOIN channel ON channel.id = entry.channel";
     let mut select = connection.prepare(select)?;
-    let mut rows = select.query([channel])?;
+    let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
         if let (Ok(name), Ok(origin), Ok(seq), Ok(ts), Ok(bytes)) = (
@@ -59,36 +54,39 @@ fn for_window_rows(
     Ok(())
 }
 
-/// Adds the archive to the list of the window's table. A message that both have counts once.
-pub(super) fn add_to_list(
-    connection: &Connection,
-    path: &Path,
-    window: Vec<ChannelSummary>,
-) -> Result<Vec<ChannelSummary>, Trouble> {
+/// Lists the window's table and the archive. A message that both have counts once.
+pub(super) fn list(connection: &Connection, path: &Path) -> Result<Vec<ChannelSummary>, Trouble> {
+    let mut all = BTreeMap::new();
+    let mut add = |name: String, messages, bytes, latest| {
+        let empty = ChannelSummary {
+            name: name.clone(),
+            messages: 0,
+            bytes: 0,
+            latest,
+        };
+        let sum = all.entry(name).or_insert(empty);
+        sum.messages += messages;
+        sum.bytes += bytes;
+        sum.latest = sum.latest.max(latest);
+    };
+    // To group these rows, SQLite would sort them with their payloads.
+    for_window_rows(connection, |name, row| {
+        add(name.to_owned(), 1, row.bytes, row.ts);
+        Ok(())
+    })?;
     if !exists(connection)? {
-        return Ok(window);
+        return Ok(all.into_values().collect());
     }
-    let mut all: BTreeMap<_, _> = window.into_iter().map(|it| (it.name.clone(), it)).collect();
     let select = "SELECT name, count(*), sum(octet_length(payload) + ifnull(size * has_file, 0)), max(ts) \
                   FROM archived JOIN kept ON kept.id = archived.channel GROUP BY archived.channel";
     let mut select = connection.prepare(select)?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-        let name: String = row.get(0)?;
-        let (messages, bytes, latest) = (0, 0, 0);
-        let sum = all.entry(name.clone()).or_insert(ChannelSummary {
-            name,
-            messages,
-            bytes,
-            latest,
-        });
-        sum.messages += number(1)?;
-        sum.bytes += number(2)?;
-        sum.latest = sum.latest.max(number(3)?);
+        add(row.get(0)?, number(1)?, number(2)?, number(3)?);
     }
     let folder = folder_of(path);
-    for_window_rows(connection, None, |name, row| {
+    for_window_rows(connection, |name, row| {
         if let Found::Message(message) = Channel::open(connection, &folder, name)?.find(row.id)?
             && let Some(sum) = all.get_mut(name)
         {
@@ -193,108 +191,4 @@ impl<'a> Export<'a> {
             ))),
         }
     }
-}
-
-/// Links or copies the files that the rows of a new copy need.
-pub(super) fn copy_files(path: &Path, copy: &Path) -> Result<(), Trouble> {
-    let connection = open_to_read(copy)?;
-    if !exists(&connection)? {
-        return Ok(());
-    }
-    let (from, to) = (folder_of(path), folder_of(copy));
-    DirBuilder::new().mode(0o700).create(&to)?;
-    let original = open_to_read(path)?;
-    let is_needed =
-        "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
-    let mut select =
-        connection.prepare("SELECT channel, server, seq FROM archived WHERE has_file = 1")?;
-    let mut rows = select.query([])?;
-    while let Some(row) = rows.next()? {
-        let key: [i64; 3] = [row.get(0)?, row.get(1)?, row.get(2)?];
-        let id = FileId(
-            key[0],
-            EntryId {
-                server: key[1] as u64,
-                number: key[2] as u64,
-            },
-        );
-        let target = to.join(id.name());
-        // A file never changes, so a link is as good as a copy on the same disk.
-        let link_or_copy = |source: &Path| {
-            fs::hard_link(source, &target).or_else(|_| {
-                fs::copy(source, &target)?;
-                File::open(&target)?.sync_all()
-            })
-        };
-        // A running server may have removed it since the copy was made.
-        if locate(&from, id, link_or_copy)?.is_none()
-            && original.prepare_cached(is_needed)?.exists(key)?
-        {
-            return Err(Trouble::Passing(format!(
-                "the payload '{}' is missing; copy the history file together with its folder",
-                from.join(id.name()).display()
-            )));
-        }
-    }
-    Ok(File::open(&to)?.sync_all()?)
-}
-
-/// What [`forget`] has removed from the archive.
-pub(super) struct Removed {
-    /// The channel's id there.
-    pub(super) channel: Option<i64>,
-    /// Messages that the window's table does not have too.
-    pub(super) only_archived: u64,
-}
-
-/// Records the deletion of a whole channel, and removes it from the archive. The window's table must still have it.
-pub(super) fn forget(
-    connection: &Connection,
-    path: &Path,
-    name: &str,
-    now: u64,
-) -> Result<Removed, Trouble> {
-    let (kept, folder) = (channel_id(connection, name)?, folder_of(path));
-    // The highest number and time of each server.
-    let mut newest: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
-    let mut note = |server, seen: (u64, u64)| {
-        let known = newest.entry(server).or_default();
-        *known = seen.max(*known);
-    };
-    let mut in_both = 0;
-    for_window_rows(connection, Some(name), |_, row| {
-        note(row.id.server, (row.id.number, row.ts));
-        if kept.is_some() {
-            let found = Channel::open(connection, &folder, name)?.find(row.id)?;
-            in_both += u64::from(matches!(found, Found::Message(_)));
-        }
-        Ok(())
-    })?;
-    let mut archived = 0;
-    if let Some(kept) = kept {
-        let select =
-            "SELECT server, max(seq), max(ts) FROM archived WHERE channel = ? GROUP BY server";
-        let mut select = connection.prepare(select)?;
-        let mut rows = select.query([kept])?;
-        while let Some(row) = rows.next()? {
-            let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-            note(number(0)?, (number(1)?, number(2)?));
-        }
-        archived = connection.execute("DELETE FROM archived WHERE channel = ?", [kept])? as u64;
-        connection.execute("DELETE FROM hole WHERE channel = ?", [kept])?;
-        connection.execute("DELETE FROM kept WHERE id = ?", [kept])?;
-    }
-    let record = |(server, (high, ts))| {
-        let mut deletion = Deletion::new(name.into(), IdRange::new(server, 1, high), ts);
-        deletion.ts = now;
-        deletion
-    };
-    let records: Vec<_> = newest.into_iter().map(record).collect();
-    deletions::add_tables(connection)?;
-    deletions::record(connection, &records)?;
-    connection.execute("DELETE FROM lost WHERE channel = ?", [name])?;
-    Ok(Removed {
-        channel: kept,
-        only_archived: archived - in_both,
-    })
 }

@@ -36,11 +36,23 @@ impl Database {
         Ok(())
     }
 
-    /// When the archive has to remove messages, even if no new ones arrive.
+    /// When messages have to be removed, even if no new ones arrive.
     pub(crate) fn next_upkeep(&self, now: Instant) -> Option<Instant> {
-        self.archive
+        let expiry = self
+            .archive
             .as_ref()
-            .map(|archive| archive.next_upkeep().unwrap_or(now))
+            .map(|archive| archive.next_upkeep().unwrap_or(now));
+        let purge = self
+            .purge
+            .has_work()
+            .then(|| self.purge_pause().unwrap_or(now));
+        expiry.into_iter().chain(purge).min()
+    }
+
+    /// On a tight disk, a deletion waits until its last step has left the log. Returns the time of the next attempt.
+    fn purge_pause(&self) -> Option<Instant> {
+        let (retry_at, _) = self.empty_log_at?;
+        (!self.purge.may_grow_log()).then_some(retry_at)
     }
 
     /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
@@ -60,19 +72,28 @@ impl Database {
             expired = archive.keep_up(connection, UPKEEP_ROWS + turn.messages.len())?;
             deletions::remove_expired(connection, &expired)?;
         }
-        if !changes.deletions.is_empty() {
-            self.empty_log_at = Some((self.machine.now(), READER_PATIENCE));
-            connection.execute_batch("PRAGMA secure_delete = ON")?;
-            deletions::record(connection, &changes.deletions)?;
-            deletions::remove_deleted(connection, &changes.deletions)?;
-            if let Some(archive) = &mut self.archive {
-                archive.delete(connection, &changes.deletions)?;
-            }
-            connection.execute_batch("PRAGMA secure_delete = OFF")?;
-        }
-        if !changes.deletions.is_empty() || !expired.is_empty() {
+        if !expired.is_empty() {
             self.measure_window()?;
         }
+        self.delete(&changes.deletions)
+    }
+
+    /// Records new deletions, and takes the next step of removing rows.
+    fn delete(&mut self, new: &[Deletion]) -> Result<(), Trouble> {
+        if !new.is_empty() {
+            self.purge.begin(&self.connection, new)?;
+            self.empty_log_at = None;
+        }
+        if !self.purge.has_work() || self.purge_pause().is_some() {
+            return Ok(());
+        }
+        self.empty_log_at
+            .get_or_insert((self.machine.now(), READER_PATIENCE));
+        let step = match &mut self.archive {
+            Some(archive) => archive.purge(&self.connection, &mut self.purge)?,
+            None => self.purge.step(&self.connection, &mut |_| Ok(()))?,
+        };
+        self.window_bytes = self.window_bytes.saturating_sub(step.window_bytes);
         Ok(())
     }
 
@@ -96,6 +117,7 @@ impl Database {
 
     /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
     pub(crate) fn tidy(&mut self) -> Result<(), Trouble> {
+        self.purge.release_memory();
         if let Some(archive) = &mut self.archive {
             archive.files.settle(&self.connection)?;
         }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use mles_sansio::history::{Deletion, IdRange};
-use mles_sansio::{EntryId, Name, NodeId};
+use mles_sansio::history::Deletion;
+use mles_sansio::{Name, NodeId};
 use rusqlite::{Connection, params};
 
 use super::Trouble;
@@ -37,74 +37,26 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     Ok(())
 }
 
-/// Removes the deleted messages from the window's table.
-pub(crate) fn remove_deleted(
-    connection: &Connection,
-    deletions: &[Deletion],
-) -> Result<(), Trouble> {
-    // For each channel, the highest end of the ranges that start at or before each start.
-    let mut channels: HashMap<&str, BTreeMap<EntryId, u64>> = HashMap::new();
-    let mut sorted: Vec<&Deletion> = deletions.iter().collect();
-    sorted.sort_unstable_by_key(|it| it.range);
-    for deletion in sorted {
-        let IdRange {
-            server, low, high, ..
-        } = deletion.range;
-        let ranges = channels.entry(&deletion.channel).or_default();
-        let earlier = ranges
-            .last_key_value()
-            .filter(|(start, _)| start.server == server);
-        let end = earlier.map_or(high, |(_, end)| high.max(*end));
-        ranges.insert(
-            EntryId {
-                server,
-                number: low,
-            },
-            end,
-        );
-    }
-    remove_entries(connection, &channels, |ranges, id, _| {
-        let range = ranges.range(..=id).next_back();
-        range.is_some_and(|(start, end)| start.server == id.server && id.number <= *end)
-    })
-}
-
-/// Removes the entries before each channel's time from the window's table.
+/// Removes the entries before each channel's time from the window's table. It has no index, so they share one scan.
 pub(crate) fn remove_expired(
     connection: &Connection,
     cutoffs: &[(Name, u64)],
 ) -> Result<(), Trouble> {
-    let channels = cutoffs.iter().map(|(name, ts)| (&**name, *ts)).collect();
-    remove_entries(connection, &channels, |cutoff, _, ts| ts < *cutoff)
-}
-
-/// The table has no index, so all channels share one scan. `matches` gets the id and the time of an entry.
-fn remove_entries<T>(
-    connection: &Connection,
-    by_name: &HashMap<&str, T>,
-    matches: impl Fn(&T, EntryId, u64) -> bool,
-) -> Result<(), Trouble> {
-    let mut by_id: HashMap<i64, &T> = HashMap::new();
-    let mut select = connection.prepare_cached("SELECT id FROM channel WHERE name = ?")?;
-    for (name, value) in by_name {
-        for id in select.query_map([name], |row| row.get(0))? {
-            by_id.insert(id?, value);
+    let mut by_id: HashMap<i64, u64> = HashMap::new();
+    for (name, cutoff) in cutoffs {
+        let mut select = connection.prepare_cached("SELECT id FROM channel WHERE name = ?")?;
+        for id in select.query_map([&**name], |row| row.get(0))? {
+            by_id.insert(id?, *cutoff);
         }
     }
     if by_id.is_empty() {
         return Ok(());
     }
-    let mut select = connection.prepare_cached("SELECT id, channel, origin, seq, ts FROM entry")?;
+    let mut select = connection.prepare_cached("SELECT id, channel, ts FROM entry")?;
     let (mut rows, mut found) = (select.query([])?, Vec::<i64>::new());
     while let Some(row) = rows.next()? {
-        if let Some(value) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
-            && let (Ok(origin), Ok(seq), Ok(ts)) =
-                (row.get(2), row.get::<_, i64>(3), row.get::<_, i64>(4))
-            && matches(
-                value,
-                EntryId::new(NodeId(u128::from_be_bytes(origin)), seq as u64),
-                ts as u64,
-            )
+        if let Some(cutoff) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
+            && row.get::<_, i64>(2).is_ok_and(|ts| (ts as u64) < *cutoff)
         {
             found.push(row.get(0)?);
         }

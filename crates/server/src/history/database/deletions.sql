@@ -19,3 +19,12 @@ CREATE TABLE IF NOT EXISTS lost (
     ts INTEGER NOT NULL,
     PRIMARY KEY (channel, origin)
 ) WITHOUT ROWID;
+
+-- Ranges of deleted messages whose rows are still being removed.
+CREATE TABLE IF NOT EXISTS deleting (
+    id INTEGER PRIMARY KEY,
+    channel TEXT NOT NULL,
+    server INTEGER NOT NULL,
+    low INTEGER NOT NULL,
+    high INTEGER NOT NULL
+);

@@ -4,7 +4,7 @@ use super::{Database, PAGE_SIZE, Trouble, number};
 use crate::history::queue::Stored;
 
 /// Bytes of a row of the window's table, besides payload and uid.
-const ROW_BYTES: u64 = 64;
+pub(super) const ROW_BYTES: u64 = 64;
 
 /// The most neighbours that one statement deletes.
 const DELETED_ROWS: i64 = 64;

@@ -6,8 +6,11 @@ use std::path::{Path, PathBuf};
 use black_box::{Binary, Ended, Launch, Response, Server, TempDir};
 use serde_json::Value;
 
+mod backups;
 mod clocks;
+mod erasing;
 mod failures;
+mod location;
 mod recovery;
 mod routes;
 mod servers;

@@ -2,6 +2,7 @@
 
 use mles_sansio::client::ClientEvent;
 use mles_server::history::contents;
+use mles_server::internal::check;
 
 use super::network::End;
 use super::{Detail, Event, World};
@@ -149,9 +150,18 @@ impl World<'_> {
         let server = &mut self.servers[index];
         let folder = server.machine.folder.with_extension("backup");
         empty(&folder);
-        server.backup = contents::back_up(&server.machine.file(), &folder.join("history.db"))
-            .ok()
-            .map(|()| since);
+        let (file, copy) = (server.machine.file(), folder.join("history.db"));
+        // A server that has never had room on its disk has no file to copy.
+        server.backup = check(&file, &drop).ok().map(|original| {
+            contents::back_up(&file, &copy).expect("a readable file can be backed up");
+            let copied = check(&copy, &drop).expect("the backup can be opened");
+            assert!(copied.problems.is_empty(), "{copied:?}");
+            assert_eq!(
+                (copied.archived, copied.files),
+                (original.archived, original.files)
+            );
+            since
+        });
     }
 
     fn restore(&mut self, server: usize) {

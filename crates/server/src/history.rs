@@ -28,6 +28,7 @@ pub(crate) mod counters;
 pub(crate) mod erase;
 pub(crate) mod latest;
 pub(crate) mod platform;
+pub(crate) mod progress;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
@@ -48,6 +49,8 @@ pub mod contents;
 mod database;
 #[cfg(feature = "history")]
 mod flusher;
+#[cfg(feature = "history")]
+mod location;
 #[cfg(feature = "history")]
 mod lock;
 #[cfg(feature = "history")]

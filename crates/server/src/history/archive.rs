@@ -2,7 +2,7 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `insert`, `write` | adds and removes messages and holes |
+//! | `insert`, `write`, `delete` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `files` | payloads that are stored apart |
@@ -10,19 +10,19 @@
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
-use std::path::Path;
-
 use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
 use crate::history::backlog::{Missed, Turn};
 use crate::history::config::ArchiveSettings;
+use crate::history::database::purge::{Purge, Step};
 use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
 mod copies;
+pub(crate) mod delete;
 pub(crate) mod files;
 mod guard;
 mod insert;
@@ -35,6 +35,7 @@ pub(crate) mod tombstones;
 mod upkeep;
 pub(crate) mod write;
 
+pub(crate) use crate::history::location::folder_of;
 use files::Files;
 use upkeep::Upkeep;
 use write::Tables;
@@ -44,7 +45,7 @@ const SCHEMA: &str = include_str!("archive/schema.sql");
 /// The writer's side of the archive. Its methods run inside the writer's transaction, unless they say otherwise.
 #[derive(Debug)]
 pub(crate) struct Archive {
-    settings: ArchiveSettings,
+    pub(crate) settings: ArchiveSettings,
     pub(crate) files: Files,
     upkeep: Upkeep,
     pub(crate) findings: Findings,
@@ -144,15 +145,16 @@ impl Archive {
         })
     }
 
-    pub(crate) fn delete(
+    /// Takes a step of a deletion, with the files of its payloads.
+    pub(crate) fn purge(
         &mut self,
         connection: &Connection,
-        all: &[Deletion],
-    ) -> Result<(), Trouble> {
-        tombstones::add_all(connection, all, &self.settings.retentions)?;
-        self.with_tables(connection, |tables| {
-            all.iter().try_for_each(|it| tables.delete(it).map(drop))
-        })
+        purge: &mut Purge,
+    ) -> Result<Step, Trouble> {
+        let step = purge.step(connection, &mut |file| self.files.retire(file))?;
+        self.files.sync()?;
+        self.upkeep.grow(-step.archive_bytes);
+        Ok(step)
     }
 
     /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.
@@ -193,9 +195,4 @@ impl Archive {
         // Otherwise the next transaction, or the next start, does it.
         let _ = self.files.settle(connection);
     }
-}
-
-/// The folder of the payloads that are stored apart.
-pub(crate) fn folder_of(path: &Path) -> std::path::PathBuf {
-    mles_common::io::file::with_suffix(path, "-files")
 }

@@ -17,6 +17,7 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension};
 use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
 use crate::history::flusher::Flusher;
+use crate::history::location::{log_of, target};
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
 use crate::history::queue::Stored;
@@ -25,9 +26,11 @@ mod changes;
 mod copies;
 pub(crate) mod dates;
 pub(crate) mod deletions;
+pub(crate) mod purge;
 mod trim;
-mod vacuum;
+pub(crate) mod vacuum;
 pub(crate) mod watches;
+mod window_index;
 
 /// Why a file can't be used.
 #[derive(Debug)]
@@ -75,6 +78,7 @@ pub(crate) struct Database {
     readers: Option<Open>,
     pub(crate) flusher: Flusher,
     archive: Option<Archive>,
+    purge: purge::Purge,
     /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
     empty_log_at: Option<(Instant, Duration)>,
     /// Whether it replaces a damaged file, and so lacks that one's archive.
@@ -83,6 +87,7 @@ pub(crate) struct Database {
     /// Dropped after the connection.
     _lock: Lock,
     path: PathBuf,
+    log_path: PathBuf,
     /// Device and number of the file, and of the write-ahead log.
     file: Option<(u64, u64)>,
     log: Option<(u64, u64)>,
@@ -144,26 +149,22 @@ impl Database {
         if !has_tables {
             connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
         }
-        // Earlier versions name the columns that they use, so they can still use the file.
-        for column in ["sent", "who"] {
-            if !has_column(&connection, column)? {
-                connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
-            }
-        }
-        deletions::add_tables(&connection)?;
+        upgrade(&connection)?;
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
             flusher: Flusher::new(path, machine)?,
             machine: machine.clone(),
             archive: None,
+            purge: purge::Purge::open(&connection, path, machine)?,
             empty_log_at: None,
             is_replacement: false,
             connection,
             file: identity(lock.database.metadata()),
             _lock: lock,
             path: path.to_owned(),
-            log: identity(with_suffix(path, "-wal").metadata()),
+            log_path: log_of(path),
+            log: identity(log_of(path).metadata()),
             channels: HashMap::new(),
             forgotten: HashMap::new(),
             last_id,
@@ -182,7 +183,7 @@ impl Database {
     /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
     pub(crate) fn is_in_place(&self) -> bool {
         identity(self.path.metadata()) == self.file
-            && identity(with_suffix(&self.path, "-wal").metadata()) == self.log
+            && identity(self.log_path.metadata()) == self.log
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
@@ -194,10 +195,7 @@ impl Database {
 
     /// Bytes of the file, and of its write-ahead log.
     pub(crate) fn sizes(&self) -> [u64; 2] {
-        ["", "-wal"].map(|end| {
-            let file = std::fs::metadata(with_suffix(&self.path, end));
-            file.map_or(0, |file| file.len())
-        })
+        [&self.path, &self.log_path].map(|path| path.metadata().map_or(0, |file| file.len()))
     }
 
     /// Drops the list of deleted channels. It is for a server that still has them in memory.
@@ -329,10 +327,22 @@ impl Database {
     pub(crate) fn roll_back(&mut self) {
         // It fails if there is none, or if SQLite has done it already.
         let _ = self.connection.execute_batch("ROLLBACK");
+        self.purge.forget_transaction();
         if let Some(archive) = &mut self.archive {
             archive.forget_transaction(&self.connection);
         }
     }
+}
+
+/// Adds the columns and tables that the files of earlier versions lack.
+pub(crate) fn upgrade(connection: &Connection) -> Result<(), Trouble> {
+    // Earlier versions name the columns that they use, so they can still use the file.
+    for column in ["sent", "who"] {
+        if !has_column(connection, column)? {
+            connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
+        }
+    }
+    deletions::add_tables(connection)
 }
 
 fn insert_statement(rows: usize) -> String {
@@ -367,7 +377,7 @@ pub(crate) fn checkpoint(connection: &Connection, mode: &str) -> rusqlite::Resul
 }
 
 /// The result of a query for one number.
-fn number(connection: &Connection, query: &str) -> Result<i64, Trouble> {
+pub(crate) fn number(connection: &Connection, query: &str) -> Result<i64, Trouble> {
     Ok(connection.query_row(query, [], |row| row.get(0))?)
 }
 
@@ -405,6 +415,7 @@ pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Tr
 
 /// Renames a damaged file and its write-ahead log to the first free name, and returns that.
 pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
+    let path = &target(path);
     let first = with_suffix(path, ".damaged");
     let has_archive = |path: &Path| archive::folder_of(path).exists();
     // An archive may be the only copy of its messages, so it is never replaced.

@@ -7,6 +7,7 @@ use mles_sansio::history::{Commit, Copies, FetchId, Input, Merge};
 use crate::inbox::Inbox;
 
 #[derive(Debug)]
+#[cfg_attr(not(feature = "history"), expect(dead_code, reason = "no writer"))]
 pub(crate) enum Waiter {
     Thread(SyncSender<()>),
     Session(Report),

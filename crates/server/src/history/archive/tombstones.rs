@@ -10,13 +10,8 @@ use super::read::channel_id;
 use crate::history::database::Trouble;
 use crate::history::queue::Stored;
 
-/// Earlier programs ignore the table.
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS tombstone (channel TEXT NOT NULL, server INTEGER NOT NULL, \
-    high INTEGER NOT NULL, low INTEGER NOT NULL, newest INTEGER NOT NULL, PRIMARY KEY (channel, server, high)) WITHOUT ROWID";
-
 /// Adds the deletions of earlier programs, and those from before a channel was kept.
 pub(super) fn adopt_log(connection: &Connection, retentions: &Retentions) -> Result<(), Trouble> {
-    connection.execute_batch(TABLE)?;
     let mut select = connection.prepare(
         "SELECT record FROM deletion AS log WHERE NOT ifnull((SELECT low <= log.low FROM tombstone \
          WHERE channel = log.channel AND server = log.server AND high >= log.high ORDER BY high LIMIT 1), 0)",

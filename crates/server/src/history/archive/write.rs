@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
+use mles_sansio::history::{HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
@@ -38,8 +38,8 @@ pub(crate) struct Tables<'a> {
 /// What a removal needs to know of a row.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Row {
-    rowid: i64,
-    id: EntryId,
+    pub(super) rowid: i64,
+    pub(super) id: EntryId,
     ts: i64,
     /// Bytes without the file.
     pub(super) bytes: i64,
@@ -237,46 +237,8 @@ impl<'a> Tables<'a> {
         self.insert_hole(channel, kind, id, ts)
     }
 
-    /// Removes the messages of a deletion. Returns their number.
-    pub(crate) fn delete(&mut self, deletion: &Deletion) -> Result<u64, Trouble> {
-        let Some(channel) = super::read::channel_id(self.connection, &deletion.channel)? else {
-            return Ok(0);
-        };
-        let (range, mut count) = (deletion.range, 0);
-        let values = [
-            channel,
-            range.server as i64,
-            range.low as i64,
-            range.high as i64,
-        ];
-        loop {
-            let rows = self.rows("AND server = ? AND seq BETWEEN ? AND ? LIMIT 1000", values)?;
-            if rows.is_empty() {
-                return Ok(count);
-            }
-            count += rows.len() as u64;
-            rows.iter().try_for_each(|row| self.remove(channel, row))?;
-        }
-    }
-
-    /// The rows of a channel that fit the rest of a query. The first value is the channel.
     pub(super) fn rows(&self, rest: &str, values: impl Params) -> Result<Vec<Row>, Trouble> {
-        let select = format!(
-            "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
-             FROM archived WHERE channel = ? {rest}"
-        );
-        let mut select = self.connection.prepare_cached(&select)?;
-        let rows = select.query_map(values, |row| {
-            let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
-            Ok(Row {
-                rowid: row.get(0)?,
-                id: EntryId { server, number },
-                ts: row.get(3)?,
-                bytes: ROW_COST + row.get::<_, i64>(4)?,
-                file_bytes: row.get(5)?,
-            })
-        })?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        select_rows(self.connection, rest, values)
     }
 
     /// The oldest rows before a time.
@@ -356,4 +318,28 @@ impl<'a> Tables<'a> {
 /// The values of the columns `channel`, `server` and `seq`.
 pub(super) fn key(channel: i64, id: EntryId) -> [i64; 3] {
     [channel, id.server as i64, id.number as i64]
+}
+
+/// The rows of a channel that fit the rest of a query. The first value is the channel.
+pub(super) fn select_rows(
+    connection: &Connection,
+    rest: &str,
+    values: impl Params,
+) -> Result<Vec<Row>, Trouble> {
+    let select = format!(
+        "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
+         FROM archived WHERE channel = ? {rest}"
+    );
+    let mut select = connection.prepare_cached(&select)?;
+    let rows = select.query_map(values, |row| {
+        let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
+        Ok(Row {
+            rowid: row.get(0)?,
+            id: EntryId { server, number },
+            ts: row.get(3)?,
+            bytes: ROW_COST + row.get::<_, i64>(4)?,
+            file_bytes: row.get(5)?,
+        })
+    })?;
+    Ok(rows.collect::<Result<_, _>>()?)
 }

@@ -72,7 +72,7 @@ impl Node {
             self.peering.links.correct_dates(cx, group, &correction);
         }
         cx.channels.correct_own_dates(&correction);
-        self.sessions.correct_dates(&correction);
+        self.sessions.correct_dates(&correction, cx.now.unix);
         cx.out.emit(Output::CorrectDates(correction));
     }
 }

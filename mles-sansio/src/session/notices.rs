@@ -120,7 +120,7 @@ impl Sessions {
     }
 
     /// Moves the starts of sessions that have joined while the clock was wrong to the time before the error.
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
+    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection, now: u64) {
         let correct = |date: &mut u64, earliest: u64| {
             if *date > correction.latest_right {
                 *date = correction.floor.max(earliest)
@@ -140,7 +140,7 @@ impl Sessions {
             }
             if let DeliveryState::CatchingUp(catch_up) = &mut session.delivery {
                 correct(&mut catch_up.plan.floor, hidden_before);
-                catch_up.note_new_dates();
+                catch_up.note_new_dates(now);
             }
         }
     }

@@ -37,7 +37,7 @@ pub(super) struct Plan {
     pub(super) floor: u64,
     pub(super) expired_before: u64,
     /// The channel's retention, if it is kept.
-    keep: Option<Retention>,
+    pub(super) keep: Option<Retention>,
     /// The field `owners` of the answer, or nothing (Y2.3).
     pub(super) owners: String,
 }

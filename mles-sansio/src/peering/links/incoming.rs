@@ -96,6 +96,11 @@ impl Links {
             true => locate_hole(cx, group, &entry),
             false => _ = self.check_skip(cx, (conn, group), entry.order()), // V5.4
         }
+        let was_lost = cx.repairs
+            && cx
+                .channels
+                .get(group)
+                .is_some_and(|channel| channel.history.losses.reach(&entry));
         let is_deleted = cx.deletions.find(&label.channel, entry.id()).is_some();
         let accepted = cx.channels.update(group, |channel| {
             // V3.1
@@ -111,6 +116,11 @@ impl Links {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
+        // V9.3: the hole may be filled now, here and on the peers that have passed it.
+        if was_lost {
+            self.schedule_repair(cx, Some(&label.channel));
+            self.offer_repaired(cx, conn, &label.channel);
+        }
         cx.out.stats.link_accepted += 1;
         cx.out.stats.link_recovered += u64::from(recovering);
         Ok(Some((group, accepted)))

@@ -65,3 +65,8 @@ impl Oracle {
         Ok(runtime.take_answer())
     }
 }
+
+/// Runs the example on the project's front page.
+#[cfg(doctest)]
+#[doc = include_str!("../../../README.md")]
+struct FrontPage;

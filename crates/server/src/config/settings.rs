@@ -107,11 +107,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "private-channels": Number(Count("N"), 0..=10_000), default: "0", example: &["100"];
     }
     "Certificate authority" {
-        /// Email address at which the certificate authority (CA) can contact you.
+        /// Email address at which the certificate authority (CA) can contact you. Requires `domains`.
         "email": Text("ADDRESS", ANY), short: Some('e'), example: &["admin@example.org"];
 
         /// Directory in which the server stores its ACME account and certificates. Without the stored files, the server
-        /// would order new certificates at every start, which the CA allows only a few times a week.
+        /// would order new certificates at every start, which the CA allows only a few times a week. Requires `domains`.
         "cache": Directory, short: Some('c'), default: "~/.local/share/mles/acme",
             example: &["/var/lib/mles/acme"];
 
@@ -131,7 +131,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "acme-profile": Text("NAME", 1), example: &["shortlived"];
 
         /// Key id for external account binding (EAB). A CA such as ZeroSSL gives you this id with your account.
-        /// Requires `acme-eab-key-file`.
+        /// Requires `domains` and `acme-eab-key-file`.
         "acme-eab-kid": Text("ID", 1), example: &["kid-1"];
 
         /// File whose first line is the key for external account binding. Copy the key as the CA shows it, in

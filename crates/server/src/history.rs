@@ -26,6 +26,11 @@ mod backlog;
 pub mod config;
 pub(crate) mod counters;
 pub(crate) mod erase;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+pub(crate) mod health;
 pub(crate) mod latest;
 pub(crate) mod platform;
 #[cfg_attr(
@@ -43,9 +48,13 @@ mod waiter;
 #[cfg(feature = "history")]
 mod archive;
 #[cfg(feature = "history")]
+mod checksum;
+#[cfg(feature = "history")]
 pub mod contents;
 #[cfg(feature = "history")]
 mod database;
+#[cfg(feature = "history")]
+mod findings;
 #[cfg(feature = "history")]
 mod flusher;
 #[cfg(feature = "history")]
@@ -56,6 +65,8 @@ mod policy;
 mod read;
 #[cfg(feature = "history")]
 mod restore;
+#[cfg(feature = "history")]
+mod salvage;
 #[cfg(feature = "history")]
 pub(crate) mod stepped;
 #[cfg(feature = "history")]

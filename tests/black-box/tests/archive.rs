@@ -7,10 +7,12 @@ use black_box::{Binary, Ended, Launch, Response, Server, TempDir};
 use serde_json::Value;
 
 mod clocks;
+mod damage;
 mod failures;
 mod recovery;
 mod routes;
 mod servers;
+mod status;
 
 const ADMIN: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
 const ALICE: &str = "cp22plyqf3gpexdflp4ytx5eub";

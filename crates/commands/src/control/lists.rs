@@ -64,10 +64,12 @@ pub(super) fn channels(mut rows: Vec<ChannelRow>, is_json: bool) -> Result<ExitC
             sessions,
             messages,
             size(it.bytes),
+            it.archived
+                .map_or("-".to_owned(), |count| count.to_string()),
         ]
     });
     print(table(
-        ["CHANNEL", ">SESSIONS", ">MESSAGES", ">BYTES"],
+        ["CHANNEL", ">SESSIONS", ">MESSAGES", ">BYTES", ">ARCHIVED"],
         rows.collect(),
     ))
 }

@@ -3,7 +3,9 @@
 use std::process::ExitCode;
 
 use jiff::Timestamp;
-use mles_server::control::{CertificateStatus, Client, HistoryStatus, Location, Status};
+use mles_server::control::{
+    ArchiveStatus, CertificateStatus, Client, HistoryStatus, Location, Status,
+};
 use serde_json::json;
 
 use super::output::{counted, describe, duration, json, print, size};
@@ -48,6 +50,9 @@ fn lines(status: &Status) -> Vec<String> {
     let mut add = |label: &str, text: String| lines.push(format!("{label:12} {text}"));
     add("Sessions", sessions(status));
     add("History", history(&status.history));
+    if let Some(figures) = &status.archive {
+        add("Archive", archive(figures));
+    }
     let keys = match &status.keys {
         Some(keys) => format!("{} valid, {} expired", keys.valid, keys.expired),
         None => "no key file".to_owned(),
@@ -135,6 +140,21 @@ fn history(history: &HistoryStatus) -> String {
             .disk_free_bytes
             .map(|it| format!(", {} free", size(it))),
     );
+    text
+}
+
+fn archive(archive: &ArchiveStatus) -> String {
+    let mut text = format!("{} of {}", size(archive.bytes), size(archive.limit_bytes));
+    if let Some(oldest) = &archive.oldest {
+        text += &format!(", oldest message from {oldest:.10}");
+    }
+    text += &match archive.holes {
+        0 => ", no holes".to_owned(),
+        holes => format!(", {}", counted(holes, "hole")),
+    };
+    if archive.missing_payloads > 0 {
+        text += &format!(", {}", counted(archive.missing_payloads, "missing file"));
+    }
     text
 }
 

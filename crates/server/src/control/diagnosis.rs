@@ -16,8 +16,10 @@ use super::node::NodeHandle;
 use super::operator::Operator;
 use super::protocol::ClientFilter;
 use super::status::{
-    BlockStatus, CertificateStatus, KeyStatus, PeerStatus, Problem, PushStatus, Status,
+    ArchiveStatus, BlockStatus, CertificateStatus, KeyStatus, PeerStatus, Problem, PushStatus,
+    Status,
 };
+use crate::history::health::real_path;
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::program::{changed_settings, startup};
@@ -56,7 +58,7 @@ impl Status {
 
 impl Operator {
     pub(super) fn status(&self) -> Status {
-        let metrics = self.meter.snapshot();
+        let metrics = self.meter.snapshot_with_storage();
         let mut status = Status {
             state: "ok".to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -144,21 +146,44 @@ impl Operator {
         status.history.file = Some(shown(path));
         status.history.file_bytes = metrics.history_file.map(|it| it.bytes);
         let queue = self.history.file.as_ref().map(|(queue, _)| queue);
-        if queue.is_none_or(|queue| queue.has_failed()) {
-            let text = "The server can't write to the history file, so a stop would lose messages. Its log says why.";
-            status.fail("history_file_failed", text);
-        } else if queue.and_then(|it| it.paused_for()) > Some(SLOWED_LONG) {
+        let report = metrics.storage.clone().unwrap_or_default();
+        status.history.is_damaged = report.health.damage.is_some();
+        status.history.damaged_files = report
+            .set_aside
+            .iter()
+            .map(|(file, _)| shown(file))
+            .collect();
+        status.archive = report.health.archive.as_ref().map(|archive| ArchiveStatus {
+            bytes: archive.bytes,
+            limit_bytes: archive.limit,
+            oldest: archive.oldest.map(time),
+            holes: archive.holes,
+            missing_payloads: archive.missing_payloads,
+        });
+        let has_failed = queue.is_none_or(|queue| queue.has_failed());
+        for problem in report.problems(queue.map(|queue| &**queue)) {
+            match problem.is_error {
+                true => status.fail(problem.code, problem.text),
+                false => status.warn(problem.code, problem.text),
+            }
+        }
+        if !has_failed && queue.and_then(|it| it.paused_for()) > Some(SLOWED_LONG) {
             let text = "The disk has slowed senders for over a minute. Run 'mles who' to find the busiest.";
             status.warn("disk_slow", text);
         }
-        let directory = std::path::absolute(path).ok();
+        let directory = std::path::absolute(real_path(path)).ok();
         let directory = directory.as_deref().and_then(Path::parent);
         if let Some(disk) = directory.and_then(|it| rustix::fs::statvfs(it).ok()) {
             status.history.disk_free_bytes = Some(disk.f_bavail.saturating_mul(disk.f_frsize));
             // As in df, blocks that are reserved for root count neither way.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree);
             if is_nearly_full(used, used.saturating_add(disk.f_bavail)) {
-                let text = "The disk of the history file is more than 90 % full. Free some space, or lower --keep-bytes.";
+                let archived = status.archive.as_ref().map_or(0, |archive| archive.bytes);
+                let remedy = match archived > used.saturating_mul(disk.f_frsize) / 10 {
+                    true => "Free some space, or lower --keep-bytes.",
+                    false => "Most of that is not the archive, so remove other files.",
+                };
+                let text = format!("The disk of the history file is more than 90 % full. {remedy}");
                 status.warn("disk_high", text);
             }
         }

@@ -71,6 +71,11 @@ impl Operator {
     }
 
     pub(super) fn list_channels(&self, emit: Emit<'_, ChannelRow>) -> Result<(), String> {
+        let file = self.history.file.as_ref();
+        let mut archived = file.and_then(|(_, reader)| reader.count_messages().ok());
+        let is_kept = |name: &str| {
+            self.history.remote.is_none() && self.history.retentions.kept(name).is_some()
+        };
         let mut last = None;
         loop {
             let part = self.node.inspect(move |node, _| {
@@ -86,7 +91,7 @@ impl Operator {
             })?;
             last = part.last().map(|it| it.group);
             if last.is_none() {
-                return Ok(());
+                break;
             }
             for it in part {
                 emit(ChannelRow {
@@ -94,9 +99,25 @@ impl Operator {
                     sessions: it.sessions,
                     messages: it.messages,
                     bytes: it.bytes,
+                    archived: archived.as_mut().and_then(|counts| {
+                        counts.remove(&*it.name).or(is_kept(&it.name).then_some(0))
+                    }),
                 })?;
             }
         }
+        // These channels are not in memory.
+        archived
+            .into_iter()
+            .flatten()
+            .try_for_each(|(channel, count)| {
+                emit(ChannelRow {
+                    channel,
+                    sessions: 0,
+                    messages: 0,
+                    bytes: 0,
+                    archived: Some(count),
+                })
+            })
     }
 
     pub(super) fn list_messages(

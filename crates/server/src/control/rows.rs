@@ -38,6 +38,8 @@ pub struct ChannelRow {
     pub messages: u64,
     /// The bytes of their payloads.
     pub bytes: u64,
+    /// The number of its archived messages, if this server archives the channel and can read the archive.
+    pub archived: Option<u64>,
 }
 
 /// A message. A large message has neither `payload` nor `base64`.

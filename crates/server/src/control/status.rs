@@ -31,6 +31,8 @@ pub struct Status {
     pub memory_limit_bytes: Option<u64>,
     /// The history and its file.
     pub history: HistoryStatus,
+    /// Present if the history file has an archive.
+    pub archive: Option<ArchiveStatus>,
     /// Present if the server has a key file.
     pub keys: Option<KeyStatus>,
     /// The default send rate.
@@ -62,6 +64,27 @@ pub struct HistoryStatus {
     pub file_bytes: Option<u64>,
     /// The free space on the file's disk.
     pub disk_free_bytes: Option<u64>,
+    /// Whether the file has damage that the server has not repaired yet.
+    pub is_damaged: bool,
+    /// The damaged files that the server has replaced, and that still exist.
+    pub damaged_files: Vec<String>,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ArchiveStatus {
+    /// The size of the kept channels, including large payloads.
+    pub bytes: u64,
+    /// The limit on that size.
+    pub limit_bytes: u64,
+    /// The time of the oldest message.
+    pub oldest: Option<String>,
+    /// The number of places where messages are missing that have not expired.
+    pub holes: u64,
+    /// The number of messages whose payload files are missing.
+    pub missing_payloads: u64,
 }
 
 /// A part of [`Status`].

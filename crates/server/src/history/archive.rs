@@ -5,10 +5,13 @@
 //! | `insert`, `write` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `files` | payloads that are stored apart |
+//! | `payloads` | turns messages whose files are missing into stubs |
+//! | `figures` | measures the archive for `mles status` |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use mles_sansio::history::Deletion;
@@ -16,14 +19,17 @@ use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
 use crate::history::backlog::{Missed, Turn};
+use crate::history::checksum;
 use crate::history::config::ArchiveSettings;
 use crate::history::database::{Trouble, dates};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
+pub(crate) mod figures;
 pub(crate) mod files;
 mod guard;
 mod insert;
+mod payloads;
 pub(crate) mod read;
 pub(crate) mod readers;
 pub(crate) mod senders;
@@ -32,7 +38,7 @@ mod tests;
 mod upkeep;
 pub(crate) mod write;
 
-use files::Files;
+use files::{FileId, Files};
 use upkeep::Upkeep;
 use write::Tables;
 
@@ -44,11 +50,22 @@ pub(crate) struct Archive {
     settings: ArchiveSettings,
     pub(crate) files: Files,
     upkeep: Upkeep,
+    /// The payloads that are known to be missing.
+    missing: BTreeSet<FileId>,
 }
 
 /// Whether a file has the tables of the archive.
 pub(crate) fn exists(connection: &Connection) -> Result<bool, Trouble> {
     Ok(connection.table_exists(None, "archived")?)
+}
+
+/// Creates the tables of the archive, or adds what a file of an earlier version lacks.
+pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
+    if !exists(connection)? {
+        connection.execute_batch(SCHEMA)?;
+    }
+    connection.execute_batch(senders::TABLE)?;
+    checksum::add_column(connection, "archived")
 }
 
 impl Archive {
@@ -67,17 +84,19 @@ impl Archive {
             settings: settings.clone(),
             files,
             upkeep: Upkeep::default(),
+            missing: BTreeSet::new(),
         };
         archive.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
-        if !exists {
-            connection.execute_batch(SCHEMA)?;
-        }
-        connection.execute_batch(senders::TABLE)?;
+        create_tables(connection)?;
         archive.files.settle(connection)?;
         archive.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
             tables.execute(created, [tables.now as i64])?;
+            if !exists {
+                // The window may have lost messages of any channel before there was an archive.
+                tables.execute("INSERT OR IGNORE INTO hole SELECT 0, 0, 0, ts, ts, ts FROM lost WHERE channel = ''", [])?;
+            }
             adopt::adopt(tables, true)
         })?;
         connection.execute_batch("COMMIT")?;
@@ -148,6 +167,17 @@ impl Archive {
                 .iter()
                 .try_for_each(|it| adopt::narrow_hole(tables, it))
         })
+    }
+
+    /// Adds the messages and the losses of the window's table, as a start does. The backlog must be empty.
+    pub(crate) fn adopt_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| adopt::adopt(tables, true))?;
+        // A salvage may not know the date of a hole. It is before the next message of the same origin.
+        let next = "(SELECT ts FROM archived WHERE channel = hole.channel AND server = hole.server AND seq > hole.seq \
+                    ORDER BY seq LIMIT 1)";
+        Ok(connection.execute_batch(&format!(
+            "UPDATE hole SET ts = {next} - 1 WHERE kind = 0 AND ts > {next}"
+        ))?)
     }
 
     /// Removes up to this many messages that the settings no longer allow. Returns the channels whose older messages

@@ -248,6 +248,11 @@ impl Backlog {
         self.lines.is_empty() && self.missed.is_empty() && !self.has_missed_more
     }
 
+    /// Whether messages have found no room since the last turn.
+    pub(crate) fn is_overflowing(&self) -> bool {
+        !self.missed.is_empty() || self.has_missed_more
+    }
+
     /// Whether the next turn should not wait for the interval between commits.
     pub(crate) fn is_due(&self) -> bool {
         !self.is_empty() && (self.cost >= self.scale.of(TURN) || self.waiters > 0)

@@ -1,13 +1,16 @@
 //! The state of the file with the history (`--history-file`).
 
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 
+use super::health::{Health, Report};
+use super::platform::Machine;
+
 /// Set by the thread that writes the file: the state, and since when a message waits to be written.
 #[derive(Debug, Default)]
-pub struct HistoryFile(Mutex<(HistoryFileState, Option<Instant>)>);
+pub struct HistoryFile(Mutex<(HistoryFileState, Option<Instant>)>, Mutex<Health>);
 
 /// The values at one moment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,6 +41,16 @@ impl HistoryFile {
     /// Records whether the thread that writes the file is running.
     pub fn set_open(&self, is_open: bool) {
         lock(&self.0).0.is_open = is_open;
+    }
+
+    pub(crate) fn health(&self) -> MutexGuard<'_, Health> {
+        lock(&self.1)
+    }
+
+    /// Looks at the file's folder, so the node's thread must not call it.
+    pub(crate) fn report(&self, machine: &Machine) -> Report {
+        let health = self.health().clone();
+        Report::new(health, machine)
     }
 
     pub(crate) fn state(&self) -> HistoryFileState {

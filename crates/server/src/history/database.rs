@@ -11,16 +11,18 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::file::with_suffix;
 use mles_sansio::{DateCorrection, Input, Kind, Name};
-use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
-use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension};
+use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Statement};
 
 use crate::history::archive::readers::Open;
 use crate::history::archive::{self, Archive};
+use crate::history::checksum;
 use crate::history::flusher::Flusher;
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
 use crate::history::queue::Stored;
 
+mod care;
 mod changes;
 pub(crate) mod dates;
 pub(crate) mod deletions;
@@ -31,7 +33,7 @@ pub(crate) mod watches;
 /// Why a file can't be used.
 #[derive(Debug)]
 pub(crate) enum Trouble {
-    /// It is not a database any more. It has to be set aside.
+    /// A part of it is unreadable or altered. It has to be salvaged.
     Damaged(String),
     /// It belongs to another program, or to a later version. It must not be changed.
     Foreign(String),
@@ -39,6 +41,16 @@ pub(crate) enum Trouble {
     InUse,
     /// Something that may pass: no room, no permission, another program that keeps it busy.
     Passing(String),
+}
+
+impl Trouble {
+    pub(crate) fn altered(table: &str) -> Self {
+        Self::Damaged(format!("a row of the table '{table}' is altered"))
+    }
+
+    fn emptied() -> Self {
+        Self::Damaged("it was emptied or deleted".to_owned())
+    }
 }
 
 impl fmt::Display for Trouble {
@@ -52,11 +64,19 @@ impl fmt::Display for Trouble {
 
 impl From<rusqlite::Error> for Trouble {
     fn from(error: rusqlite::Error) -> Self {
-        match error.sqlite_error_code() {
-            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => {
-                Self::Damaged(error.to_string())
-            }
-            _ => Self::Passing(error.to_string()),
+        use rusqlite::Error::{FromSqlConversionFailure, InvalidColumnType, Utf8Error};
+        let why = error.to_string();
+        // SQLite has no error code for a damaged format number in the header.
+        let is_damage = matches!(
+            error.sqlite_error_code(),
+            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase)
+        ) || matches!(
+            error,
+            FromSqlConversionFailure(..) | InvalidColumnType(..) | Utf8Error(..)
+        ) || why.starts_with("unsupported file format");
+        match is_damage {
+            true => Self::Damaged(why),
+            false => Self::Passing(why),
         }
     }
 }
@@ -76,8 +96,6 @@ pub(crate) struct Database {
     archive: Option<Archive>,
     /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
     empty_log_at: Option<(Instant, Duration)>,
-    /// Whether it replaces a damaged file, and so lacks that one's archive.
-    pub(crate) is_replacement: bool,
     connection: Connection,
     /// Dropped after the connection.
     _lock: Lock,
@@ -134,22 +152,21 @@ impl Database {
     }
 
     fn open_locked(path: &Path, lock: Lock, machine: &Machine) -> Result<Self, Trouble> {
+        // The folder shows that there was an archive.
+        if lock.database.metadata()?.len() == 0
+            && archive::folder_of(path)
+                .join(archive::files::PENDING)
+                .exists()
+        {
+            return Err(Trouble::emptied());
+        }
         let connection = connect(path)?;
-        let has_tables = has_tables(&connection)?;
+        has_tables(&connection)?; // The file of another program must not be changed.
         connection.execute_batch(&format!(
             "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
              PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {LOG_KEPT};"
         ))?;
-        if !has_tables {
-            connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
-        }
-        // Earlier versions name the columns that they use, so they can still use the file.
-        for column in ["sent", "who"] {
-            if !has_column(&connection, column)? {
-                connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
-            }
-        }
-        deletions::add_tables(&connection)?;
+        create_tables(&connection)?;
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
@@ -157,7 +174,6 @@ impl Database {
             machine: machine.clone(),
             archive: None,
             empty_log_at: None,
-            is_replacement: false,
             connection,
             file: identity(lock.database.metadata()),
             _lock: lock,
@@ -220,6 +236,9 @@ impl Database {
             let gone = "it was deleted, or its disk is gone";
             return Err(Trouble::Passing(gone.to_owned()));
         }
+        if self._lock.database.metadata()?.len() == 0 {
+            return Err(Trouble::emptied());
+        }
         self.connection
             .prepare_cached("BEGIN IMMEDIATE")?
             .execute([])?;
@@ -253,20 +272,24 @@ impl Database {
                 self.window_bytes += stored.record.cost();
                 let entry = &stored.record;
                 let payload = payload_value(entry.frame.kind, &entry.frame.payload);
-                let values: [&dyn ToSql; 9] = [
-                    &self.last_id,
-                    &channel,
-                    &entry.origin.0.to_be_bytes(),
-                    &(entry.seq as i64),
-                    &(entry.ts as i64),
-                    &&*entry.uid,
-                    &payload,
-                    &entry.sent.map(|sent| sent.to_string()),
-                    &stored.who.as_deref(),
+                let (origin, sent) = (
+                    entry.origin.0.to_be_bytes(),
+                    entry.sent.map(|sent| sent.to_string()),
+                );
+                let mut values = [
+                    ValueRef::Integer(channel),
+                    ValueRef::Blob(&origin),
+                    ValueRef::Integer(entry.seq as i64),
+                    ValueRef::Text(entry.uid.as_bytes()),
+                    sent.as_deref().into(),
+                    payload,
+                    ValueRef::Null,
+                    ValueRef::Integer(self.last_id),
+                    ValueRef::Integer(entry.ts as i64),
+                    stored.who.as_deref().into(),
                 ];
-                for (column, value) in values.iter().enumerate() {
-                    insert.raw_bind_parameter(row * values.len() + column + 1, value)?;
-                }
+                values[6] = ValueRef::Integer(checksum::of(&values[..6]));
+                bind_row(&mut insert, row, &values)?;
             }
             insert.raw_execute()?;
         }
@@ -334,10 +357,43 @@ impl Database {
     }
 }
 
+/// Creates the window's tables, or adds what a file of an earlier version lacks.
+pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
+    if !has_tables(connection)? {
+        connection.execute_batch(&format!("BEGIN;\n{SCHEMA}\nCOMMIT;"))?;
+    }
+    // Earlier versions name the columns that they use, so they can still use the file.
+    for column in ["sent", "who"] {
+        if !has_column(connection, column)? {
+            connection.execute_batch(&format!("ALTER TABLE entry ADD COLUMN {column} TEXT"))?;
+        }
+    }
+    checksum::add_column(connection, "entry")?;
+    deletions::add_tables(connection)
+}
+
+/// Sets the values of one row, in a statement that inserts several.
+pub(crate) fn bind_row(
+    insert: &mut Statement<'_>,
+    row: usize,
+    values: &[ValueRef<'_>],
+) -> Result<(), Trouble> {
+    for (column, value) in values.iter().enumerate() {
+        // A statement from the cache has no bindings, which means NULL.
+        if !matches!(value, ValueRef::Null) {
+            insert.raw_bind_parameter(
+                row * values.len() + column + 1,
+                ToSqlOutput::Borrowed(*value),
+            )?;
+        }
+    }
+    Ok(())
+}
+
 fn insert_statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR ROLLBACK INTO entry (id, channel, origin, seq, ts, uid, payload, sent, who) VALUES {values}"
+        "INSERT OR ROLLBACK INTO entry (channel, origin, seq, uid, sent, payload, checksum, id, ts, who) VALUES {values}"
     )
 }
 
@@ -347,11 +403,11 @@ fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
 }
 
 /// A payload as a value of SQLite, which tells text from binary data.
-pub(crate) fn payload_value(kind: Kind, payload: &[u8]) -> ToSqlOutput<'_> {
-    ToSqlOutput::Borrowed(match kind {
+pub(crate) fn payload_value(kind: Kind, payload: &[u8]) -> ValueRef<'_> {
+    match kind {
         Kind::Text => ValueRef::Text(payload),
         Kind::Binary => ValueRef::Blob(payload),
-    })
+    }
 }
 
 /// Device and number of a file.
@@ -402,30 +458,6 @@ pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Tr
     Ok(connection.prepare_cached(select)?.exists([name])?)
 }
 
-/// Renames a damaged file and its write-ahead log to the first free name, and returns that.
-pub(crate) fn set_aside(path: &Path) -> std::io::Result<PathBuf> {
-    let first = with_suffix(path, ".damaged");
-    let has_archive = |path: &Path| archive::folder_of(path).exists();
-    // An archive may be the only copy of its messages, so it is never replaced.
-    let most = if has_archive(path) || has_archive(&first) {
-        usize::MAX
-    } else {
-        ASIDE_MAX
-    };
-    let names = (2..=most).map(|number| with_suffix(&first, &format!("-{number}")));
-    // Without a free name, the first file is replaced: a disk that keeps failing must not be filled.
-    let mut names = std::iter::once(first.clone()).chain(names);
-    let to = names
-        .find(|name| !name.exists() && !has_archive(name))
-        .unwrap_or(first);
-    std::fs::rename(path, &to)?;
-    // None of these needs to be there.
-    let _ = std::fs::rename(archive::folder_of(path), archive::folder_of(&to));
-    let _ = std::fs::rename(with_suffix(path, "-wal"), with_suffix(&to, "-wal"));
-    let _ = std::fs::remove_file(with_suffix(path, "-shm"));
-    Ok(to)
-}
-
 /// `Mles` in ASCII: marks the file as one of this program.
 const APPLICATION: i64 = 0x4d6c_6573;
 
@@ -451,6 +483,3 @@ pub(crate) const LOG_KEPT: u64 = 8 << 20;
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Files that are set aside.
-const ASIDE_MAX: usize = 9;

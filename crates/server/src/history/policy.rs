@@ -127,6 +127,11 @@ impl Policy {
         )
     }
 
+    /// Whether the writer is between transactions, and the node still runs.
+    pub(super) fn is_idle(&self) -> bool {
+        !self.is_closed && matches!(self.state, State::Writing { .. } | State::Failed { .. })
+    }
+
     /// New messages of a complete file do not wait for the end of a comparison.
     pub(super) fn commits_during_comparison(&self, now: Instant, has_waiters: bool) -> bool {
         self.state == State::Trimming && (self.next_commit <= now || has_waiters)

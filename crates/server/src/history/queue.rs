@@ -332,6 +332,10 @@ impl Queue {
         lock(&self.state).backlog.has_failed(self.machine.now())
     }
 
+    pub(crate) fn is_overflowing(&self) -> bool {
+        lock(&self.state).backlog.is_overflowing()
+    }
+
     /// For how long senders have been paused.
     pub(crate) fn paused_for(&self) -> Option<Duration> {
         lock(&self.state)

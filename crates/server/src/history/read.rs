@@ -8,9 +8,10 @@ use bytes::Bytes;
 use mles_sansio::history::{self, Deletion, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
+use rusqlite::{Connection, OpenFlags, Row};
 
 use crate::history::archive::senders;
+use crate::history::checksum;
 use crate::history::database::{BUSY_TIMEOUT, Trouble, dates, has_column, has_tables, watches};
 use crate::history::queue::Stored;
 
@@ -99,9 +100,9 @@ pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble>
         };
         Ok(parse())
     })?;
-    Ok(losses
-        .filter_map(Result::transpose)
-        .collect::<Result<_, _>>()?)
+    losses
+        .map(|loss| loss?.ok_or_else(|| Trouble::altered("lost")))
+        .collect()
 }
 
 fn read_entries(
@@ -123,21 +124,34 @@ fn read_entries(
     } else {
         "NULL"
     };
+    let checksum = checksum::column(connection, "entry")?;
     let select = format!(
-        "SELECT channel, origin, seq, ts, uid, payload, {sent} FROM entry ORDER BY {order}"
+        "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM entry ORDER BY {order}"
     );
     let mut select = connection.prepare(&select)?;
     let mut rows = select.query([])?;
+    let mut result = Ok(());
     while let Some(row) = rows.next()? {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
-        // Rows that no server has written are left out.
-        if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids)) {
+        if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids))
+            && is_intact(row)?
+        {
             let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
             let (channel, record) = (channel.clone(), Record { entry, sent });
             restore(Input::Restore { channel, record });
+        } else if result.is_ok() {
+            result = Err(Trouble::altered("entry"));
         }
     }
-    Ok(())
+    result
+}
+
+fn is_intact(row: &Row<'_>) -> rusqlite::Result<bool> {
+    let [channel, origin, seq, _, uid, payload, sent, sum] = checksum::values(row)?;
+    Ok(checksum::matches(
+        sum,
+        &[channel, origin, seq, uid, sent, payload],
+    ))
 }
 
 /// The row of the window's table with this id, in a file that a server has opened.
@@ -147,17 +161,24 @@ pub(crate) fn stored(
     channel: &Name,
     uids: &mut HashSet<Name>,
 ) -> Result<Option<Stored>, Trouble> {
-    let select = "SELECT channel, origin, seq, ts, uid, payload, sent, who FROM entry WHERE id = ?";
-    let found = connection.prepare_cached(select)?.query_row([id], |row| {
+    let checksum = checksum::column(connection, "entry")?;
+    let select = format!(
+        "SELECT channel, origin, seq, ts, uid, payload, sent, {checksum}, who FROM entry WHERE id = ?"
+    );
+    let mut select = connection.prepare_cached(&select)?;
+    let mut found = select.query_and_then([id], |row| {
+        if !is_intact(row)? {
+            return Err(Trouble::altered("entry"));
+        }
         let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
-        let (sent, who) = (text(6)?.and_then(Sent::parse), text(7)?.map(Name::from));
+        let (sent, who) = (text(6)?.and_then(Sent::parse), text(8)?.map(Name::from));
         Ok(entry(row, uids).map(|entry| Stored {
             channel: channel.clone(),
             record: Record { entry, sent },
             who,
         }))
-    });
-    Ok(found.optional()?.flatten())
+    })?;
+    found.next().unwrap_or(Ok(None))
 }
 
 /// The frame of a payload; `None` if no server writes such a value.

@@ -1,5 +1,6 @@
 //! Reading the file into the node.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -10,11 +11,11 @@ use crate::history::platform::Machine;
 use mles_common::io::file::with_suffix;
 use mles_sansio::{Input, Notice, Now, Output, history};
 
-use crate::history::database::{Database, Trouble, set_aside};
+use crate::history::database::{Database, Trouble};
 use crate::history::read::read_only;
 
-/// Opens the file for writing, after all its entries were passed to `restore`. A damaged one is set aside, and a new one
-/// takes its place.
+/// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged,
+/// `restore` gets what SQLite can still read.
 pub(crate) fn open(
     path: &Path,
     patience: Duration,
@@ -31,11 +32,32 @@ pub(crate) fn open(
     });
     match opened {
         Err(Trouble::Damaged(why)) => {
-            let _ = read_only(path, restore);
-            replace(path, &why, machine)
+            read_damaged(path, restore);
+            Err(Trouble::Damaged(why))
         }
         Err(Trouble::Passing(why)) => Err(Trouble::Passing(inaccessible(path).unwrap_or(why))),
         opened => opened,
+    }
+}
+
+/// Restores the readable entries. The last skipped number of each channel and origin counts as a loss.
+fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
+    let mut sources: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
+    let _ = read_only(path, &mut |input| {
+        if let Input::Restore { channel, record } = &input {
+            sources
+                .entry((channel.clone(), record.origin))
+                .or_default()
+                .insert(record.seq, record.ts);
+        }
+        restore(input);
+    });
+    for ((channel, origin), times) in sources {
+        let follows_loss = |seq: u64| seq > 1 && !times.contains_key(&(seq - 1));
+        if let Some((seq, ts)) = times.iter().rfind(|(seq, _)| follows_loss(**seq)) {
+            let loss = history::Loss::new(channel, origin, seq - 1, ts.saturating_sub(1));
+            restore(history::Input::RestoreLoss(loss).into());
+        }
     }
 }
 
@@ -133,19 +155,6 @@ pub(crate) fn open_first(
         );
     }
     opened
-}
-
-/// Sets a damaged file aside, and makes a new one.
-pub(crate) fn replace(path: &Path, why: &str, machine: &Machine) -> Result<Database, Trouble> {
-    let shown = path.display();
-    let aside = set_aside(path).map_err(|error| Trouble::Passing(format!("{why}, and {error}")))?;
-    let aside = aside.display();
-    tracing::warn!(
-        "--history-file: '{shown}' is damaged ({why}): renamed it to '{aside}', and started a new one"
-    );
-    let mut database = Database::open(path, Duration::ZERO, machine)?;
-    database.is_replacement = true;
-    Ok(database)
 }
 
 /// Time to wait for a server that is ending, so that the first members here get its last messages.

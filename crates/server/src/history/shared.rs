@@ -1,5 +1,6 @@
 //! The history for other threads: HTTP requests and the control socket.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -96,6 +97,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
         filter: &Filter,
         visit: &mut dyn FnMut(Candidate<'_>),
     ) -> Result<(), Unavailable>;
+
+    /// The number of messages of each channel in this server's own archive.
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        Ok(BTreeMap::new())
+    }
 
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;

@@ -15,6 +15,7 @@ use mles_sansio::{EntryId, Frame, Now, header};
 use super::Recorder;
 use super::archive::readers::Readers;
 use super::config::ArchiveSettings;
+use super::counters::HistoryFile;
 use super::erase::{Eraser, Filter};
 use super::platform::{Machine, Platform};
 use super::queue::Queue;
@@ -36,6 +37,7 @@ pub struct MainLoop {
 #[derive(Debug)]
 pub struct Services {
     history: History,
+    counters: Arc<HistoryFile>,
     queue: Arc<Queue>,
     readers: Arc<Readers>,
     fetches: Receiver<Fetch>,
@@ -65,7 +67,8 @@ pub fn start(
     .for_each(drop);
     let inbox = Inbox::default();
     let queue = Arc::new(Queue::new(inbox.clone(), Machine(platform)));
-    let storage = Storage::open(path, &settings, &mut node, &Arc::default(), &queue)?;
+    let counters = Arc::default();
+    let storage = Storage::open(path, &settings, &mut node, &counters, &queue)?;
     let Storage {
         recorder,
         writer,
@@ -74,6 +77,7 @@ pub fn start(
     } = storage.ok_or("the file belongs to another program")?;
     let services = Services {
         history: recorder.share(&inbox),
+        counters,
         queue,
         readers,
         fetches,
@@ -136,6 +140,25 @@ impl Services {
     /// Checks whether the writer hangs. Returns when to check again.
     pub fn watch(&self, now: Instant) -> Option<Instant> {
         self.queue.watch_once(now)
+    }
+
+    /// The codes of the errors that `mles status` reports for the history file.
+    pub fn errors(&self) -> Vec<&'static str> {
+        let problems = self
+            .counters
+            .report(&self.queue.machine)
+            .problems(Some(&self.queue));
+        problems
+            .iter()
+            .filter(|problem| problem.is_error)
+            .map(|problem| problem.code)
+            .collect()
+    }
+
+    /// Runs the daily check of the file now.
+    pub fn check_file(&self) {
+        let folder = super::archive::folder_of(&self.counters.health().path);
+        let _ = super::salvage::check::check(&self.readers, &folder, true); // The readers report every error.
     }
 
     /// The node's next request for the archive.

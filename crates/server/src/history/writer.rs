@@ -9,14 +9,16 @@ use crate::history::archive::readers::Readers;
 use crate::history::backlog::{MISSED_MAX, Missed, Turn, WriterState};
 use crate::history::config::ArchiveSettings;
 use crate::history::database::{Database, Trouble};
+use crate::history::health::WriteError;
 use crate::history::policy::{Operation, Policy};
 use crate::history::queue::{Changes, Queue, Stored, Waiting};
-use crate::history::restore::replace;
 use crate::history::waiter::Waiter;
 use crate::observe::metrics::HistoryFile;
+use care::Care;
 use complete::Comparison;
 use marks::Marks;
 
+mod care;
 mod complete;
 mod log;
 mod marks;
@@ -38,6 +40,7 @@ pub struct Writer {
     pending: Pending,
     comparison: Comparison,
     marks: Marks,
+    care: Care,
     /// The number of messages that could not be written at first.
     delayed: u64,
     /// Present if the window's table may have messages that the archive has missed. It lists those that are known.
@@ -71,6 +74,17 @@ pub enum Next {
 impl Writer {
     /// Executes one operation.
     pub fn step(&mut self, now: Instant) -> Next {
+        let next_care = self.take_care(now).unwrap_or_else(|trouble| {
+            self.fail(trouble);
+            Some(now)
+        });
+        match self.operate(now) {
+            Next::Wait(until) => Next::Wait(until.into_iter().chain(next_care).min()),
+            next @ (Next::Now | Next::Never) => next,
+        }
+    }
+
+    fn operate(&mut self, now: Instant) -> Next {
         let next_upkeep = self
             .database
             .as_ref()
@@ -111,7 +125,7 @@ impl Writer {
     }
 
     fn end(&mut self) -> Next {
-        (self.database, self.pending) = Default::default();
+        (self.database, self.care.standby, self.pending) = Default::default();
         self.counters.set_open(false);
         self.queue.end();
         Next::Never
@@ -185,6 +199,7 @@ impl Writer {
         let database = opened(&mut self.database)?;
         database.apply(&self.pending.turn, &self.pending.changes)?;
         database.commit()?;
+        self.care.has_changed = self.counters.health().archive.is_some();
         (self.pending.new, self.pending.changes) = Default::default();
         let turn = std::mem::take(&mut self.pending.turn);
         if turn.has_hole() && !self.settings.retentions.keeps_nothing() {
@@ -260,14 +275,17 @@ impl Writer {
         if let Some(database) = &mut self.database {
             database.roll_back();
         }
+        if let Trouble::Damaged(why) = trouble {
+            self.counters.health().damage.get_or_insert(why);
+            let _ = self.stand_by(); // The salvage tries again, and reports the error.
+            return;
+        }
+        self.counters.health().write_error = Some(match is_in_use {
+            true => WriteError::InUse,
+            false => WriteError::Failed(trouble.to_string()),
+        });
         let path = self.path.display();
-        if let Trouble::Damaged(why) = &trouble {
-            self.database = None; // It has the lock.
-            match replace(&self.path, why, &self.queue.machine) {
-                Ok(database) => self.database = Some(database),
-                Err(trouble) => tracing::warn!("--history-file: '{path}': {trouble}"),
-            }
-        } else if !is_first {
+        if !is_first {
             tracing::debug!("--history-file: '{path}': {trouble}");
         } else if is_in_use {
             tracing::warn!(
@@ -283,6 +301,7 @@ impl Writer {
     }
 
     fn refuse(&self, why: &str) {
+        self.counters.health().write_error = Some(WriteError::Foreign(why.to_owned()));
         let path = self.path.display();
         tracing::warn!(
             "--history-file: not using '{path}': {why}; this server keeps its history in memory only"

@@ -34,6 +34,7 @@ pub struct Snapshot {
     pub(crate) history_limit: u64,
     /// `None` without `--history-file`.
     pub(crate) history_file: Option<HistoryFileState>,
+    pub(crate) storage: Option<crate::history::health::Report>,
     /// `None` without `--keys`.
     pub(crate) keys: Option<crate::keys::Usage>,
     /// `None` without push.

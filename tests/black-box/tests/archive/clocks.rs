@@ -16,7 +16,7 @@ black_box::suite!(
 const OPTIONS: &str = "--keep forever --limit 1";
 
 impl Site {
-    fn control(&self, server: &Server, line: &str) -> Ended {
+    pub(super) fn control(&self, server: &Server, line: &str) -> Ended {
         let line = format!("{line} --port {}", server.address().port());
         let home = ("XDG_DATA_HOME", server.home().path().to_str().unwrap());
         Tool::start(&self.binary, &Vec::from_iter(line.split(' ')), &[home]).wait()

@@ -17,7 +17,6 @@ black_box::suite!(
 
 black_box::shared!(
     killed_three_times,
-    a_damaged_archive_is_set_aside,
     earlier_files_migrate,
     opens_version_2,
     a_mistyped_retention_deletes_nothing,
@@ -211,25 +210,6 @@ fn a_full_disk_stops_no_delivery(binary: &Binary) {
     server.wait_for_warning(&["the archive lacks some messages"]);
     post(&server, ALICE, "open.room", "afterwards");
     assert_eq!(read(&server).pop().unwrap()["gap"], true);
-}
-
-fn a_damaged_archive_is_set_aside(binary: &Binary) {
-    let site = Site::new(binary);
-    let server = site.start("--keep 1y");
-    post(&server, ALICE, "family", photo("wedding", 30_000));
-    server.stop().assert_code(0);
-    let mut file = fs::File::options().write(true).open(&site.file).unwrap();
-    file.write_all(&[b'x'; 1024]).unwrap();
-    let server = site.start("--keep 1y");
-    server.wait_for_warning(&["is damaged"]);
-    server.wait_for_warning(&["the archive lacks some messages"]);
-    assert!(is_on_disk(
-        &site.folder.path().join("history.db.damaged-files"),
-        "wedding"
-    ));
-    post(&server, ALICE, "family", "afterwards");
-    let found = pages(&server, ALICE, "family", "");
-    assert_eq!((found.len(), &found[0]["gap"]), (1, &true.into()));
 }
 
 /// The samples are the files of d3a7d78 and 69dd6eaa.

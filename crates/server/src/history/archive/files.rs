@@ -15,18 +15,16 @@ use mles_sansio::EntryId;
 use rusqlite::Connection;
 
 use crate::history::database::Trouble;
+use crate::history::health::FREE_MIN;
 use crate::history::platform::Machine;
 
 /// Larger payloads are stored apart, in bytes.
 pub(crate) const INLINE_MAX: usize = 16 << 10;
 
-/// With less free disk space, no further file is written, in bytes.
-const FREE_MIN: u64 = 256 << 20;
-
 pub(crate) const PENDING: &str = "pending";
 
 /// Identifies a file by the id of its channel and of its message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FileId(pub(crate) i64, pub(crate) EntryId);
 
 impl FileId {
@@ -42,7 +40,7 @@ impl FileId {
 
 #[derive(Debug)]
 pub(crate) struct Files {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     log: PathBuf,
     pub(super) machine: Machine,
     /// Whether `pending` may contain a file.
@@ -143,6 +141,32 @@ impl Files {
     }
 }
 
+/// The size of a file in bytes, if it exists.
+pub(crate) fn length_of(folder: &Path, id: FileId) -> io::Result<Option<u64>> {
+    locate(folder, id, |path| Ok(path.metadata()?.len()))
+}
+
+/// Moves the files that have no row into another folder.
+pub(crate) fn move_unused(
+    connection: &Connection,
+    folder: &Path,
+    to: &Path,
+) -> Result<(), Trouble> {
+    let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ?";
+    for file in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
+        let name = file?.file_name();
+        if let Some(FileId(channel, id)) = name.to_str().and_then(FileId::parse)
+            && !connection
+                .prepare_cached(select)?
+                .exists(super::write::key(channel, id))?
+        {
+            DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+            fs::rename(folder.join(&name), to.join(&name))?;
+        }
+    }
+    Ok(())
+}
+
 /// Calls `open` with the place of a file, which may move meanwhile. `None` if the file is gone.
 pub(crate) fn locate<T>(
     folder: &Path,
@@ -169,7 +193,7 @@ pub(crate) fn remove_channel(folder: &Path, channel: i64) -> io::Result<()> {
     Ok(())
 }
 
-fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub(crate) fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         result => result.map(Some),

@@ -3,11 +3,13 @@
 use std::sync::LazyLock;
 
 use mles_sansio::history::HoleKind;
-use rusqlite::{Statement, ToSql, params};
+use rusqlite::types::ValueRef::{Integer, Null, Text};
+use rusqlite::{Statement, params};
 
 use super::files::{FileId, INLINE_MAX};
 use super::write::{ROW_COST, Tables};
-use crate::history::database::{Trouble, payload_value};
+use crate::history::checksum;
+use crate::history::database::{Trouble, bind_row, payload_value};
 use crate::history::queue::Stored;
 
 /// The messages that one statement adds. Each statement has to open the table and its indexes.
@@ -93,16 +95,19 @@ impl Tables<'_> {
         let record = &stored.record;
         if self.last_origin.replace(record.origin) != Some(record.origin) {
             let origin = params![record.id().server as i64, record.origin.0.to_be_bytes()];
-            self.execute("INSERT OR IGNORE INTO origin VALUES (?, ?)", origin)?;
+            // A salvage pads an id that it can't recover with zeros.
+            let insert = "INSERT INTO origin VALUES (?1, ?2) ON CONFLICT DO UPDATE SET node = ?2 \
+                          WHERE node != ?2 AND substr(node, 7) = zeroblob(10)";
+            self.execute(insert, origin)?;
         }
         self.channel(&stored.channel)
     }
 }
 
 fn statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR IGNORE INTO archived (channel, ts, server, seq, uid, sent, who, size, has_file, payload) VALUES {values}"
+        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file) VALUES {values}"
     )
 }
 
@@ -116,20 +121,24 @@ fn bind(
     let record = &stored.record;
     let (id, payload) = (record.id(), &record.frame.payload);
     let inline: &[u8] = if has_file.is_some() { &[] } else { payload };
-    let values: [&dyn ToSql; 10] = [
-        &channel,
-        &(record.ts as i64),
-        &(id.server as i64),
-        &(id.number as i64),
-        &&*record.uid,
-        &record.sent.map(|sent| sent.to_string()),
-        &stored.who.as_deref(),
-        &has_file.map(|_| payload.len() as i64),
-        &has_file.filter(|it| *it),
-        &payload_value(record.frame.kind, inline),
+    let sent = record.sent.map(|sent| sent.to_string());
+    let mut values = [
+        Integer(channel),
+        Integer(id.server as i64),
+        Integer(id.number as i64),
+        Text(record.uid.as_bytes()),
+        sent.as_deref().into(),
+        has_file.map_or(Null, |_| Integer(payload.len() as i64)),
+        payload_value(record.frame.kind, inline),
+        Null,
+        Integer(record.ts as i64),
+        stored.who.as_deref().into(),
+        if has_file == Some(true) {
+            Integer(1)
+        } else {
+            Null
+        },
     ];
-    for (column, value) in values.iter().enumerate() {
-        insert.raw_bind_parameter(row * values.len() + column + 1, value)?;
-    }
-    Ok(())
+    values[7] = Integer(checksum::of(&values[..7]));
+    bind_row(insert, row, &values)
 }

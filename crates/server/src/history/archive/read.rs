@@ -10,12 +10,14 @@ use bytes::{Bytes, BytesMut};
 use mles_sansio::history::{Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub};
 use mles_sansio::internal::Visitor;
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
-use rusqlite::types::ValueRef;
+use rusqlite::types::ValueRef::{self, Integer};
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
 
 use super::files::{FileId, locate};
 use super::write::{ALL_CHANNELS, key};
+use crate::history::checksum;
 use crate::history::database::Trouble;
+use crate::history::findings::Findings;
 use crate::history::read::frame_with;
 
 pub(crate) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
@@ -39,6 +41,7 @@ pub(crate) struct Channel<'a> {
     origins: RefCell<BTreeMap<u64, NodeId>>,
     /// The uid of the last row, which the next one often shares.
     last_uid: RefCell<Name>,
+    findings: Option<&'a Findings>,
 }
 
 /// The id of a channel that has no rows.
@@ -58,7 +61,14 @@ impl<'a> Channel<'a> {
             id: channel_id(connection, name)?.unwrap_or(MISSING),
             origins: RefCell::default(),
             last_uid: RefCell::default(),
+            findings: None,
         })
+    }
+
+    /// Makes the channel report missing payload files.
+    pub(super) fn reporting_to(mut self, findings: &'a Findings) -> Self {
+        self.findings = Some(findings);
+        self
     }
 
     fn message(
@@ -66,32 +76,56 @@ impl<'a> Channel<'a> {
         row: &Row<'_>,
         copy: impl FnOnce(&[u8]) -> Bytes,
     ) -> Result<Archived, Trouble> {
-        let damaged = || Trouble::Passing("the archive has an invalid row".to_owned());
-        let (uid, mut last_uid) = (row.get_ref(3)?, self.last_uid.borrow_mut());
+        let damaged = || Trouble::altered("archived");
+        let [ts, server, seq, uid, sent, size, payload, sum] = checksum::values(row)?;
+        let is_intact = checksum::matches(
+            sum,
+            &[Integer(self.id), server, seq, uid, sent, size, payload],
+        );
+        let (true, Integer(ts @ 0..), Integer(server), Integer(seq @ 1..)) =
+            (is_intact, ts, server, seq)
+        else {
+            return Err(damaged());
+        };
+        let mut last_uid = self.last_uid.borrow_mut();
         if uid != ValueRef::Text(last_uid.as_bytes()) {
             *last_uid = uid.as_str().map_err(|_| damaged())?.into();
         }
         let entry = Entry {
-            origin: self.origin(number(row, 1)?)?,
-            seq: row.get::<_, i64>(2)? as u64,
-            ts: row.get::<_, i64>(0)? as u64,
+            origin: self.origin(server as u64)?,
+            seq: seq as u64,
+            ts: ts as u64,
             uid: last_uid.clone(),
-            frame: frame_with(row.get_ref(7)?, copy).ok_or_else(damaged)?,
+            frame: frame_with(payload, copy).ok_or_else(damaged)?,
         };
-        let sent = row.get_ref(4)?.as_str().ok().and_then(Sent::parse);
+        let sent = sent.as_str().ok().and_then(Sent::parse);
         let mut message = Archived::from(Record { entry, sent });
-        if let Some(size) = row.get::<_, Option<i64>>(5)? {
-            let has_file: Option<bool> = row.get(6)?;
+        if let Integer(size) = size {
+            let has_file: Option<bool> = row.get(8)?;
             message.stub = Some(Stub::new(size as u64, has_file != Some(true)));
         }
         Ok(message)
     }
 
-    /// The file of a payload that is stored apart, if it still exists.
+    /// The file of a payload that is stored apart, if it still exists and is complete.
     pub(crate) fn open_payload(&self, id: EntryId) -> Result<Option<File>, Trouble> {
-        Ok(locate(self.folder, FileId(self.id, id), |path| {
-            File::open(path)
-        })?)
+        let select = "SELECT size FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
+        let mut select = self.connection.prepare_cached(select)?;
+        let Some(size) = select
+            .query_row(key(self.id, id), |row| number(row, 0))
+            .optional()?
+        else {
+            return Ok(None);
+        };
+        if let Some(file) = locate(self.folder, FileId(self.id, id), |path| File::open(path))?
+            && file.metadata()?.len() == size
+        {
+            return Ok(Some(file));
+        }
+        if let Some(findings) = self.findings {
+            findings.doubt_payload(FileId(self.id, id));
+        }
+        Ok(None)
     }
 
     /// A statement that reads these columns in the order of a scan. `rest` ends it.
@@ -124,8 +158,9 @@ impl Rows for Channel<'_> {
     type Error = Trouble;
 
     fn scan(&self, scan: Scan, visit: Visitor<'_>) -> Result<(), Trouble> {
+        let checksum = checksum::column(self.connection, "archived")?;
         let mut select = self.select(
-            "ts, server, seq, uid, sent, size, has_file, payload",
+            &format!("ts, server, seq, uid, sent, size, payload, {checksum}, has_file"),
             scan,
             "",
         )?;
@@ -184,9 +219,13 @@ impl Rows for Channel<'_> {
         let mut select = self
             .connection
             .prepare_cached("SELECT node FROM origin WHERE server = ?")?;
-        let node = NodeId(u128::from_be_bytes(
-            select.query_row([server as i64], |row| row.get(0))?,
-        ));
+        let node = select
+            .query_row([server as i64], |row| row.get(0))
+            .optional()?;
+        let node = node
+            .map(|node| NodeId(u128::from_be_bytes(node)))
+            .filter(|node| EntryId::new(*node, 0).server == server)
+            .ok_or_else(|| Trouble::altered("origin"))?;
         self.origins.borrow_mut().insert(server, node);
         Ok(node)
     }

@@ -1,6 +1,6 @@
 //! The connections on which other threads read the history file, while the writer has it open.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -18,6 +18,7 @@ use rusqlite::Connection;
 use super::read::{Channel, channel_names};
 use crate::history::database::{Trouble, connect};
 use crate::history::erase::{Candidate, Filter};
+use crate::history::findings::Findings;
 use crate::history::queue::Queue;
 use crate::history::read::stored;
 use crate::history::shared::{
@@ -38,6 +39,7 @@ pub(crate) struct Readers {
     pool: Mutex<Pool>,
     returned: Condvar,
     pub(crate) is_short_of_space: Arc<AtomicBool>,
+    pub(crate) findings: Findings,
 }
 
 #[derive(Debug, Default)]
@@ -69,6 +71,7 @@ impl Readers {
             pool: Mutex::default(),
             returned: Condvar::new(),
             is_short_of_space: Arc::default(),
+            findings: Findings::default(),
         }
     }
 
@@ -79,25 +82,22 @@ impl Readers {
 
     /// Runs a query in a transaction. An open transaction keeps the log from being emptied, so `query` must not wait
     /// for a client.
-    fn read<T>(
+    pub(crate) fn read<T>(
         &self,
         may_refuse: bool,
         query: impl FnOnce(&Connection) -> Result<T, Trouble>,
     ) -> Result<T, Unavailable> {
         let idle = self.borrow(may_refuse)?;
-        let mut connection = idle.map_or_else(|| connect_to_read(&self.path), Ok);
-        let result = connection
-            .as_mut()
-            .map_err(|it| it.to_string())
-            .and_then(|it| {
-                let transaction = it.transaction().map_err(|it| it.to_string())?;
-                query(&transaction).map_err(|it| it.to_string())
-            });
+        let mut connection = None;
+        let result = idle
+            .map_or_else(|| connect_to_read(&self.path), Ok)
+            .and_then(|opened| query(&*connection.insert(opened).transaction()?));
+        self.findings.note(result.as_ref().err());
         let mut pool = lock(&self.pool);
-        pool.idle.extend(connection.ok());
+        pool.idle.extend(connection);
         pool.busy -= 1;
         self.returned.notify_all();
-        result.map_err(Unavailable::Failed)
+        result.map_err(|trouble| Unavailable::Failed(trouble.to_string()))
     }
 
     /// Waits for a turn. Returns a connection if one is open already.
@@ -128,7 +128,15 @@ impl Readers {
         name: &str,
         query: impl FnOnce(&Channel<'_>) -> Result<T, Trouble>,
     ) -> Result<T, Unavailable> {
-        self.read(true, |it| query(&Channel::open(it, &self.folder, name)?))
+        self.read(true, |it| query(&self.rows(it, name)?))
+    }
+
+    fn rows<'a>(
+        &'a self,
+        connection: &'a Connection,
+        name: &'a str,
+    ) -> Result<Channel<'a>, Trouble> {
+        Ok(Channel::open(connection, &self.folder, name)?.reporting_to(&self.findings))
     }
 
     /// Answers the node's requests until it has ended. Each reader has a thread for this.
@@ -159,14 +167,10 @@ impl Readers {
                 names.retain(|name| fetch.reads(name));
                 let channels = names
                     .iter()
-                    .map(|name| Ok((name.clone(), Channel::open(connection, &self.folder, name)?)));
+                    .map(|name| Ok((name.clone(), self.rows(connection, name)?)));
                 return answer_feed(&channels.collect::<Result<Vec<_>, Trouble>>()?, &fetch, end);
             }
-            answer(
-                &Channel::open(connection, &self.folder, &fetch.channel)?,
-                &fetch,
-                end,
-            )
+            answer(&self.rows(connection, &fetch.channel)?, &fetch, end)
         };
         let fetched = self.read(false, query).inspect_err(Unavailable::log);
         Input::Fetched(Box::new(
@@ -226,6 +230,10 @@ impl FileReader for Readers {
                 false => Ok(()),
             }
         })
+    }
+
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        self.read(false, super::figures::count_messages)
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {

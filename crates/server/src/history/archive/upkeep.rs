@@ -7,6 +7,7 @@ use mles_sansio::Name;
 use mles_sansio::access::ReservedName;
 use mles_sansio::history::Retention;
 
+use super::figures::{FULL_AT, FULL_BYTES, note};
 use super::guard::{Guard, Verdict, is_sudden};
 use super::write::Tables;
 use crate::history::config::ArchiveSettings;
@@ -178,6 +179,8 @@ impl Upkeep {
         let mut channels = kept_channels(tables)?;
         channels.retain(Kept::counts);
         self.size = channels.iter().map(|it| it.bytes).sum();
+        note(tables.connection, FULL_AT, tables.now)?;
+        note(tables.connection, FULL_BYTES, self.limit as u64)?;
         let target = self.limit - self.limit / SLACK_PART;
         let (latest, others): (Vec<_>, Vec<_>) = channels
             .iter()

@@ -11,7 +11,7 @@ use super::senders::Runs;
 use crate::history::database::Trouble;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
-pub(super) const ROW_COST: i64 = 100;
+pub(crate) const ROW_COST: i64 = 100;
 
 /// Limit on the older messages of a `latest` channel that one transaction removes. A turn has fewer.
 const REPLACED_MAX: i64 = 20_000;

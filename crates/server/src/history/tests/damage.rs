@@ -10,28 +10,28 @@ fn a_damaged_file_is_set_aside_and_gives_what_it_has() {
     host.stop();
     // The middle of the file is lost.
     let mut bytes = std::fs::read(folder.file()).unwrap();
-    let (middle, end) = (bytes.len() / 2, bytes.len() / 2 + 2048);
-    bytes[middle..end].fill(0x5a);
+    let middle = memchr::memmem::rfind(&bytes, b"message 75").unwrap() / 1024 * 1024;
+    bytes[middle..middle + 2048].fill(0x5a);
     std::fs::write(folder.file(), &bytes).unwrap();
 
     let mut host = Host::start(&folder.file(), Config::default());
     let left = host.history("room");
     assert!((50..150).contains(&left.len()), "{}", left.len());
     assert_eq!(left.last().unwrap().frame, Frame::text("message 149"));
-    assert_eq!(
-        std::fs::read(folder.0.join("history.db.damaged")).unwrap(),
-        bytes
-    );
-    host.run_until("the new file has it", || {
-        count(&folder.file()) == Some(left.len() as i64)
-    });
+    let aside = folder.0.join("history.db.damaged");
+    host.run_until("it is set aside", || aside.exists());
+    assert_eq!(std::fs::read(&aside).unwrap(), bytes);
     host.stop();
+    assert_eq!(count(&folder.file()), Some(left.len() as i64));
 
     // Nothing of it is left.
     std::fs::write(folder.file(), "no database").unwrap();
-    let host = Host::start(&folder.file(), Config::default());
+    let mut host = Host::start(&folder.file(), Config::default());
     assert_eq!(host.history("room"), []);
-    assert!(folder.names().contains(&"history.db.damaged-2".to_owned()));
+    host.run_until("it is set aside too", || {
+        folder.0.join("history.db.damaged-2").exists()
+    });
+    host.stop();
 }
 
 #[test]

@@ -94,6 +94,7 @@ impl Writer {
         self.commit()?;
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
+            self.counters.health().write_error = None;
             drop(self.queue.inbox.barrier()); // It makes the recorder pass on the reports that it holds.
             tracing::info!("--history-file: it is complete again");
         }
@@ -105,23 +106,32 @@ impl Writer {
         if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
             moved.leave();
         }
-        // Marks that appear later belong to a server that is still running.
-        let is_new = self
-            .database
-            .as_ref()
-            .is_none_or(|database| database.is_replacement);
         if self.database.is_none() {
             // Another server may have added messages since.
             let latest_right = self.queue.machine.unix() + HOUR;
             for correction in &mut self.pending.changes.corrections {
                 correction.latest_right = latest_right;
             }
-            self.database = Some(self.open()?);
-        }
-        if is_new && let Some(loss) = self.inherit_loss() {
-            self.queue.inbox.send(loss);
+            self.care.standby = None;
+            // Clients must learn of a loss before any later message.
+            if self.care.has_unknown_loss {
+                self.pass_on_loss();
+            }
+            let opened = self.open();
+            self.care.has_unknown_loss |= matches!(opened, Err(Trouble::Damaged(_)));
+            // Marks that appear later belong to a server that is still running.
+            if opened.is_ok() || self.care.has_unknown_loss {
+                self.pass_on_loss();
+            }
+            self.database = Some(opened?);
         }
         self.open_archive()
+    }
+
+    fn pass_on_loss(&mut self) {
+        if let Some(loss) = self.inherit_loss() {
+            self.queue.inbox.send(loss);
+        }
     }
 
     /// Opens the file after the start of the server, and passes what it has to the node.

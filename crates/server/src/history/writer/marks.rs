@@ -84,13 +84,10 @@ impl Writer {
         }
     }
 
-    /// If another run has lost messages, the next commit records that. Returns the same news for the node.
+    /// If another run or a damaged file has lost messages, the next commit records that. Returns the same news for the node.
     pub(super) fn inherit_loss(&mut self) -> Option<history::Input> {
-        let is_replacement = self
-            .database
-            .as_mut()
-            .is_some_and(|database| std::mem::take(&mut database.is_replacement));
-        if !self.marks.find(&self.path) && !is_replacement {
+        let has_unknown_loss = std::mem::take(&mut self.care.has_unknown_loss);
+        if !self.marks.find(&self.path) && !has_unknown_loss {
             return None;
         }
         // No node has this origin, so no client covers the loss.
@@ -113,6 +110,11 @@ impl Writer {
         database.open_archive(&self.settings, &self.readers)?;
         if database.is_new() && !self.settings.retentions.keeps_nothing() {
             self.missed_kept.get_or_insert_default();
+        }
+        match self.measure(self.queue.machine.now()) {
+            // The file may still take messages.
+            Err(damage @ Trouble::Damaged(_)) => self.readers.findings.note(Some(&damage)),
+            measured => measured?,
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::Now;
 use mles_sansio::history::Fetch;
 
+use super::care::Care;
 use super::complete::Comparison;
 use super::log::LOG_MAX;
 use super::marks::Marks;
@@ -49,6 +50,8 @@ impl Storage {
         let opened = open_first(&path, node, machine);
         let was_in_use = matches!(opened, Err(Trouble::InUse));
         let readers = Arc::new(Readers::new(&path));
+        readers.findings.report_to(queue, counters);
+        counters.health().path.clone_from(&path);
         let is_keeping = !settings.retentions.keeps_nothing();
         let marks = Marks::new(&path, node);
         let mut writer = Writer {
@@ -62,14 +65,15 @@ impl Storage {
             pending: Pending::default(),
             comparison: Comparison::default(),
             marks,
+            care: Care::new(machine.now()),
             delayed: 0,
             missed_kept: None,
             log_limit: LOG_MAX,
         };
+        writer.care.has_unknown_loss = matches!(opened, Err(Trouble::Damaged(_)));
         let started = opened.and_then(|mut database| {
             let held = node.stats().history_bytes;
             database.limit = 2 * held + machine.scale().of(TRIM_MIN);
-            // It may replace a damaged file, whose entries the node has.
             let is_complete = held == 0 || !database.is_new();
             writer.database = Some(database);
             writer.open_archive()?;

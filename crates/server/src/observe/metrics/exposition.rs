@@ -40,6 +40,22 @@ impl Snapshot {
             text.single("mles_history_file_delay_seconds", "Age of the oldest message that is not in that file yet.", file.delay.as_secs_f64());
             text.single("mles_history_file_missed_messages_total", "Messages that could not be written to that file at first. They are added when it can be written again.", file.missed);
         }
+        if let Some(storage) = &self.storage {
+            text.single("mles_history_file_damaged", "1 while that file has damage that the server has not repaired yet.", u8::from(storage.health.damage.is_some()));
+            text.single("mles_history_damaged_files", "Damaged files that the server has replaced, until you remove them.", storage.set_aside.len());
+            if let Some(free) = storage.free_bytes {
+                text.single("mles_history_disk_free_bytes", "Free space on the disk of the history file.", free);
+            }
+            if let Some(archive) = &storage.health.archive {
+                text.single("mles_archive_bytes", "Size of the kept channels, including large payloads.", archive.bytes);
+                text.single("mles_archive_limit_bytes", "The limit on the size of the archive (--keep-bytes).", archive.limit);
+                text.single("mles_archive_holes", "Places where the archive lacks messages that have not expired.", archive.holes);
+                text.single("mles_archive_missing_payloads", "Archived messages whose payload files are missing.", archive.missing_payloads);
+                if let Some(oldest) = archive.oldest {
+                    text.single("mles_archive_oldest_message_seconds", "Time of the oldest archived message, in seconds since 1970.", oldest / 1_000_000);
+                }
+            }
+        }
 
         text.single("mles_connections_total", "Connections accepted, including those refused afterwards.", self.accepted);
         text.labelled("mles_refused_connections_total", "Connections refused, by the option that sets the limit. With filelimit, a new connection replaces an old one.", "reason", counters.refusals());

@@ -114,6 +114,17 @@ impl Meter {
         &self.history_file
     }
 
+    /// A snapshot that includes the state of the history file's disk, and so may wait for that disk.
+    pub(crate) fn snapshot_with_storage(&self) -> Snapshot {
+        let storage = self
+            .has_history_file
+            .then(|| self.history_file.report(&Default::default()));
+        Snapshot {
+            storage,
+            ..self.snapshot()
+        }
+    }
+
     /// Current number of links to other servers.
     pub fn links(&self) -> u64 {
         lock(&self.node).stats.links
@@ -132,6 +143,7 @@ impl Meter {
             limits: self.admission.limits,
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
+            storage: None,
             keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,

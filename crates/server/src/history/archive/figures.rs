@@ -1,0 +1,115 @@
+//! Measures the archive for `mles status` and the metrics. The table `guard` remembers losses across restarts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension};
+
+use super::Archive;
+use super::files::FileId;
+use super::write::key;
+use crate::history::database::Trouble;
+use crate::history::health::{Figures, Salvaged};
+
+/// A loss that leaves the operator nothing to remove causes a warning for this long.
+const RECENT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// When the size limit last deleted something, and that limit.
+pub(super) const FULL_AT: &str = "full_at";
+pub(super) const FULL_BYTES: &str = "full_bytes";
+/// When a payload file was last found missing.
+pub(super) const PAYLOAD_LOST_AT: &str = "payload_lost_at";
+/// The result of the last salvage.
+const SALVAGE_LOST: &str = "salvage_lost";
+const SALVAGE_UNSURE: &str = "salvage_unsure";
+
+pub(super) fn note(connection: &Connection, name: &str, value: u64) -> Result<(), Trouble> {
+    let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO guard VALUES (?, ?)")?;
+    insert.execute((name, value as i64))?;
+    Ok(())
+}
+
+pub(super) fn noted(connection: &Connection, name: &str) -> Result<Option<u64>, Trouble> {
+    let mut select = connection.prepare_cached("SELECT value FROM guard WHERE name = ?")?;
+    Ok(select
+        .query_row([name], |row| row.get(0))
+        .optional()?
+        .map(i64::cast_unsigned))
+}
+
+pub(crate) fn note_salvage(connection: &Connection, result: Salvaged) -> Result<(), Trouble> {
+    note(connection, SALVAGE_LOST, result.lost)?;
+    note(connection, SALVAGE_UNSURE, result.may_lack_more.into())
+}
+
+/// The number of archived messages of each channel. It reads a whole index.
+pub(super) fn count_messages(connection: &Connection) -> Result<BTreeMap<String, u64>, Trouble> {
+    if !super::exists(connection)? {
+        return Ok(BTreeMap::new());
+    }
+    let mut select = connection.prepare("SELECT name, (SELECT count(*) FROM archived WHERE channel = kept.id) FROM kept WHERE bytes > 0")?;
+    let rows = select.query_map([], |row| Ok((row.get(0)?, row.get::<_, i64>(1)? as u64)))?;
+    Ok(rows.collect::<Result<_, _>>()?)
+}
+
+impl Archive {
+    /// Its time depends on the numbers of channels, holes and missing payloads, but not on that of messages.
+    pub(crate) fn measure(&mut self, connection: &Connection) -> Result<Figures, Trouble> {
+        let (now, limit) = (self.files.machine.unix(), self.settings.bytes);
+        let is_recent = |name| {
+            noted(connection, name)
+                .map(|at| at.is_some_and(|at| now.abs_diff(at) < RECENT.as_micros() as u64))
+        };
+        let may_lack_more = noted(connection, SALVAGE_UNSURE)? == Some(1);
+        self.missing = still_missing(connection, &self.missing)?;
+        let mut holes = connection.prepare_cached("SELECT count(*) FROM hole WHERE kind = 0")?;
+        let mut figures = Figures {
+            limit,
+            holes: holes.query_row([], |row| row.get::<_, i64>(0))? as u64,
+            missing_payloads: self.missing.len() as u64,
+            has_lost_payloads: is_recent(PAYLOAD_LOST_AT)?,
+            was_full: is_recent(FULL_AT)? && noted(connection, FULL_BYTES)? >= Some(limit),
+            salvaged: noted(connection, SALVAGE_LOST)?.map(|lost| Salvaged {
+                lost,
+                may_lack_more,
+            }),
+            ..Figures::default()
+        };
+        let mut select = connection.prepare_cached(
+            "SELECT name, bytes, (SELECT min(ts) FROM archived WHERE channel = kept.id) FROM kept WHERE bytes > 0",
+        )?;
+        for row in select.query_map([], |row| <(String, i64, Option<i64>)>::try_from(row))? {
+            let (name, bytes, oldest) = row?;
+            figures.channels += 1;
+            if self.settings.retentions.of(&name).is_some() {
+                figures.bytes = figures.bytes.saturating_add(bytes as u64);
+                figures.oldest = figures
+                    .oldest
+                    .into_iter()
+                    .chain(oldest.map(i64::cast_unsigned))
+                    .min();
+            } else {
+                figures.unkept += 1;
+                figures.first_unkept.get_or_insert(name);
+            }
+        }
+        Ok(figures)
+    }
+}
+
+/// A message can be deleted, or get its payload back.
+fn still_missing(
+    connection: &Connection,
+    files: &BTreeSet<FileId>,
+) -> Result<BTreeSet<FileId>, Trouble> {
+    let mut select = connection.prepare_cached(
+        "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 0",
+    )?;
+    let mut missing = BTreeSet::new();
+    for &FileId(channel, id) in files {
+        if select.exists(key(channel, id))? {
+            missing.insert(FileId(channel, id));
+        }
+    }
+    Ok(missing)
+}

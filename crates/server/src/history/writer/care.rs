@@ -1,0 +1,237 @@
+//! Looks after the file between transactions: checks it, salvages it, and measures the archive.
+
+use std::time::{Duration, Instant};
+
+use super::{Writer, opened};
+use crate::history::archive::folder_of;
+use crate::history::archive::readers::Open;
+use crate::history::backlog::WriterState;
+use crate::history::database::Trouble;
+use crate::history::health::WriteError;
+use crate::history::lock::Lock;
+use crate::history::salvage::Replacement;
+use crate::history::salvage::check::check;
+
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A file up to this size is checked as soon as it is open. A larger one waits until clients have caught up.
+const SMALL_FILE: u64 = 16 << 20;
+const CHECK_DELAY: Duration = Duration::from_secs(10 * 60);
+
+/// The least time after a salvage that has failed.
+const SALVAGE_RETRY: Duration = Duration::from_secs(10);
+
+/// The payload files that one transaction looks for.
+const PAYLOADS: usize = 1000;
+
+#[derive(Debug)]
+pub(super) struct Care {
+    /// Lets clients read a damaged file that the writer has closed. The readers are dropped before the lock.
+    pub(super) standby: Option<(Open, Lock)>,
+    /// Whether damage may have cost messages that no hole or loss records yet.
+    pub(super) has_unknown_loss: bool,
+    /// Whether [`Writer::announce_loss`] is due.
+    has_lost: bool,
+    /// After a salvage, the node's memory may have messages that the archive has lost.
+    needs_adoption: bool,
+    /// Whether the archive has changed since it was measured.
+    pub(super) has_changed: bool,
+    next_measurement: Instant,
+    /// `None` until the file is open.
+    next_check: Option<Instant>,
+    next_salvage: Instant,
+    /// It doubles with each salvage, so that a dying disk is not filled with copies.
+    salvage_pause: Duration,
+}
+
+impl Care {
+    pub(super) fn new(now: Instant) -> Self {
+        Self {
+            standby: None,
+            has_unknown_loss: false,
+            has_lost: false,
+            needs_adoption: false,
+            has_changed: false,
+            next_measurement: now,
+            next_check: None,
+            next_salvage: now,
+            salvage_pause: Duration::from_secs(1),
+        }
+    }
+}
+
+impl Writer {
+    /// Does what is due. Returns when to call it again.
+    pub(super) fn take_care(&mut self, now: Instant) -> Result<Option<Instant>, Trouble> {
+        if !self.policy.is_idle() {
+            return Ok(None);
+        }
+        let damage = self.counters.health().damage.clone();
+        if let Some(why) = damage {
+            if self.care.next_salvage <= now {
+                self.try_salvage(now, &why);
+            }
+            if self.policy.is_complete() && self.care.next_measurement <= now {
+                let _ = self.measure(now); // The damage is known already.
+            }
+            return Ok(Some(self.care.next_salvage));
+        }
+        if !self.policy.is_complete() {
+            return Ok(None);
+        }
+        if self.care.needs_adoption && self.queue.is_saved() {
+            opened(&mut self.database)?.adopt_window()?;
+            self.care.needs_adoption = false;
+            self.measure(now)?;
+        }
+        let next_check = self.check_if_due(now)?;
+        if self.review_payloads()? {
+            return Ok(Some(now));
+        }
+        if self.care.has_changed && self.care.next_measurement <= now {
+            self.measure(now)?;
+        }
+        if std::mem::take(&mut self.care.has_lost) {
+            self.announce_loss();
+        }
+        Ok(Some(match self.care.has_changed {
+            true => next_check.min(self.care.next_measurement),
+            false => next_check,
+        }))
+    }
+
+    /// The file was salvaged, or has lost payloads. It is readable and writable now, and records what it lacks.
+    fn announce_loss(&self) {
+        tracing::debug!(
+            "--history-file: the losses of '{}' are recorded",
+            self.path.display()
+        );
+    }
+
+    pub(super) fn measure(&mut self, now: Instant) -> Result<(), Trouble> {
+        let figures = opened(&mut self.database)?.measure_archive()?;
+        // Measuring takes a small, fixed share of the writer's time.
+        let rows = figures.as_ref().map_or(0, |figures| {
+            figures.channels + figures.missing_payloads + figures.holes / 16
+        });
+        self.care.next_measurement = now + Duration::from_millis(500 + rows);
+        self.care.has_changed = false;
+        self.counters.health().archive = figures;
+        Ok(())
+    }
+
+    /// Returns the time of the next check.
+    fn check_if_due(&mut self, now: Instant) -> Result<Instant, Trouble> {
+        // A check shows whether the error has passed.
+        if self.counters.health().read_error.is_some() {
+            self.care.next_check = self.care.next_check.min(Some(now + CHECK_DELAY));
+        }
+        if let Some(at) = self.care.next_check.filter(|at| *at > now) {
+            return Ok(at);
+        }
+        let database = opened(&mut self.database)?;
+        let is_small = database.sizes()[0] <= self.queue.machine.scale().of(SMALL_FILE);
+        if self.care.next_check.is_none() && !is_small && !database.may_lack_payloads()? {
+            return Ok(*self.care.next_check.insert(now + CHECK_DELAY));
+        }
+        let (readers, folder) = (self.readers.clone(), folder_of(&self.path));
+        // The readers report every error.
+        let job = move || drop(check(&readers, &folder, is_small));
+        let pause = match self.queue.machine.in_background(Box::new(job)) {
+            Ok(_) => DAY,
+            Err(_) => CHECK_DELAY,
+        };
+        Ok(*self.care.next_check.insert(now + pause))
+    }
+
+    /// Returns whether there were payloads to look for.
+    fn review_payloads(&mut self) -> Result<bool, Trouble> {
+        let files = self.readers.findings.take_payloads(PAYLOADS);
+        if files.is_empty() {
+            return Ok(false);
+        }
+        let reviewed = opened(&mut self.database)?.review_payloads(&files);
+        let lost = reviewed.inspect_err(|_| self.care.next_check = None)?;
+        if lost > 0 && !std::mem::replace(&mut self.care.has_lost, true) {
+            tracing::warn!(
+                "--keep: photos or files are missing from '{}'; copy them there from a backup, and restart",
+                folder_of(&self.path).display()
+            );
+        }
+        self.care.has_changed = true;
+        Ok(true)
+    }
+
+    /// Closes the damaged file for writing, but keeps other servers from it.
+    pub(super) fn stand_by(&mut self) -> Result<(), Trouble> {
+        if let Some(moved) = self
+            .database
+            .take()
+            .filter(|database| !database.is_in_place())
+        {
+            moved.leave();
+            // Whatever is in its place now may be intact.
+            self.counters.health().damage = None;
+            return Err(Trouble::Passing("it was moved".to_owned()));
+        }
+        if self.care.standby.is_none() {
+            let lock = Lock::take(&self.path)?;
+            self.care.standby = Some((self.readers.open(), lock));
+        }
+        Ok(())
+    }
+
+    fn try_salvage(&mut self, began: Instant, why: &str) {
+        let result = self.salvage(why);
+        let (now, mut health) = (self.queue.machine.now(), self.counters.health());
+        match result {
+            // Another server that has the file finds the damage itself.
+            Ok(()) | Err(Trouble::InUse) => {
+                (health.damage, health.salvage_error, health.read_error) = (None, None, None);
+                self.care.next_salvage = now + self.care.salvage_pause;
+                self.care.salvage_pause = DAY.min(2 * self.care.salvage_pause);
+                self.care.next_check = None;
+            }
+            Err(trouble) => {
+                self.care.next_salvage = now + SALVAGE_RETRY + 10 * (now - began);
+                if health.salvage_error.replace(trouble.to_string()).is_none() {
+                    tracing::warn!(
+                        "--history-file: '{}' is damaged ({why}), and the server can't copy it to a new file: {trouble}; \
+                         it serves what is readable, and keeps trying",
+                        self.path.display()
+                    );
+                }
+            }
+        }
+    }
+
+    /// New messages wait as they do for a failed disk. The comparison that follows opens the new file, and adds them.
+    fn salvage(&mut self, why: &str) -> Result<(), Trouble> {
+        let machine = self.queue.machine.clone();
+        if self.database.is_none() {
+            self.care.standby = None; // Another file may be in its place by now.
+            self.stand_by()?;
+        }
+        // Without room for a copy, a file that still takes messages stays in use.
+        let mut replacement = Replacement::create(&self.path, &machine)?;
+        self.counters.health().write_error = Some(WriteError::Replaced);
+        self.policy.found_incomplete(machine.now());
+        self.queue.set_writer(WriterState::Failed);
+        self.marks.set();
+        self.stand_by()?;
+        let (readers, lock) = self.care.standby.take().ok_or(Trouble::InUse)?;
+        let filled = replacement.fill(&lock.database, machine.unix());
+        drop(readers);
+        filled?;
+        let result = replacement.result;
+        self.care.has_unknown_loss |= result.may_lack_more;
+        let aside = replacement.install()?;
+        (self.care.has_lost, self.care.needs_adoption) = (true, true);
+        tracing::warn!(
+            "--history-file: '{}' is damaged ({why}): renamed it to '{}', and copied its contents to a new file; {result}",
+            self.path.display(),
+            aside.display()
+        );
+        Ok(())
+    }
+}

@@ -21,6 +21,7 @@ states! {
     CatchUpHasSeveralParts,
     DatesAreCorrected,
     FeedReadsArchive,
+    FileIsSalvaged,
     LossIsReported,
     MemberResumesFromFile,
     MessageIsSentAgain,

@@ -5,6 +5,7 @@ use std::fmt;
 use crate::plan::{EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
 
 mod completeness;
+mod damage;
 mod faults;
 mod safety;
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+mod damage;
 mod generate;
 
 /// Virtual time, in microseconds since the start of the run.
@@ -175,6 +176,7 @@ actions! {
     Restore: Server "restarts from its backup",
     Wipe: Server "restarts with an empty disk",
     ToggleKeep: Server "restarts with keep turned off, or on again",
+    Damage: Server "has 4 KiB of its file overwritten",
 }
 
 impl Action {

@@ -16,6 +16,7 @@ use watchers::Watcher;
 
 mod actions;
 mod audit;
+mod damage;
 mod members;
 mod network;
 mod processes;
@@ -70,6 +71,8 @@ struct World<'a> {
     members: Vec<Member>,
     watchers: Vec<Watcher>,
     ledger: Ledger<'a>,
+    /// The first time that the status has hidden a failure.
+    false_status: Option<Violation>,
     coverage: Coverage,
     detail: Detail,
     story: &'a mut Vec<String>,
@@ -129,6 +132,7 @@ impl<'a> World<'a> {
             members: Vec::new(),
             watchers: Vec::new(),
             ledger: Ledger::new(setup),
+            false_status: None,
             coverage: Coverage::default(),
             detail,
             story,

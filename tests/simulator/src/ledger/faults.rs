@@ -107,6 +107,7 @@ impl Ledger<'_> {
             matches!(
                 action,
                 Action::Wipe
+                    | Action::Damage
                     | Action::Restore
                     | Action::PowerCut
                     | Action::FullDisk

@@ -99,6 +99,7 @@ impl World<'_> {
                 empty(&self.servers[target].machine.folder);
                 self.ledger.forget(target, 0, Amnesia::Disk);
             }
+            Action::Damage => self.damage(step),
             Action::ToggleKeep => {
                 self.restart(target, self.now());
                 self.servers[target].is_keep_off ^= true;

@@ -21,6 +21,7 @@ impl World<'_> {
                 self.restart(server, self.now());
             }
         }
+        self.check_damaged_files();
         // The longest pauses between attempts are those of the writer and of a ring's probes.
         self.run_for(if servers > 1 {
             130 * SECOND
@@ -114,6 +115,7 @@ impl World<'_> {
                 format!("Member {stuck} still waits."),
             ));
         }
+        self.judge_status()?;
         self.ledger.judge(&mut self.coverage)
     }
 

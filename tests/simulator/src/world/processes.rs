@@ -143,6 +143,7 @@ impl World<'_> {
     }
 
     pub(super) fn step_reader(&mut self, index: usize) {
+        let had_errors = self.processes[index].answer.is_none() && !self.errors(index).is_empty();
         let process = &mut self.processes[index];
         self.activity += 1;
         if let Some(answer) = process.answer.take() {
@@ -154,6 +155,9 @@ impl World<'_> {
             if let Input::History(history::Input::Fetched(fetched)) = &answer {
                 let (count, progress, has_hole) =
                     (fetched.messages.len(), fetched.progress, fetched.has_hole);
+                if progress == Progress::Failed && !had_errors {
+                    self.expect_error(index, "read its archive");
+                }
                 self.count(Rare::PeerReadsArchive, fetch.is_for_link() && count > 0);
                 self.count(Rare::FeedReadsArchive, fetch.is_for_feed());
                 self.count(Rare::WindowIsRefilled, fetch.is_refill() && count > 0);

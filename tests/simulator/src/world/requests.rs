@@ -44,6 +44,7 @@ impl World<'_> {
             Frame::text(payload(message, size)),
             self.receipt(process, message),
         );
+        let had_errors = !self.errors(process).is_empty();
         let result = self.request(server, |services, _| {
             services.publish(caller(channel, Key::Operator), frame)
         });
@@ -57,6 +58,8 @@ impl World<'_> {
         self.count(Rare::PostIsNotStored, !is_stored);
         if is_stored {
             self.ledger.promise(message, server, true);
+        } else if receipt.is_kept {
+            self.check_status_of_failed_write(process, had_errors);
         }
     }
 

@@ -1,0 +1,120 @@
+//! Damages history files, and compares `mles status` with what readers and senders experience.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+use fastrand::Rng;
+use mles_server::internal::Services;
+
+use super::{Detail, World};
+use crate::coverage::Rare;
+use crate::ledger::Violation;
+use crate::plan::{SECOND, Step, seconds};
+
+const SECTOR: u64 = 512;
+const HONEST: &str = "the status is good only if the archive is readable and is being written";
+
+impl World<'_> {
+    /// Overwrites eight sectors with zeros or with noise. The server is running, or is stopped meanwhile.
+    pub(super) fn damage(&mut self, step: &Step) {
+        let mut rng = Rng::with_seed(step.choice as u64);
+        // A stop also moves the pages of the write-ahead log into the file.
+        let moment = rng.u8(..3);
+        if moment > 0 {
+            self.restart(step.target, self.now());
+        }
+        if moment > 1 {
+            self.run_for(SECOND / 10);
+        }
+        let Ok(file) = File::options()
+            .write(true)
+            .open(self.servers[step.target].machine.file())
+        else {
+            return;
+        };
+        let length = file.metadata().expect("the file is open").len();
+        let offset = rng.u64(..=length / SECTOR) * SECTOR;
+        let mut bytes = vec![0; (length - offset).min(8 * SECTOR) as usize];
+        if rng.bool() {
+            rng.fill(&mut bytes);
+        }
+        file.write_all_at(&bytes, offset)
+            .expect("the file is writable");
+        let moment = ["while it runs", "during a restart", "after a restart"][usize::from(moment)];
+        self.tell(Detail::Steps, || {
+            format!("The damage begins at byte {offset} of {length}, {moment}.")
+        });
+        self.ledger.damage(step.target);
+    }
+
+    /// No run lasts until the daily check.
+    pub(super) fn check_damaged_files(&mut self) {
+        if !self.ledger.has_damage() {
+            return;
+        }
+        self.run_for(65 * SECOND);
+        for server in 0..self.servers.len() {
+            self.request(server, |services, _| {
+                services.check_file();
+                Some(())
+            });
+        }
+    }
+
+    pub(super) fn errors(&self, process: usize) -> Vec<&'static str> {
+        let services = self.processes[process].services.as_ref();
+        services.map(Services::errors).unwrap_or_default()
+    }
+
+    /// `had_errors`: the status before the request. A sender also gives up if the disk is merely slow or short of space.
+    pub(super) fn check_status_of_failed_write(&mut self, process: usize, had_errors: bool) {
+        let machine = &self.processes[process].threads.machine;
+        let is_slow =
+            machine.has(|state| state.slow_disk.max(state.stalled_disk).max(state.low_space));
+        if !had_errors && !is_slow && machine.has(|state| state.full_disk) {
+            self.expect_error(process, "store a message");
+        }
+    }
+
+    pub(super) fn expect_error(&mut self, process: usize, task: &str) {
+        let server = self.processes[process].server;
+        if self.errors(process).is_empty() && !self.has_salvaged(server) {
+            let evidence = format!(
+                "Server {server} could not {task} at {}.",
+                seconds(self.now())
+            );
+            self.false_status
+                .get_or_insert(Violation::new(HONEST, evidence));
+        }
+    }
+
+    /// The status warns of this file.
+    fn has_salvaged(&self, server: usize) -> bool {
+        self.servers[server]
+            .machine
+            .folder
+            .join("history.db.damaged")
+            .exists()
+    }
+
+    pub(super) fn judge_status(&mut self) -> Result<(), Violation> {
+        for process in 0..self.processes.len() {
+            let (server, errors) = (self.processes[process].server, self.errors(process));
+            let has_salvaged = self.has_salvaged(server);
+            self.count(Rare::FileIsSalvaged, has_salvaged);
+            if has_salvaged && !self.ledger.has_damage() {
+                return Err(Violation::new(
+                    "an intact file stays in place",
+                    format!("Server {server} has replaced its file."),
+                ));
+            }
+            if !errors.is_empty() {
+                return Err(Violation::new(
+                    "a server recovers",
+                    format!("Server {server} still reports {errors:?}."),
+                ));
+            }
+        }
+        self.false_status.take().map_or(Ok(()), Err)
+    }
+}

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 mod backups;
 mod clocks;
+mod damage;
 mod erasing;
 mod failures;
 mod location;
@@ -15,6 +16,7 @@ mod recovery;
 mod replicas;
 mod routes;
 mod servers;
+mod status;
 
 const ADMIN: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
 const ALICE: &str = "cp22plyqf3gpexdflp4ytx5eub";

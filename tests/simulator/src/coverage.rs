@@ -22,6 +22,7 @@ states! {
     CopiesAreStored,
     DatesAreCorrected,
     FeedReadsArchive,
+    FileIsSalvaged,
     LossIsReported,
     MemberResumesFromFile,
     MessageIsSentAgain,

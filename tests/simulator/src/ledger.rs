@@ -6,6 +6,7 @@ use crate::plan::{EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time,
 
 pub(crate) mod archives;
 mod completeness;
+mod damage;
 mod faults;
 mod safety;
 

@@ -6,15 +6,20 @@
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `files` | payloads that are stored apart |
+//! | `payloads` | turns messages whose files are missing into stubs |
+//! | `figures` | measures the archive for `mles status` |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
+
+use std::collections::BTreeSet;
 
 use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
 use crate::history::backlog::{Missed, Turn};
+use crate::history::checksum;
 use crate::history::config::ArchiveSettings;
 use crate::history::database::purge::{Purge, Step};
 use crate::history::database::{Trouble, dates};
@@ -23,9 +28,11 @@ use crate::history::queue::{Changes, Stored};
 mod adopt;
 mod copies;
 pub(crate) mod delete;
+pub(crate) mod figures;
 pub(crate) mod files;
 mod guard;
 mod insert;
+mod payloads;
 pub(crate) mod read;
 pub(crate) mod readers;
 pub(crate) mod senders;
@@ -36,7 +43,7 @@ mod upkeep;
 pub(crate) mod write;
 
 pub(crate) use crate::history::location::folder_of;
-use files::Files;
+use files::{FileId, Files};
 use upkeep::Upkeep;
 use write::Tables;
 
@@ -48,12 +55,14 @@ pub(crate) struct Archive {
     pub(crate) settings: ArchiveSettings,
     pub(crate) files: Files,
     upkeep: Upkeep,
-    pub(crate) findings: Findings,
+    /// The payloads that are known to be missing.
+    missing: BTreeSet<FileId>,
+    pub(crate) omissions: Omissions,
 }
 
 /// What the archive has left out since the node was last told.
 #[derive(Debug, Default)]
-pub(crate) struct Findings {
+pub(crate) struct Omissions {
     /// Tombstones that have refused a message, which the node therefore does not know.
     pub(crate) refused: Vec<Deletion>,
     pub(crate) lacks_payload: bool,
@@ -62,6 +71,15 @@ pub(crate) struct Findings {
 /// Whether a file has the tables of the archive.
 pub(crate) fn exists(connection: &Connection) -> Result<bool, Trouble> {
     Ok(connection.table_exists(None, "archived")?)
+}
+
+/// Creates the tables of the archive, or adds what a file of an earlier version lacks.
+pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
+    if !exists(connection)? {
+        connection.execute_batch(SCHEMA)?;
+    }
+    connection.execute_batch(senders::TABLE)?;
+    checksum::add_column(connection, "archived")
 }
 
 impl Archive {
@@ -80,19 +98,21 @@ impl Archive {
             settings: settings.clone(),
             files,
             upkeep: Upkeep::default(),
-            findings: Findings::default(),
+            omissions: Omissions::default(),
+            missing: BTreeSet::new(),
         };
         archive.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
-        if !exists {
-            connection.execute_batch(SCHEMA)?;
-        }
-        connection.execute_batch(senders::TABLE)?;
+        create_tables(connection)?;
         tombstones::adopt_log(connection, &settings.retentions)?;
         archive.files.settle(connection)?;
         archive.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
             tables.execute(created, [tables.now as i64])?;
+            if !exists {
+                // The window may have lost messages of any channel before there was an archive.
+                tables.execute("INSERT OR IGNORE INTO hole SELECT 0, 0, 0, ts, ts, ts FROM lost WHERE channel = ''", [])?;
+            }
             adopt::adopt(tables, true)
         })?;
         connection.execute_batch("COMMIT")?;
@@ -107,7 +127,7 @@ impl Archive {
     ) -> Result<T, Trouble> {
         let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
         let result = work(&mut tables)?;
-        self.findings.lacks_payload |= tables.lacks_payload;
+        self.omissions.lacks_payload |= tables.lacks_payload;
         self.upkeep.grow(tables.finish()?);
         Ok(result)
     }
@@ -121,7 +141,7 @@ impl Archive {
         is_forgotten: impl Fn(&Stored) -> bool,
     ) -> Result<(), Trouble> {
         let mut messages = Vec::from_iter(turn.messages.iter().filter(|it| !is_forgotten(it)));
-        self.findings
+        self.omissions
             .refused
             .extend(tombstones::refuse(connection, &mut messages)?);
         self.with_tables(connection, |tables| {
@@ -169,6 +189,17 @@ impl Archive {
                 .iter()
                 .try_for_each(|it| adopt::narrow_hole(tables, it))
         })
+    }
+
+    /// Adds the messages and the losses of the window's table, as a start does. The backlog must be empty.
+    pub(crate) fn adopt_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| adopt::adopt(tables, true))?;
+        // A salvage may not know the date of a hole. It is before the next message of the same origin.
+        let next = "(SELECT ts FROM archived WHERE channel = hole.channel AND server = hole.server AND seq > hole.seq \
+                    ORDER BY seq LIMIT 1)";
+        Ok(connection.execute_batch(&format!(
+            "UPDATE hole SET ts = {next} - 1 WHERE kind = 0 AND ts > {next}"
+        ))?)
     }
 
     /// Removes up to this many messages that the settings no longer allow. Returns the channels whose older messages

@@ -1,5 +1,6 @@
 //! The history for other threads: HTTP requests and the control socket.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -100,6 +101,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     /// The number of deleted ids whose rows the writer still has to remove.
     fn remaining_deleted(&self) -> Result<u64, Unavailable> {
         Ok(0)
+    }
+
+    /// The number of messages of each channel in this server's own archive.
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        Ok(BTreeMap::new())
     }
 
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.

@@ -100,6 +100,7 @@ impl World<'_> {
                 empty(&self.servers[target].machine.folder);
                 self.ledger.forget(target, 0, Amnesia::Disk);
             }
+            Action::Damage => self.damage(step),
             Action::ToggleKeep => {
                 self.restart(target, self.now());
                 self.servers[target].is_keep_off ^= true;
@@ -152,7 +153,11 @@ impl World<'_> {
         empty(&folder);
         let (file, copy) = (server.machine.file(), folder.join("history.db"));
         // A server that has never had room on its disk has no file to copy.
-        server.backup = check(&file, &drop).ok().map(|original| {
+        let has_damage = self.ledger.has_damage();
+        let original = check(&file, &drop)
+            .ok()
+            .filter(|found| !has_damage || found.problems.is_empty());
+        server.backup = original.map(|original| {
             contents::back_up(&file, &copy).expect("a readable file can be backed up");
             let copied = check(&copy, &drop).expect("the backup can be opened");
             assert!(copied.problems.is_empty(), "{copied:?}");

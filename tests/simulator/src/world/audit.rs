@@ -22,6 +22,7 @@ impl World<'_> {
                 self.restart(server, self.now());
             }
         }
+        self.check_damaged_files();
         // The longest pauses between attempts are those of the writer and of a ring's probes.
         self.run_for(if servers > 1 {
             130 * SECOND
@@ -120,6 +121,7 @@ impl World<'_> {
                 format!("Member {stuck} still waits."),
             ));
         }
+        self.judge_status()?;
         let has_copies = |node: &Node| node.repairs().any(|repair| repair.copied > 0);
         let has_copies = self
             .processes

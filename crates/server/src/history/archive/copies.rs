@@ -1,14 +1,13 @@
 //! Stores what the core has chosen from a peer's answer (spec: V9.6, V9.7).
 
 use mles_sansio::history::{Copies, HoleKind, Merge};
-use mles_sansio::{EntryId, Record};
+use mles_sansio::{EntryId, Name, Record};
 use rusqlite::{Connection, OptionalExtension};
 
 use super::Archive;
-use super::files::FileId;
 use super::insert::Apart;
 use super::read::Channel;
-use super::write::{Tables, key};
+use super::write::{ROW_COST, Tables, key};
 use crate::history::database::Trouble;
 use crate::history::queue::Stored;
 
@@ -50,7 +49,7 @@ impl Tables<'_> {
         }
         self.insert_all(&Vec::from_iter(&whole))?;
         for record in &merge.payloads {
-            self.restore_payload(channel, record)?;
+            self.restore_payload(channel, &merge.channel, record)?;
         }
         for &id in &merge.filled {
             self.execute(
@@ -64,18 +63,27 @@ impl Tables<'_> {
             .try_for_each(|(kind, end)| self.insert_hole(channel, *kind, end.id, end.ts as i64))
     }
 
-    fn restore_payload(&mut self, channel: i64, record: &Record) -> Result<(), Trouble> {
-        let (id, payload) = (record.id(), &record.frame.payload);
-        if !self.files.write(FileId(channel, id), payload)? {
-            self.lacks_payload = true;
-            return Ok(());
-        }
-        let row = key(channel, id);
-        self.execute(
-            "UPDATE archived SET has_file = 1 WHERE channel = ? AND server = ? AND seq = ?",
-            row,
-        )?;
-        *self.growth.entry(channel).or_default() += payload.len() as i64;
+    fn restore_payload(
+        &mut self,
+        channel: i64,
+        name: &Name,
+        record: &Record,
+    ) -> Result<(), Trouble> {
+        let (id, row) = (record.id(), key(channel, record.id()));
+        let delete =
+            "DELETE FROM archived WHERE channel = ? AND server = ? AND seq = ? RETURNING ts, who";
+        let (ts, who): (i64, Option<String>) = self
+            .connection
+            .prepare_cached(delete)?
+            .query_row(row, |row| row.try_into())?;
+        *self.growth.entry(channel).or_default() -= ROW_COST + record.uid.len() as i64;
+        let mut stored = Stored {
+            channel: name.clone(),
+            record: record.clone(),
+            who: who.map(Name::from),
+        };
+        stored.record.entry.ts = ts as u64;
+        self.insert(&stored)?;
         // The hole for payloads ends at the newest stub of a server.
         if self.execute(
             "DELETE FROM hole WHERE channel = ? AND kind = 2 AND server = ? AND seq = ?",
@@ -84,7 +92,7 @@ impl Tables<'_> {
         {
             return Ok(());
         }
-        let select = "SELECT seq, ts FROM archived WHERE channel = ? AND server = ? AND seq < ? \
+        let select = "SELECT seq, ts FROM archived WHERE channel = ? AND server = ? AND seq <= ? \
             AND size IS NOT NULL AND has_file IS NOT 1 ORDER BY seq DESC LIMIT 1";
         let earlier = self.connection.query_row(select, row, |row| {
             Ok((row.get(0).map(i64::unsigned_abs)?, row.get(1)?))

@@ -17,10 +17,12 @@ use mles_sansio::internal::{Queries, Visitor};
 use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
-use super::files::{FREE_MIN, INLINE_MAX};
+use super::files::INLINE_MAX;
 use super::read::{Channel, channel_names};
 use crate::history::database::{Trouble, connect, purge};
 use crate::history::erase::{Candidate, Filter};
+use crate::history::findings::Findings;
+use crate::history::health::FREE_MIN;
 use crate::history::queue::Queue;
 use crate::history::read::stored;
 use crate::history::shared::{
@@ -41,6 +43,7 @@ pub(crate) struct Readers {
     pool: Mutex<Pool>,
     returned: Condvar,
     pub(crate) is_short_of_space: Arc<AtomicBool>,
+    pub(crate) findings: Findings,
 }
 
 #[derive(Debug, Default)]
@@ -72,6 +75,7 @@ impl Readers {
             pool: Mutex::default(),
             returned: Condvar::new(),
             is_short_of_space: Arc::default(),
+            findings: Findings::default(),
         }
     }
 
@@ -82,25 +86,22 @@ impl Readers {
 
     /// Runs a query in a transaction. An open transaction keeps the log from being emptied, so `query` must not wait
     /// for a client.
-    fn read<T>(
+    pub(crate) fn read<T>(
         &self,
         may_refuse: bool,
         query: impl FnOnce(&Connection) -> Result<T, Trouble>,
     ) -> Result<T, Unavailable> {
         let idle = self.borrow(may_refuse)?;
-        let mut connection = idle.map_or_else(|| connect_to_read(&self.path), Ok);
-        let result = connection
-            .as_mut()
-            .map_err(|it| it.to_string())
-            .and_then(|it| {
-                let transaction = it.transaction().map_err(|it| it.to_string())?;
-                query(&transaction).map_err(|it| it.to_string())
-            });
+        let mut connection = None;
+        let result = idle
+            .map_or_else(|| connect_to_read(&self.path), Ok)
+            .and_then(|opened| query(&*connection.insert(opened).transaction()?));
+        self.findings.note(result.as_ref().err());
         let mut pool = lock(&self.pool);
-        pool.idle.extend(connection.ok());
+        pool.idle.extend(connection);
         pool.busy -= 1;
         self.returned.notify_all();
-        result.map_err(Unavailable::Failed)
+        result.map_err(|trouble| Unavailable::Failed(trouble.to_string()))
     }
 
     /// Waits for a turn. Returns a connection if one is open already.
@@ -131,7 +132,15 @@ impl Readers {
         name: &str,
         query: impl FnOnce(&Channel<'_>) -> Result<T, Trouble>,
     ) -> Result<T, Unavailable> {
-        self.read(true, |it| query(&Channel::open(it, &self.folder, name)?))
+        self.read(true, |it| query(&self.rows(it, name)?))
+    }
+
+    fn rows<'a>(
+        &'a self,
+        connection: &'a Connection,
+        name: &'a str,
+    ) -> Result<Channel<'a>, Trouble> {
+        Ok(Channel::open(connection, &self.folder, name)?.reporting_to(&self.findings))
     }
 
     /// Answers the node's requests until it has ended. Each reader has a thread for this.
@@ -178,14 +187,10 @@ impl Readers {
                 names.retain(|name| fetch.reads(name));
                 let channels = names
                     .iter()
-                    .map(|name| Ok((name.clone(), Channel::open(connection, &self.folder, name)?)));
+                    .map(|name| Ok((name.clone(), self.rows(connection, name)?)));
                 return answer_feed(&channels.collect::<Result<Vec<_>, Trouble>>()?, &fetch, end);
             }
-            answer(
-                &Channel::open(connection, &self.folder, &fetch.channel)?,
-                &fetch,
-                end,
-            )
+            answer(&self.rows(connection, &fetch.channel)?, &fetch, end)
         };
         let fetched = self.read(false, query).inspect_err(Unavailable::log);
         Input::Fetched(Box::new(
@@ -245,6 +250,10 @@ impl FileReader for Readers {
 
     fn remaining_deleted(&self) -> Result<u64, Unavailable> {
         self.read(false, purge::remaining)
+    }
+
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        self.read(false, super::figures::count_messages)
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {

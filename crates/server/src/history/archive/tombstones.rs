@@ -4,9 +4,11 @@ use std::ops::ControlFlow;
 
 use mles_sansio::EntryId;
 use mles_sansio::history::{Deletion, IdRange, Retentions, Tombstone};
+use rusqlite::types::ValueRef::{Integer, Text};
 use rusqlite::{Connection, params};
 
 use super::read::channel_id;
+use crate::history::checksum;
 use crate::history::database::Trouble;
 use crate::history::queue::Stored;
 
@@ -81,9 +83,21 @@ fn add(connection: &Connection, channel: &str, new: Tombstone) -> Result<(), Tro
         .prepare_cached(delete)?
         .execute(params![channel, server, low, high])?;
     connection
-        .prepare_cached("INSERT INTO tombstone VALUES (?, ?, ?, ?, ?)")?
-        .execute(params![channel, server, high, low, newest])?;
+        .prepare_cached("INSERT INTO tombstone VALUES (?, ?, ?, ?, ?, ?)")?
+        .execute(params![
+            channel,
+            server,
+            high,
+            low,
+            newest,
+            checksum_of(channel, [server, low, high, newest])
+        ])?;
     Ok(())
+}
+
+fn checksum_of(channel: &str, numbers: [i64; 4]) -> i64 {
+    let [server, low, high, newest] = numbers.map(Integer);
+    checksum::of(&[Text(channel.as_bytes()), server, low, high, newest])
 }
 
 /// Visits the tombstones that end at or after an id.
@@ -93,16 +107,21 @@ pub(super) fn scan(
     from: EntryId,
     visit: &mut dyn FnMut(Tombstone) -> ControlFlow<()>,
 ) -> Result<(), Trouble> {
-    let select = "SELECT server, low, high, newest FROM tombstone WHERE channel = ? AND (server, high) >= (?, ?) ORDER BY server, high";
+    let select = "SELECT server, low, high, newest, checksum FROM tombstone WHERE channel = ? AND (server, high) >= (?, ?) ORDER BY server, high";
     let mut select = connection.prepare_cached(select)?;
     let mut rows = select.query(params![channel, from.server as i64, from.number as i64])?;
     while let Some(row) = rows.next()? {
-        let number = |column| row.get(column).map(i64::unsigned_abs);
-        if visit(Tombstone::new(
-            IdRange::new(number(0)?, number(1)?, number(2)?),
-            number(3)?,
-        ))
-        .is_break()
+        // A damaged range must not delete other messages, here or on a peer. The peer supplies the right one.
+        let Ok((server, low, high, newest, checksum)) = <(i64, i64, i64, i64, i64)>::try_from(row)
+        else {
+            continue;
+        };
+        let tombstone = Tombstone::new(
+            IdRange::new(server as u64, low as u64, high as u64),
+            newest as u64,
+        );
+        if checksum == checksum_of(channel, [server, low, high, newest])
+            && visit(tombstone).is_break()
         {
             break;
         }

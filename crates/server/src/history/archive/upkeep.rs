@@ -7,6 +7,7 @@ use mles_sansio::Name;
 use mles_sansio::access::ReservedName;
 use mles_sansio::history::Retention;
 
+use super::figures::{FULL_AT, FULL_BYTES, note};
 use super::guard::{Guard, Verdict, is_sudden};
 use super::write::Tables;
 use crate::history::config::ArchiveSettings;
@@ -124,9 +125,10 @@ impl Upkeep {
         }
         super::senders::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
+        // V9.7: with a higher limit, peers may supply what was removed.
         tables.execute(
-            "DELETE FROM guard WHERE name = 'full' AND value < ?",
-            [self.limit],
+            "DELETE FROM guard WHERE name = ? AND value < ?",
+            (FULL_BYTES, self.limit),
         )?;
         self.size = channels
             .iter()
@@ -181,13 +183,11 @@ impl Upkeep {
                  messages early; raise --keep-bytes to keep more"
             );
         }
-        tables.execute(
-            "INSERT OR REPLACE INTO guard VALUES ('full', ?)",
-            [self.limit],
-        )?; // V9.7
         let mut channels = kept_channels(tables)?;
         channels.retain(Kept::counts);
         self.size = channels.iter().map(|it| it.bytes).sum();
+        note(tables.connection, FULL_AT, tables.now)?;
+        note(tables.connection, FULL_BYTES, self.limit as u64)?;
         let target = self.limit - self.limit / SLACK_PART;
         let (latest, others): (Vec<_>, Vec<_>) = channels
             .iter()

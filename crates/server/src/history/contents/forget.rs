@@ -10,7 +10,7 @@ use super::{Forgotten, archived, find, with_path};
 use crate::history::archive::files::{self, locate};
 use crate::history::archive::{folder_of, readers};
 use crate::history::database::purge::{self, Purge};
-use crate::history::database::{Trouble, connect, has_tables, upgrade, vacuum};
+use crate::history::database::{Trouble, connect, create_tables, has_tables, vacuum};
 use crate::history::erase::{Filter, REMOVING, REWRITING, SEARCHING, Selection};
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
@@ -75,7 +75,7 @@ impl Job<'_> {
     fn delete(&self) -> Result<(u64, Purge), Trouble> {
         let connection = &self.connection;
         let transaction = connection.unchecked_transaction()?;
-        upgrade(connection)?;
+        create_tables(connection)?;
         let until = self
             .server_runs
             .then(|| self.stop_server_writes())

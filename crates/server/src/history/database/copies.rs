@@ -3,7 +3,7 @@
 use mles_sansio::history::{Copies, Merge};
 
 use super::{Database, Trouble, deletions};
-use crate::history::archive::Findings;
+use crate::history::archive::Omissions;
 
 impl Database {
     /// `None` if the file has no archive.
@@ -17,10 +17,10 @@ impl Database {
         Ok(Some(merge))
     }
 
-    pub(crate) fn take_findings(&mut self) -> Findings {
+    pub(crate) fn take_omissions(&mut self) -> Omissions {
         self.archive
             .as_mut()
-            .map(|archive| std::mem::take(&mut archive.findings))
+            .map(|archive| std::mem::take(&mut archive.omissions))
             .unwrap_or_default()
     }
 }

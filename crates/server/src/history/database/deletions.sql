@@ -36,5 +36,6 @@ CREATE TABLE IF NOT EXISTS tombstone (
     high INTEGER NOT NULL,
     low INTEGER NOT NULL,
     newest INTEGER NOT NULL,
+    checksum INTEGER NOT NULL,
     PRIMARY KEY (channel, server, high)
 ) WITHOUT ROWID;

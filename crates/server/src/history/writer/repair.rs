@@ -14,25 +14,26 @@ impl Writer {
             let merge = database.merge(*copies)?;
             database.commit()?;
             report.stored = merge.map(Box::new);
+            self.care.has_changed = true;
             self.policy.committed(self.queue.machine.now());
-            self.report_findings(false);
+            self.report_omissions(false);
         }
         Ok(())
     }
 
     /// Tells the node what a commit has left out.
-    pub(super) fn report_findings(&mut self, has_hole: bool) {
-        let findings = self
+    pub(super) fn report_omissions(&mut self, has_hole: bool) {
+        let omissions = self
             .database
             .as_mut()
-            .map(|database| database.take_findings())
+            .map(|database| database.take_omissions())
             .unwrap_or_default();
         if has_hole {
             self.queue.inbox.send(Input::Repair); // V9.3
-        } else if findings.lacks_payload {
+        } else if omissions.lacks_payload {
             self.queue.inbox.send(Input::RepairLater);
         }
-        for deletion in findings.refused {
+        for deletion in omissions.refused {
             self.queue.inbox.send(Input::Erase(deletion)); // V9.7
         }
     }

@@ -118,7 +118,11 @@ impl Writer {
                 self.pass_on_loss();
             }
             let opened = self.open();
-            self.care.has_unknown_loss |= matches!(opened, Err(Trouble::Damaged(_)));
+            self.care.has_unknown_loss |= match &opened {
+                // In the node, the file's older loss has just replaced the one that waits for its commit.
+                Ok(_) => self.pending.turn.has_unknown_hole,
+                Err(trouble) => matches!(trouble, Trouble::Damaged(_)),
+            };
             // Marks that appear later belong to a server that is still running.
             if opened.is_ok() || self.care.has_unknown_loss {
                 self.pass_on_loss();

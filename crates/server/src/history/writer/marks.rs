@@ -76,6 +76,13 @@ impl Writer {
     pub(super) fn update_marks(&mut self) {
         let is_current = self.policy.is_complete() && !self.pending.turn.has_unknown_hole;
         if !self.marks.existing.is_empty() && is_current && self.queue.is_saved() {
+            // The record of the loss must survive a power cut before its mark goes.
+            if opened(&mut self.database)
+                .and_then(|database| database.flusher.sync_log())
+                .is_err()
+            {
+                return;
+            }
             for mark in self.marks.existing.drain(..) {
                 let _ = fs::remove_file(mark); // Otherwise the next start reports a gap.
             }

@@ -33,6 +33,7 @@ PATIENCE, CUTS = 900, 10
 class Server:
     pid: int
     port: int
+    metrics_port: int
 
     def cpu_seconds(self) -> float:
         fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
@@ -41,15 +42,14 @@ class Server:
     def peak_mebibytes(self) -> int:
         return int(re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{self.pid}/status").read_text())[0]) >> 10
 
-    def wait_for(self, metric: str, value: int) -> None:
-        context = ssl.create_default_context()
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    def wait_for(self, line: str) -> None:
+        """Waits until a line of the metrics matches a pattern."""
         for _ in range(PATIENCE * 4):
-            with urllib.request.urlopen(f"https://127.0.0.1:{self.port}/metrics", context=context) as response:
-                if f"{metric} {value}" in response.read().decode().splitlines():
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics") as response:
+                if re.search(f"^{line}$", response.read().decode(), re.MULTILINE):
                     return
             time.sleep(0.25)
-        sys.exit(f"{metric} has not reached {value}")
+        sys.exit(f"the metrics do not contain {line}")
 
 
 class Relay:
@@ -81,11 +81,14 @@ class Relay:
 
 @contextmanager
 def running(program: str, file: Path, *options: str) -> Iterator[Server]:
-    command = [program, "--port", "0", "--history-file", str(file), "--keep", "forever", "--metrics", *options]
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        metrics_port = probe.getsockname()[1]
+    command = [program, "--port", "0", "--history-file", str(file), "--keep", "forever", *options]
+    command += ["--metrics", f"127.0.0.1:{metrics_port}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             lines = (re.search(r"listens on \S+:(\d+)", line) for line in process.stdout or [])
-            yield Server(process.pid, int(next(filter(None, lines))[1]))
+            yield Server(process.pid, int(next(filter(None, lines))[1]), metrics_port)
         finally:
             process.terminate()
 
@@ -101,11 +104,11 @@ def measure(program: str, folder: Path, root: Server, messages: int) -> None:
     peer = f"wss://127.0.0.1:{relay.listener.getsockname()[1]}"
     options = ["--replica", "--peer", peer, "--peer-fingerprint", sha256(certificate).hexdigest()]
     for job in ("copying", "comparing"):
-        root.wait_for("mles_archive_peers", 0)
+        root.wait_for("mles_archive_peers 0")
         began, before = time.perf_counter(), root.cpu_seconds()
         with running(program, file, *options) as replica:
             for server in (replica, root):
-                server.wait_for("mles_archive_peers_compared", 1)
+                server.wait_for(r"mles_archive_compared_seconds\S+ [1-9]\d+")
             own, other = replica.cpu_seconds(), root.cpu_seconds() - before
             print(
                 f"{job}: {time.perf_counter() - began:.1f} s, {relay.take_bytes()} bytes; "
@@ -115,7 +118,7 @@ def measure(program: str, folder: Path, root: Server, messages: int) -> None:
             if job == "comparing":
                 for cut in range(CUTS):
                     relay.sockets[0].shutdown(socket.SHUT_RDWR)
-                    replica.wait_for("mles_links_opened_total", cut + 2)
+                    replica.wait_for(f"mles_links_opened_total {cut + 2}")
                     time.sleep(2)  # A comparison would start after one second.
                 print(f"reconnecting: {relay.take_bytes() // CUTS} bytes for each link")
         with closing(sqlite3.connect(file)) as database:

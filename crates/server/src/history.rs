@@ -32,6 +32,11 @@ pub(crate) mod erase;
 )]
 pub(crate) mod health;
 pub(crate) mod latest;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+pub(crate) mod location;
 pub(crate) mod platform;
 pub(crate) mod progress;
 #[cfg_attr(
@@ -58,8 +63,6 @@ mod database;
 mod findings;
 #[cfg(feature = "history")]
 mod flusher;
-#[cfg(feature = "history")]
-mod location;
 #[cfg(feature = "history")]
 mod lock;
 #[cfg(feature = "history")]

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 use super::{Archived, Fetch, FetchId, Fetched, IdRange, Position, Progress, Retentions, Rows};
 use crate::Arc;
 use crate::api::limits::{AHEAD_MAX, NUMBER_MAX};
-use crate::api::{EntryId, Name, NodeId};
+use crate::api::{EntryId, Name, NodeId, Source};
 
 mod doubts;
 mod inventory;
@@ -157,6 +157,10 @@ pub struct Copies {
 pub struct RepairStatus {
     /// The peer.
     pub node: NodeId,
+    /// The address of the peer.
+    pub source: Source,
+    /// Whether the peer is the upstream.
+    pub is_upstream: bool,
     /// When the last complete comparison of all channels ended, in microseconds since 1970.
     pub compared_at: Option<u64>,
     /// Whether a comparison is running.

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use jiff::Timestamp;
 use mles_server::control::{
-    ArchiveStatus, CertificateStatus, Client, HistoryStatus, Location, Status,
+    ArchiveStatus, CertificateStatus, Client, ComparisonStatus, HistoryStatus, Location, Status,
 };
 use serde_json::json;
 
@@ -52,6 +52,10 @@ fn lines(status: &Status) -> Vec<String> {
     add("History", history(&status.history));
     if let Some(figures) = &status.archive {
         add("Archive", archive(figures));
+        figures
+            .peers
+            .iter()
+            .for_each(|peer| add("Comparison", comparison(peer)));
     }
     let keys = match &status.keys {
         Some(keys) => format!("{} valid, {} expired", keys.valid, keys.expired),
@@ -156,6 +160,26 @@ fn archive(archive: &ArchiveStatus) -> String {
         text += &format!(", {}", counted(archive.missing_payloads, "missing file"));
     }
     text
+}
+
+fn comparison(peer: &ComparisonStatus) -> String {
+    let compared = peer
+        .compared
+        .as_ref()
+        .and_then(|time| time.parse::<Timestamp>().ok());
+    let age = compared
+        .map(|time| u64::try_from(Timestamp::now().as_second() - time.as_second()).unwrap_or(0));
+    let state = match (age.map(duration), peer.is_running) {
+        (Some(age), false) => format!("finished {age} ago"),
+        (Some(age), true) => format!("running, last finished {age} ago"),
+        (None, true) => "running".to_owned(),
+        (None, false) => "not finished yet".to_owned(),
+    };
+    format!(
+        "with {}: {state}, {} copied",
+        peer.address,
+        counted(peer.copied, "message")
+    )
 }
 
 fn certificate(CertificateStatus { name, expires, .. }: &CertificateStatus) -> String {

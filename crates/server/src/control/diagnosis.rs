@@ -10,16 +10,17 @@ use mles_common::io::clock::Clock;
 use mles_connection::json::time;
 use mles_sansio::Source;
 use mles_sansio::control::{Filter, SlowedSender};
+use mles_sansio::history::RepairStatus;
 
 use super::lists::address;
 use super::node::NodeHandle;
 use super::operator::Operator;
 use super::protocol::ClientFilter;
 use super::status::{
-    ArchiveStatus, BlockStatus, CertificateStatus, KeyStatus, PeerStatus, Problem, PushStatus,
-    Status,
+    ArchiveStatus, BlockStatus, CertificateStatus, ComparisonStatus, KeyStatus, PeerStatus,
+    Problem, PushStatus, Status,
 };
-use crate::history::health::real_path;
+use crate::history::location::directory_of;
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::program::{changed_settings, startup};
@@ -158,6 +159,7 @@ impl Operator {
             limit_bytes: archive.limit,
             oldest: archive.oldest.map(time),
             holes: archive.holes,
+            peers: metrics.node.repairs.iter().map(comparison).collect(),
             missing_payloads: archive.missing_payloads,
         });
         let has_failed = queue.is_none_or(|queue| queue.has_failed());
@@ -171,9 +173,7 @@ impl Operator {
             let text = "The disk has slowed senders for over a minute. Run 'mles who' to find the busiest.";
             status.warn("disk_slow", text);
         }
-        let directory = std::path::absolute(real_path(path)).ok();
-        let directory = directory.as_deref().and_then(Path::parent);
-        if let Some(disk) = directory.and_then(|it| rustix::fs::statvfs(it).ok()) {
+        if let Ok(disk) = rustix::fs::statvfs(directory_of(path)) {
             status.history.disk_free_bytes = Some(disk.f_bavail.saturating_mul(disk.f_frsize));
             // As in df, blocks that are reserved for root count neither way.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree);
@@ -223,6 +223,22 @@ impl Operator {
             let text = "No peer or shared database is connected. The server's log says why.";
             status.warn("peer_unreachable", text);
         }
+        let repairs = &metrics.node.repairs;
+        let has_original = repairs
+            .iter()
+            .any(|repair| repair.is_upstream || stats.upstreams == 0);
+        if self.settings.archive.is_replica && links > 0 && !has_original {
+            let text = "This replica can't copy the archive of its peer. Set --keep on that server, and upgrade it to 0.3.0 or later.";
+            status.warn("replica_unsupported", text);
+        }
+        for repair in repairs.iter().filter(|repair| repair.is_incomplete) {
+            let text = format!(
+                "The comparison with the archive of {} was incomplete, so messages may be missing here. The server \
+                 will try again. Run 'mles status' on both servers, and fix any problem with a disk or a clock.",
+                address(repair.source)
+            );
+            status.warn("repair_incomplete", text);
+        }
     }
 
     fn check_changes(&self, status: &mut Status) {
@@ -238,6 +254,16 @@ impl Operator {
         if let Some(change) = change {
             status.warn("settings_changed", format!("The {change}."));
         }
+    }
+}
+
+fn comparison(repair: &RepairStatus) -> ComparisonStatus {
+    ComparisonStatus {
+        node: repair.node.to_string(),
+        address: address(repair.source).to_string(),
+        compared: repair.compared_at.map(time),
+        is_running: repair.is_running,
+        copied: repair.copied,
     }
 }
 

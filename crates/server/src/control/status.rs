@@ -85,6 +85,25 @@ pub struct ArchiveStatus {
     pub holes: u64,
     /// The number of messages whose payload files are missing.
     pub missing_payloads: u64,
+    /// The linked peers whose archives repair this one.
+    pub peers: Vec<ComparisonStatus>,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ComparisonStatus {
+    /// The peer's id, which changes at each start.
+    pub node: String,
+    /// The peer's IP address.
+    pub address: String,
+    /// When the last complete comparison of all channels ended.
+    pub compared: Option<String>,
+    /// Whether a comparison is running.
+    pub is_running: bool,
+    /// The number of messages that were copied from the peer.
+    pub copied: u64,
 }
 
 /// A part of [`Status`].

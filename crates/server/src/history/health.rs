@@ -1,10 +1,11 @@
 //! The condition of the history file and of its archive, as `mles status` and the metrics report it.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use mles_common::io::file::with_suffix;
 
+use super::location::target;
 use super::platform::Machine;
 
 mod problems;
@@ -91,7 +92,7 @@ pub(crate) struct Report {
 
 impl Report {
     pub(crate) fn new(health: Health, machine: &Machine) -> Self {
-        let real = real_path(&health.path);
+        let real = target(&health.path);
         let (first, folder) = (with_suffix(&real, DAMAGED), real.with_file_name("."));
         let prefix = first.file_name().unwrap_or_default().as_encoded_bytes();
         let mut set_aside = Vec::new();
@@ -110,9 +111,4 @@ impl Report {
             set_aside,
         }
     }
-}
-
-/// The history file may be a symbolic link to another disk.
-pub(crate) fn real_path(path: &Path) -> PathBuf {
-    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }

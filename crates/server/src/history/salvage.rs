@@ -19,7 +19,8 @@ use super::archive::files::unless_missing;
 use super::archive::write::ROW_COST;
 use super::archive::{self, figures, files, folder_of};
 use super::database::{self, PAGE_SIZE, Trouble, connect};
-use super::health::{DAMAGED, Salvaged, real_path};
+use super::health::{DAMAGED, Salvaged};
+use super::location;
 use super::platform::Machine;
 use copy::Source;
 use pages::Pages;
@@ -52,7 +53,7 @@ pub(crate) struct Replacement {
 impl Replacement {
     /// Creates an empty file, if the disk has room for the copy.
     pub(crate) fn create(path: &Path, machine: &Machine) -> Result<Self, Trouble> {
-        let real = real_path(path);
+        let real = location::target(path);
         let new = with_suffix(&real, "-salvage");
         let _ = fs::remove_file(&new); // An interrupted salvage leaves one.
         let size = |end| {

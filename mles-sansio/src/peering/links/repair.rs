@@ -75,9 +75,13 @@ impl Repair {
 
 impl Links {
     pub(crate) fn repairs(&self) -> impl Iterator<Item = RepairStatus> {
-        self.by_conn
-            .values()
-            .filter_map(|link| Some(link.repair.as_ref()?.asker.rounds.status))
+        self.by_conn.iter().filter_map(|(conn, link)| {
+            Some(RepairStatus {
+                source: link.source,
+                is_upstream: self.upstream == Some(*conn),
+                ..link.repair.as_ref()?.asker.rounds.status
+            })
+        })
     }
 
     /// For a new link. A peer that has not restarted continues its rounds (V9.3).

@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 
 use black_box::Random;
 
+use super::replicas::wait_for_comparison;
 use super::status::problem_in;
 use super::*;
 use crate::history::SmallDisk;
@@ -80,6 +81,27 @@ impl Original {
         site
     }
 
+    /// Links an intact replica, after which the server must have every message.
+    fn repair(&self, site: &Site, server: &Server) {
+        let intact = self.copy();
+        let replica = intact
+            .launch(OPTIONS)
+            .line("--replica")
+            .below(&[server])
+            .start();
+        wait_for_comparison(site, server);
+        replica.stop().assert_code(0);
+        for (channel, expected) in CHANNELS.iter().zip(&self.pages) {
+            let served = pages(server, ADMIN, channel, "last=1000");
+            assert!(
+                served[..served.len() - 1] == *expected,
+                "{} messages, {} gaps",
+                served.len() - 1,
+                served.iter().filter(|line| is_after_gap(line)).count()
+            );
+        }
+    }
+
     /// Checks that no message is altered, and that a notice marks each loss. Returns the number of lost messages.
     fn count_losses(&self, server: &Server) -> usize {
         let mut lost = 0;
@@ -141,7 +163,7 @@ fn overwrite(path: &Path, seed: u64) {
 fn start_damaged(original: &Original, seed: u64) -> (Site, Server) {
     let site = original.copy();
     overwrite(&site.file, seed);
-    let server = site.start(OPTIONS);
+    let server = site.launch(OPTIONS).below(&[]).start();
     server.log().wait_for("found no damage");
     (site, server)
 }
@@ -164,6 +186,7 @@ fn run_trials(binary: &Binary, seeds: Range<u64>) {
             );
             assert_ne!(status["archive"]["holes"], 0);
         }
+        original.repair(&site, &server);
         server.stop().assert_code(0);
         losses.push(lost);
     }

@@ -6,8 +6,10 @@ use super::*;
 
 black_box::pairs!(either_server_recovers_from_an_empty_disk);
 
-black_box::suite!(
+black_box::shared!(
     a_replica_needs_its_settings,
+    a_replica_of_a_server_without_an_archive_warns,
+    a_peer_supplies_missing_payload_files,
     a_raised_size_limit_brings_evicted_photos_back
 );
 
@@ -22,11 +24,11 @@ fn start_replica(site: &Site, root: &Server, options: &str) -> Server {
         .start()
 }
 
-/// Waits until a server has compared all channels with its peer.
-fn wait_for_comparison(server: &Server) {
-    until("the archives are compared", || {
-        server.number("archive_peers_compared") == 1
-    });
+/// Waits until a server has compared all channels with its peer. Returns the number of copied messages.
+pub(super) fn wait_for_comparison(site: &Site, server: &Server) -> Value {
+    let read = || site.status(server)["archive"]["peers"][0].take();
+    black_box::wait_until("a comparison", read, |peer| peer["compared"].is_string());
+    read()["copied"].take()
 }
 
 fn contents(server: &Server) -> [Vec<Value>; 3] {
@@ -49,12 +51,12 @@ fn either_server_recovers_from_an_empty_disk(pair: &Pair) {
     assert_eq!(expected.each_ref().map(Vec::len), [11, 1, 10]);
 
     let replica = start_replica(&sites[1], &root, "");
-    wait_for_comparison(&replica);
+    wait_for_comparison(&sites[1], &replica);
     let _ = (root.stop(), replica.stop());
 
     let root = sites[2].launch(OPTIONS).below(&[]).start();
     let replica = start_replica(&sites[1], &root, "");
-    wait_for_comparison(&root);
+    wait_for_comparison(&sites[2], &root);
     let _ = replica.stop();
     assert_eq!(contents(&root), expected);
     assert!(
@@ -72,13 +74,12 @@ fn a_raised_size_limit_brings_evicted_photos_back(binary: &Binary) {
     // Each start compares again.
     for (limit, copies, expired) in [("1MiB", 4, 2), ("1MiB", 0, 2), ("2MiB", 2, 0)] {
         let replica = start_replica(&sites[1], &root, &format!("--keep-bytes {limit}"));
-        wait_for_comparison(&replica);
+        assert_eq!(wait_for_comparison(&sites[1], &replica), copies);
         let lines = pages(&replica, ADMIN, "family", "last=50&stubs=100");
         assert_eq!(
             lines.iter().filter(|line| line["expired"] == true).count(),
             expired
         );
-        assert_eq!(replica.number("archive_copied"), copies);
         let _ = replica.stop();
     }
 }
@@ -93,4 +94,30 @@ fn a_replica_needs_its_settings(binary: &Binary) {
         ended.assert_code(2);
         assert!(mentions(&ended, advice), "{ended:?}");
     }
+}
+
+fn a_replica_of_a_server_without_an_archive_warns(binary: &Binary) {
+    let sites = [binary; 2].map(Site::new);
+    let root = sites[0].launch("--limit 3").below(&[]).start();
+    let replica = start_replica(&sites[1], &root, "");
+    assert!(
+        sites[1]
+            .problem(&replica, "replica_unsupported")
+            .contains("--keep")
+    );
+}
+
+fn a_peer_supplies_missing_payload_files(binary: &Binary) {
+    let sites = [binary; 2].map(Site::new);
+    let root = sites[0].launch(OPTIONS).below(&[]).start();
+    let id = post(&root, ALICE, "family", photo("cat", 100_000));
+    (0..3).for_each(|_| drop(post(&root, ALICE, "family", "text")));
+    let replica = start_replica(&sites[1], &root, "");
+    wait_for_comparison(&sites[1], &replica);
+    wait_for_comparison(&sites[0], &root);
+    fs::remove_dir_all(sites[0].folder.path().join("history.db-files")).unwrap();
+    until("the photo is back", || {
+        ask(&root, BOB, &format!("GET family/messages/{id}")).body == photo("cat", 100_000)
+    });
+    sites[0].wait_for_end_of(&root, "archive_payloads_missing");
 }

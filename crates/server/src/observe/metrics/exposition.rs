@@ -51,6 +51,10 @@ impl Snapshot {
                 text.single("mles_archive_limit_bytes", "The limit on the size of the archive (--keep-bytes).", archive.limit);
                 text.single("mles_archive_holes", "Places where the archive lacks messages that have not expired.", archive.holes);
                 text.single("mles_archive_missing_payloads", "Archived messages whose payload files are missing.", archive.missing_payloads);
+                let repairs = self.node.repairs.iter();
+                text.single("mles_archive_peers", "Linked peers whose archives repair this one.", repairs.len());
+                text.labelled("mles_archive_compared_seconds", "End of the last complete comparison with a peer's archive, in seconds since 1970; 0 before the first.", "peer", repairs.clone().map(|repair| (repair.node, repair.compared_at.unwrap_or(0) / 1_000_000)));
+                text.labelled("mles_archive_copied_messages_total", "Messages copied from a peer's archive.", "peer", repairs.map(|repair| (repair.node, repair.copied)));
                 if let Some(oldest) = archive.oldest {
                     text.single("mles_archive_oldest_message_seconds", "Time of the oldest archived message, in seconds since 1970.", oldest / 1_000_000);
                 }

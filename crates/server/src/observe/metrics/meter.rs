@@ -97,6 +97,8 @@ impl Meter {
         let mut counters = lock(&self.node);
         counters.stats = stats;
         counters.place = self.peering.then(|| TreePosition::of(node));
+        counters.repairs.clear();
+        counters.repairs.extend(node.repairs());
     }
 
     /// Counts a session that the node closes.

@@ -66,6 +66,7 @@ fn snapshot() -> Snapshot {
             Duration::from_secs(1_800_000_000),
         )],
         node: NodeCounters {
+            repairs: Vec::new(),
             stats: Stats {
                 opening: 5,
                 sessions: 6,

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{EntryId, Instant, Name, NodeId, Now};
+use crate::api::{EntryId, Instant, Name, NodeId, Now, Source};
 use crate::history::RepairStatus;
 use crate::history::repair::Span;
 
@@ -61,6 +61,8 @@ impl Rounds {
             no_repeat_before: now,
             status: RepairStatus {
                 node,
+                source: Source::default(),
+                is_upstream: false,
                 compared_at: None,
                 is_running: false,
                 is_incomplete: false,

@@ -55,17 +55,20 @@ pub(super) fn missing<R: Rows>(
         if let Some(id) = hole.id {
             missing.push((id, hole.ts));
         } else if hole.ts >= floor && hole.found >= left_at {
-            // A link can only report losses with ids, so the next id of each server stands for the unknown ones.
+            // A link can only report losses with ids, so the next message of each server stands for the unknown ones. A
+            // number that is still unused would hide the later loss of its message.
+            let unknown = EntryId {
+                server: 0,
+                number: hole.ts.max(1),
+            };
             for &last in &servers {
                 let next = rows.first_from(last, 0, hole.ts + 1)?;
-                let beyond = EntryId {
-                    number: last.id.number + 1,
-                    ..last.id
-                };
-                missing.push((next.map_or(beyond, |row| row.id), hole.ts));
+                missing.push((next.map_or(unknown, |row| row.id), hole.ts));
             }
         }
     }
+    missing.sort_unstable();
+    missing.dedup();
     let is_covered = |id: EntryId| {
         fetch
             .since
@@ -151,9 +154,9 @@ mod tests {
 
     /// V4.6, V5.7
     #[test]
-    fn a_hole_of_unknown_messages_is_reported_for_each_server() {
+    fn a_hole_of_unknown_messages_takes_no_unused_number() {
         let mut rows = rows(&[8]);
         rows.holes = [Hole::new(HoleKind::Missed, None, 200, 200)].into();
-        assert_eq!(missing_ids(&rows, &[id(2, 8)], 0), [id(2, 9)]);
+        assert_eq!(missing_ids(&rows, &[id(2, 8)], 0), [id(0, 200)]);
     }
 }

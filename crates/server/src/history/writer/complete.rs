@@ -63,7 +63,7 @@ impl Writer {
             database.record_deletions(&taken.listed_deletions)?;
         }
         if taken.ends_list {
-            return self.end_comparison();
+            return self.end_comparison(taken.is_closed);
         }
         if self
             .policy
@@ -78,7 +78,7 @@ impl Writer {
     }
 
     /// Commits. If the file is too large, later transactions delete what the node has dropped.
-    fn end_comparison(&mut self) -> Result<(), Trouble> {
+    fn end_comparison(&mut self, is_closed: bool) -> Result<(), Trouble> {
         let Comparison { rows, held } = std::mem::take(&mut self.comparison);
         let database = opened(&mut self.database)?;
         let used = database.used()?;
@@ -88,7 +88,8 @@ impl Writer {
         let own = used / all * (all - dropped.len() as u64);
         database.limit = own.max(2 * held) + self.queue.machine.scale().of(TRIM_MIN);
         dropped.sort_unstable_by(|one, other| other.cmp(one));
-        database.dropped = match used > database.limit {
+        // A node that has ended has not seen its predecessor's rows, and so has recorded no losses for them.
+        database.dropped = match used > database.limit && !is_closed {
             true => dropped,
             false => Vec::new(),
         };

@@ -82,13 +82,17 @@ pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
 
 /// Returns the summary of an intact file. Otherwise it prints the problems, and fails.
 fn verify(file: &Path) -> Result<String, String> {
+    let checked = with_progress(OPENING, |report| check(file, report))?;
+    if let Some(warning) = checked.warning() {
+        say(&format!("warning: {warning}"));
+    }
     let Checked {
         recent,
         archived,
         files,
         problems,
         ..
-    } = with_progress(OPENING, |report| check(file, report))?;
+    } = checked;
     problems.iter().for_each(|problem| say(problem));
     let file = file.display();
     match problems.is_empty() {

@@ -137,6 +137,7 @@ impl Database {
                     machine.sleep(LOCK_POLL_INTERVAL);
                     patience = patience.saturating_sub(LOCK_POLL_INTERVAL);
                 }
+                Ok(_) if super::salvage::resume(path)? => {} // The lock was for the former file.
                 taken => break taken?,
             }
         };
@@ -416,7 +417,7 @@ pub(crate) fn payload_value(kind: Kind, payload: &[u8]) -> ValueRef<'_> {
 }
 
 /// Device and number of a file.
-fn identity(file: std::io::Result<Metadata>) -> Option<(u64, u64)> {
+pub(crate) fn identity(file: std::io::Result<Metadata>) -> Option<(u64, u64)> {
     file.ok().map(|file| (file.dev(), file.ino()))
 }
 

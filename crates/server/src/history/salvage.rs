@@ -8,8 +8,7 @@
 //! | `names`, `holes` | make the tables consistent again, and record what is lost |
 
 use std::fs::{self, File};
-
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
@@ -38,6 +37,28 @@ mod trees;
 
 /// Damaged files without an archive that are kept.
 const ASIDE_MAX: usize = 9;
+
+/// The suffix of a new file while it takes the place of the damaged one.
+const COMPLETE: &str = "-salvaged";
+
+/// Finishes an installation that was interrupted after the damaged file may have lost its log. Returns whether it has
+/// replaced the file. The caller has the lock, and no connection.
+pub(crate) fn resume(path: &Path) -> std::io::Result<bool> {
+    let real = location::target(path);
+    let complete = with_suffix(&real, COMPLETE);
+    if !complete.exists() {
+        return Ok(false);
+    }
+    // A file that was not set aside is a restored backup.
+    let present = real.metadata()?;
+    if present.nlink() == 1 && present.len() > 0 {
+        return fs::remove_file(complete).map(|()| false);
+    }
+    for suffix in ["-wal", "-shm"] {
+        unless_missing(fs::remove_file(with_suffix(&real, suffix)))?;
+    }
+    fs::rename(complete, real).map(|()| true)
+}
 
 /// The new file, beside the damaged one. Dropping it removes the file, unless it is installed.
 #[derive(Debug)]
@@ -110,6 +131,14 @@ impl Replacement {
             archive::create_tables(&target)?;
         }
         let damage = source.copy_to(&target)?;
+        if damage.contains_key("deleting") {
+            target.execute_batch("DELETE FROM deleting; INSERT INTO deleting (channel, server, low, high) SELECT channel, server, low, high FROM tombstone")?;
+        }
+        if damage.contains_key("tombstone") {
+            tracing::warn!(
+                "--keep: some records of old deletions were unreadable, so a peer that has missed those deletions can bring their messages back"
+            );
+        }
         let nameless = names::recover_window(&mut source, &target)?;
         holes::record_in_window(&target, &damage)?;
         self.result.may_lack_more = nameless > 0
@@ -151,6 +180,8 @@ impl Replacement {
         // With a link, the path leads to a file at every moment.
         fs::hard_link(real, &aside).or_else(|_| fs::rename(real, &aside))?;
         let sync = || File::open(real.with_file_name("."))?.sync_all();
+        let complete = with_suffix(real, COMPLETE);
+        fs::rename(&self.new, &complete)?;
         // SQLite would apply the old log to the new file.
         unless_missing(fs::rename(
             with_suffix(real, "-wal"),
@@ -158,7 +189,7 @@ impl Replacement {
         ))?;
         unless_missing(fs::remove_file(with_suffix(real, "-shm")))?;
         let _ = sync(); // Some disks can't sync a folder.
-        fs::rename(&self.new, real)?;
+        fs::rename(complete, real)?;
         let _ = sync();
         // No deletion would ever reach a payload without a row. An emptied file will be restored, and needs them all.
         if !was_empty

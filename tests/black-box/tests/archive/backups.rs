@@ -90,6 +90,10 @@ fn lost_payloads_fail_the_check_but_not_the_backup(binary: &Binary) {
         );
     }
     assert_intact(&copy, 1);
+    assert!(mentions(
+        &history(&copy, &["--check"]),
+        "lacks 2 of its photos"
+    ));
     fs::remove_dir_all(folder).unwrap();
     back_up(&site, &Site::new(binary)).assert_error("together with this folder");
 }

@@ -19,6 +19,8 @@ black_box::suite!(
 
 black_box::shared!(
     a_reader_makes_a_running_server_salvage,
+    one_salvage_ends_each_kind_of_damage,
+    an_interrupted_replacement_is_finished,
     without_room_for_a_copy_the_file_stays_in_use,
 );
 
@@ -277,4 +279,47 @@ fn without_room_for_a_copy_the_file_stays_in_use(binary: &Binary) {
         column(&pages(&server, ALICE, "family", ""), "payload"),
         ["first", "third"]
     );
+}
+
+fn one_salvage_ends_each_kind_of_damage(binary: &Binary) {
+    for (damage, expected) in [
+        (
+            "UPDATE archived SET has_file = 0 WHERE seq = 2",
+            "first third",
+        ),
+        (
+            "UPDATE archived SET server = 1 << 50, checksum = NULL WHERE seq = 2",
+            "first third",
+        ),
+        (
+            "INSERT INTO tombstone SELECT 'family', server, 3, 1, 1, 0 FROM origin",
+            "first pay 100 third",
+        ),
+    ] {
+        let site = Site::new(binary);
+        store_three(&site);
+        rusqlite::Connection::open(&site.file)
+            .unwrap()
+            .execute_batch(damage)
+            .unwrap();
+        let server = site.start(OPTIONS);
+        server.log().wait_for("found no damage");
+        assert_eq!(server.log().count("renamed it to"), 1, "{damage}");
+        assert_eq!(
+            column(&pages(&server, ALICE, "family", ""), "payload").join(" "),
+            expected
+        );
+    }
+}
+
+fn an_interrupted_replacement_is_finished(binary: &Binary) {
+    let site = Site::new(binary);
+    store_three(&site);
+    fs::rename(&site.file, site.folder.path().join("history.db-salvaged")).unwrap();
+    fs::hard_link(
+        site.folder.file("history.db.damaged", "unreadable"),
+        &site.file,
+    )
+    .unwrap();
+    assert_eq!(pages(&site.start(OPTIONS), ALICE, "family", "").len(), 3);
 }

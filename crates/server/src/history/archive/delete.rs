@@ -44,7 +44,7 @@ pub(crate) fn remove_some(
             if freed > 0 && step.is_exhausted() {
                 break 'removing Some(row.id.number);
             }
-            if row.file_bytes > 0 {
+            if row.may_have_file {
                 discard(FileId(channel, row.id))?;
                 step.spend(FILE_COST);
             }

@@ -47,7 +47,7 @@ impl Archive {
                 let Some((rowid, size, had_file)) = row.optional()? else {
                     continue;
                 };
-                let length = length_of(&tables.files.folder, file)?;
+                let length = length_of(&tables.files.folder, file).ok().flatten();
                 let has_file = length == Some(size as u64);
                 if has_file == had_file {
                     continue;

@@ -44,6 +44,8 @@ pub(super) struct Row {
     /// Bytes without the file.
     pub(super) bytes: i64,
     pub(super) file_bytes: i64,
+    /// The operator may have copied a missing file back.
+    pub(super) may_have_file: bool,
 }
 
 impl<'a> Tables<'a> {
@@ -250,7 +252,7 @@ impl<'a> Tables<'a> {
     }
 
     fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
-        if row.file_bytes > 0 {
+        if row.may_have_file {
             self.files.retire(FileId(channel, row.id))?;
         }
         self.execute("DELETE FROM archived WHERE id = ?", [row.rowid])?;
@@ -327,7 +329,8 @@ pub(super) fn select_rows(
     values: impl Params,
 ) -> Result<Vec<Row>, Trouble> {
     let select = format!(
-        "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0) \
+        "SELECT id, server, seq, ts, octet_length(uid) + octet_length(payload), ifnull(size * has_file, 0), \
+         has_file NOT NULL \
          FROM archived WHERE channel = ? {rest}"
     );
     let mut select = connection.prepare_cached(&select)?;
@@ -339,6 +342,7 @@ pub(super) fn select_rows(
             ts: row.get(3)?,
             bytes: ROW_COST + row.get::<_, i64>(4)?,
             file_bytes: row.get(5)?,
+            may_have_file: row.get(6)?,
         })
     })?;
     Ok(rows.collect::<Result<_, _>>()?)

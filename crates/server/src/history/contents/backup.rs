@@ -77,6 +77,7 @@ fn write(
     }
 
     let inspection = Inspection::of(&connection, &copied_folder, progress)?;
+    let warning = inspection.checked.warning();
     if let Some(problem) = inspection.checked.problems.into_iter().next() {
         return Err(Trouble::Damaged(problem));
     }
@@ -96,7 +97,7 @@ fn write(
     file.sync_all()?;
     let lost =
         describe(&lost, folder).map(|lost| format!("{lost}; the backup contains everything else"));
-    Ok(inspection.invalid.into_iter().chain(lost).collect())
+    Ok(warning.into_iter().chain(lost).collect())
 }
 
 /// Links or copies the files that the rows of the copy need. The inspection finds those that are missing.
@@ -141,7 +142,7 @@ fn copy_payloads(
 fn leave_out(copy: &Connection, folder: &Path, payload: &LostPayload) -> Result<(), Trouble> {
     let FileId(channel, id) = payload.file;
     let key = [channel, id.server as i64, id.number as i64];
-    let update = "UPDATE archived SET has_file = NULL WHERE channel = ? AND server = ? AND seq = ? RETURNING size";
+    let update = "UPDATE archived SET has_file = 0 WHERE channel = ? AND server = ? AND seq = ? RETURNING size";
     let size = copy.query_row(update, key, |row| row.get(0))?;
     copy.execute(
         "UPDATE kept SET bytes = bytes - ? WHERE id = ?",

@@ -16,6 +16,7 @@ use crate::history::database::{Trouble, number, purge};
 use crate::history::location::log_of;
 use crate::history::progress::{OnProgress, Progress};
 use crate::history::read;
+use crate::history::salvage::check::check_tombstones;
 
 /// Limit on the payload files that a report names.
 const NAMED_MAX: usize = 3;
@@ -32,6 +33,16 @@ pub struct Checked {
     pub files: u64,
     /// One line for each problem. It can contain text from the file.
     pub problems: Vec<String>,
+    /// Messages whose payloads the server has recorded as missing. They are no damage.
+    pub stubs: u64,
+}
+
+impl Checked {
+    /// One line about the payloads that an intact file lacks.
+    #[must_use]
+    pub fn warning(&self) -> Option<String> {
+        (self.stubs > 0).then(|| format!("the archive lacks {} of its photos and files, which the server has lost or has never stored", self.stubs))
+    }
 }
 
 /// A payload whose file is missing or damaged.
@@ -50,7 +61,6 @@ pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
         let Inspection {
             mut checked,
             mut lost,
-            invalid,
         } = Inspection::of(&connection, &folder, progress)?;
         // A running server may have removed the payload meanwhile.
         lost.retain(|payload| {
@@ -59,9 +69,7 @@ pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
                 Ok(PayloadState::Unneeded)
             )
         });
-        checked
-            .problems
-            .extend(invalid.into_iter().chain(describe(&lost, &folder)));
+        checked.problems.extend(describe(&lost, &folder));
         Ok(checked)
     })
 }
@@ -80,13 +88,11 @@ pub(super) fn open_with_log(path: &Path) -> Result<Connection, Trouble> {
     Ok(connection)
 }
 
-/// Damage is in `checked`. The other fields are losses that a server tolerates.
+/// Damage is in `checked`. A server tolerates the `lost` payloads.
 #[derive(Default)]
 pub(super) struct Inspection {
     pub(super) checked: Checked,
     pub(super) lost: Vec<LostPayload>,
-    /// Describes the rows of the window's table that a server skips.
-    pub(super) invalid: Option<String>,
 }
 
 impl Inspection {
@@ -103,6 +109,7 @@ impl Inspection {
             inspection.read_window(connection)
         });
         if archive::exists(connection)? {
+            inspection.attempt("can't read the deletions", |_| check_tombstones(connection));
             inspection.attempt("can't read the archive", |inspection| {
                 inspection.read_archive(connection, folder, progress)
             });
@@ -120,12 +127,7 @@ impl Inspection {
     fn read_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
         read::read(connection, "id", &mut |input| {
             self.checked.recent += u64::from(matches!(input, Input::Restore { .. }));
-        })?;
-        let total = number(connection, "SELECT count(*) FROM entry")? as u64;
-        let invalid = total.saturating_sub(self.checked.recent);
-        self.invalid =
-            (invalid > 0).then(|| format!("invalid rows in the history: {invalid} of {total}"));
-        Ok(())
+        })
     }
 
     fn read_archive(
@@ -151,6 +153,8 @@ impl Inspection {
                             total,
                         ));
                         inspection.checked.archived += 1;
+                        inspection.checked.stubs +=
+                            u64::from(message.stub.is_some_and(|stub| stub.is_lost));
                         let file = FileId(id, message.record.id());
                         match PayloadState::of(&channel, message) {
                             PayloadState::Unneeded => {}

@@ -4,13 +4,14 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use mles_sansio::history::{Deletion, IdRange};
 use rusqlite::{Connection, TransactionBehavior, params};
 
 use super::{Forgotten, archived, find, with_path};
 use crate::history::archive::files::{self, locate};
 use crate::history::archive::{folder_of, readers};
 use crate::history::database::purge::{self, Purge};
-use crate::history::database::{Trouble, connect, create_tables, has_tables, vacuum};
+use crate::history::database::{Trouble, connect, create_tables, has_tables, identity, vacuum};
 use crate::history::erase::{Filter, REMOVING, REWRITING, SEARCHING, Selection};
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
@@ -25,6 +26,7 @@ const SERVER_TURN: Duration = Duration::from_millis(110);
 /// See [`super::forget()`].
 pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Forgotten, String> {
     let server_runs = Lock::is_taken(path);
+    let opened = identity(path.metadata());
     let connection = with_path(path, || open(path))?;
     find(&connection, path, channel)?;
     let job = Job {
@@ -45,6 +47,12 @@ pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Fo
     })?;
     // Until now, a repeated command still finds the channel.
     with_path(path, || job.remove_channel())?;
+    if identity(path.metadata()) != opened {
+        return Err(format!(
+            "the server has replaced '{}' meanwhile: repeat the command",
+            path.display()
+        ));
+    }
     Ok(Forgotten {
         messages,
         server_runs,
@@ -94,6 +102,7 @@ impl Job<'_> {
         })?;
         let messages = selection.count().messages;
         let mut deletions = selection.into_deletions(&filter);
+        deletions.extend(self.expired()?);
         for deletion in &mut deletions {
             deletion.ts = self.machine.unix();
         }
@@ -107,6 +116,25 @@ impl Job<'_> {
         }
         transaction.commit()?;
         Ok((messages, purge))
+    }
+
+    /// The channel loses its holes, so only tombstones can keep a peer from supplying its expired messages again.
+    fn expired(&self) -> Result<Vec<Deletion>, Trouble> {
+        let Some(kept) = archived::channel_id(&self.connection, self.channel)? else {
+            return Ok(Vec::new());
+        };
+        let mut select = self
+            .connection
+            .prepare("SELECT server, seq, ts FROM hole WHERE channel = ? AND kind = 1")?;
+        let deletions = select.query_map([kept], |row| {
+            let number = |column| row.get(column).map(i64::cast_unsigned);
+            Ok(Deletion::new(
+                self.channel.into(),
+                IdRange::new(number(0)?, 1, number(1)?),
+                number(2)?,
+            ))
+        })?;
+        Ok(deletions.collect::<Result<_, _>>()?)
     }
 
     /// Keeps the running server from writing the messages in its memory again. Returns the time up to which that holds.

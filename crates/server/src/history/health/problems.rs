@@ -107,7 +107,7 @@ impl Report {
             .map(|result| format!("; {result}"))
             .unwrap_or_default();
         Some(format!(
-            "The server has replaced a damaged history file{result}. Check the disk, and then remove '{}'.",
+            "The server has replaced a damaged history file{result}. Check the disk, and then remove everything whose name starts with '{}'.",
             file.display()
         ))
     }

@@ -38,11 +38,7 @@ pub(crate) fn check(readers: &Readers, folder: &Path, is_small: bool) -> Result<
             if !is_small {
                 check_structure(connection, &table)?;
             }
-            let mut select =
-                connection.prepare(&format!("SELECT {} FROM {table}", shape.column_list()))?;
-            select
-                .query_and_then([], |row| check_row(shape, row))?
-                .collect::<Result<(), _>>()
+            check_rows(connection, shape)
         })?;
     }
     tracing::debug!("--history-file: the check has found no damage");
@@ -61,6 +57,26 @@ fn check_structure(connection: &Connection, scope: &str) -> Result<(), Trouble> 
         Some("ok") => Ok(()),
         error => Err(Trouble::Damaged(error.unwrap_or_default().to_owned())),
     }
+}
+
+/// Verifies the tombstones, which readers skip if they are damaged.
+pub(crate) fn check_tombstones(connection: &Connection) -> Result<(), Trouble> {
+    let shapes = Shape::all(connection)?;
+    shapes
+        .iter()
+        .filter(|shape| shape.table == "tombstone")
+        .try_for_each(|shape| check_rows(connection, shape))
+}
+
+fn check_rows(connection: &Connection, shape: &Shape) -> Result<(), Trouble> {
+    let mut select = connection.prepare(&format!(
+        "SELECT {} FROM {}",
+        shape.column_list(),
+        quoted(&shape.table)
+    ))?;
+    select
+        .query_and_then([], |row| check_row(shape, row))?
+        .collect()
 }
 
 fn check_row(shape: &Shape, row: &Row<'_>) -> Result<(), Trouble> {
@@ -112,7 +128,7 @@ fn check_archived(
                     number: number("seq")?,
                 },
             );
-            if !has_file || length_of(folder, file)? != Some(number("size")?) {
+            if !has_file || length_of(folder, file).ok().flatten() != Some(number("size")?) {
                 findings.doubt_payload(file);
             }
         }

@@ -77,18 +77,26 @@ impl Shape {
                         sent,
                         _,
                         size,
-                        _,
+                        has_file,
                         payload,
                         sum,
                         ..,
                     ],
                 ) => {
                     matches!((ts, seq), (Integer(0..), Integer(1..)))
+                        && matches!(server, Integer(0..=0xffff_ffff_ffff))
+                        && matches!(
+                            (size, has_file),
+                            (Null, Null) | (Integer(0..), Null | Integer(0 | 1))
+                        )
                         && checksum::matches(sum, &[channel, server, seq, uid, sent, size, payload])
                 }
                 ("entry", &[_, channel, origin, seq, ts, uid, payload, sent, _, sum, ..]) => {
                     is_message_id(origin, seq, ts)
                         && checksum::matches(sum, &[channel, origin, seq, uid, sent, payload])
+                }
+                ("tombstone", &[channel, server, high, low, newest, sum, ..]) => {
+                    checksum::matches(sum, &[channel, server, low, high, newest])
                 }
                 ("lost", &[_, origin, seq, ts, ..]) => is_message_id(origin, seq, ts),
                 ("origin", &[Integer(server), node, ..]) => {

@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= replica= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -56,6 +56,7 @@ complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum siz
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
+complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy every channel that --keep matches from the peer, even if no client uses the channel on this server' -r
 complete -c mles -n "__fish_mles_needs_command" -l archive-server -d 'Read the archive of this server instead of storing one' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r

@@ -207,7 +207,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// starting with large messages such as photos. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
 
-        /// Copy every channel that `keep` matches from the peer, even if no client uses the channel on this server.
+        /// Copy all kept channels from the peer. This includes the channels that no client uses on this server.
         /// Either server can then restore the other one's archive. Requires `keep` and a peer key.
         "replica": Switch, default: "false";
 

@@ -48,7 +48,7 @@ fn either_server_recovers_from_an_empty_disk(pair: &Pair) {
         204
     );
     let expected = contents(&root);
-    assert_eq!(expected.each_ref().map(Vec::len), [11, 1, 10]);
+    assert_eq!(expected.each_ref().map(Vec::len), [11, 3, 10]);
 
     let replica = start_replica(&sites[1], &root, "");
     wait_for_comparison(&sites[1], &replica);

@@ -13,6 +13,7 @@ const ALERTS: &str =
 const STORAGE_REPORTS: &str =
     "the tester has no cases for storage reports, whose truth shows only after a crash";
 
+const REPAIR: &str = "the tester does not announce repair on its links; the tests of the core and the simulator check it";
 const CLOCKS: &str = "the tester cannot set the server's clock";
 
 const BLOCKS: &str = "only a server's operator can block a client";
@@ -186,6 +187,15 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V8.3", CLOCKS),
     ("V8.4", CLOCKS),
     ("V8.5", CLOCKS),
+    ("V9.1", REPAIR),
+    ("V9.2", REPAIR),
+    ("V9.3", REPAIR),
+    ("V9.4", REPAIR),
+    ("V9.5", REPAIR),
+    ("V9.6", REPAIR),
+    ("V9.7", REPAIR),
+    ("V9.8", REPAIR),
+    ("V9.9", REPAIR),
     (
         "L3.8",
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",

@@ -142,7 +142,7 @@ class Switches:
         if found := re.fullmatch(r"(.+?) if (.*?) => (.*)", body):
             return f"{found[1]} if {self.condition(found[2])} => {found[3]}"
         # What is assigned, given back, or said by a closure.
-        found = re.fullmatch(r"((?:.*? => )?(?:[^=]*? = )?(?:\|[^|]*\| )?)(.*?)([,;]?)", body)
+        found = re.fullmatch(r"((?:.*? => )?(?:[^=]*? [|&]?= )?(?:\|[^|]*\| )?)(.*?)([,;]?)", body)
         if found and is_balanced(found[2]) and is_condition(found[2]):
             return f"{found[1]}{self.condition(found[2])}{found[3]}"
         if is_statement and is_balanced(body):

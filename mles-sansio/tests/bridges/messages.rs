@@ -178,11 +178,12 @@ fn a_loop_of_many_messages_is_stopped() {
     }
     for _ in 0..200_000 {
         let Some((wire, side)) = net.deliverable().first().copied() else {
-            return;
+            break;
         };
         net.deliver(wire, side);
     }
-    panic!("it does not come to rest");
+    assert_eq!(net.deliverable(), [], "it comes to rest");
+    assert!(troubles(&net).contains(&BridgeTrouble::Loop));
 }
 
 #[test]

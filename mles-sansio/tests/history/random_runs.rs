@@ -102,8 +102,6 @@ struct Run {
     posted: BTreeMap<EntryId, u64>,
     deleted: BTreeSet<EntryId>,
     archived: usize,
-    /// The number of archived messages that nodes have read for their links.
-    for_links: usize,
 }
 
 impl Run {
@@ -253,7 +251,6 @@ impl Run {
                 let fetched = Box::new(self.stores[host].answer(&fetch, 2));
                 let is_for_reader = !fetch.is_refill() && !fetch.is_for_link();
                 self.archived += usize::from(is_for_reader) * fetched.messages.len();
-                self.for_links += usize::from(fetch.is_for_link()) * fetched.messages.len();
                 self.net.step(host, history::Input::Fetched(fetched));
             }
         }

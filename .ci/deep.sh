@@ -18,6 +18,11 @@ property_tests() {
     TEST_PART=${TEST_PART:-1/1} tests --test core --test judge
 }
 
+# Every state of small networks, and the table of their bounds.
+exhaustive_searches() {
+    mles-sansio/tests/exhaustive/table.sh
+}
+
 # Seeds that no earlier run has used. A failure prints the command that repeats it.
 simulator() {
     local first=$(($(date +%s) * 1000))
@@ -40,7 +45,7 @@ slow_tests() {
     apt haproxy haproxy
     apt faketime faketime
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
-        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills
+        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills --skip long::
 }
 
 # The conformance tester, which `build_tests` has built, against the example server.

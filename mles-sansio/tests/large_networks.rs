@@ -302,6 +302,15 @@ fn large_networks_become_stable() {
     });
 }
 
+/// Without backoff, these nodes can replace a link for ever, as `exhaustive/` shows (P2, U1.3).
+#[test]
+fn nodes_that_dial_each_other_merge_with_a_third() {
+    search::some_of(8, (0..=u8::MAX).collect(), |seed| {
+        let lists = vec![vec![], vec![2], vec![1, 0]];
+        Slow::new(lists, seed).rests(&format!("seed {seed}"));
+    });
+}
+
 /// Most hosts share an engine. The others find it through their peers (G2).
 #[test]
 fn large_networks_with_an_engine_become_stable() {

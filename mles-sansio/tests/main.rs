@@ -1,7 +1,7 @@
-//! All tests of the core are one program, because each test program compiles the generic code of
-//! the core again.
+//! All tests of the core apart from `exhaustive/` are one program, because each test program
+//! compiles the generic code of the core again.
 //!
-//! Each module tests one topic: `cargo test -p mles-sansio --test core -- topology::` runs one of
+//! Each module tests one topic: `cargo test -p mles-sansio --test core -- rejoins::` runs one of
 //! them.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -40,5 +40,4 @@ mod search;
 mod step;
 mod stored;
 mod texts;
-mod topology;
 mod vectors;

@@ -11,7 +11,6 @@ mod late_messages;
 mod peers;
 mod random_runs;
 mod sharing;
-mod trees;
 
 pub(crate) const LIMITS: Limits = Limits {
     entries: 200,

@@ -19,3 +19,5 @@ mod retention;
 mod slowdown;
 mod start;
 mod store;
+
+use crate::common::START;

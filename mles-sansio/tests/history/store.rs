@@ -5,12 +5,12 @@ use mles_sansio::history::{
 };
 use mles_sansio::{EntryId, Frame, Input, NodeId, Output, Record};
 
-use crate::common::START;
+use super::START;
 
 pub(super) const ROOM: &str = "room";
 
 /// What a node has emitted for its runtime to keep.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Hash)]
 pub(super) struct Store {
     /// Messages and announcements, in the order of their arrival.
     pub(super) records: Vec<Record>,

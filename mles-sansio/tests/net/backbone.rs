@@ -100,12 +100,6 @@ impl Net {
         FIRST + engines.len() - 1
     }
 
-    /// The id of the engine with this entry in lists of peers.
-    pub(crate) fn engine(&self, peer: usize) -> Option<NodeId> {
-        let engine = self.backbones.engines.get(peer.checked_sub(FIRST)?);
-        engine.map(|engine| engine.id)
-    }
-
     pub(super) fn connect_backbone(&mut self, host: usize, peer: PeerId) {
         let engine = peer.0 as usize - FIRST;
         let shared = &self.backbones.engines[engine];
@@ -139,34 +133,13 @@ impl Net {
             loses_next: false,
             expected: BTreeMap::new(),
         };
-        let used = |id: &u64| self.find(Party::Adapter(*id)).is_some();
-        let id = match self.reuse {
-            true => (100 * host as u64..).find(|id| !used(id)),
-            false => Some(self.backbones.next),
-        };
-        let id = id.expect("a number");
+        let id = self.backbones.next;
         self.backbones.next += 1;
         self.backbones.sessions.insert(id, Rc::new(session));
-        let conn = self.conn(host, peer.0 as usize, true);
-        let first = (1 + host * 10 + peer.0 as usize) * 1000;
-        self.wire([Party::Node(host, conn), Party::Adapter(id)], first);
+        let conn = self.conn(host);
+        self.wire([Party::Node(host, conn), Party::Adapter(id)]);
         let (role, source) = (Role::Dialed { peer, nonces }, Source(0));
         self.event(host, Event::Opened { conn, role, source });
-    }
-
-    /// Delivers the next packet to an adapter, or runs its next step. Returns whether there was one.
-    pub(super) fn run_adapters(&mut self) -> bool {
-        let waits = |wire: &Rc<Wire>| {
-            matches!(wire[1].to, Party::Adapter(_)) && !wire[1].packets.is_empty()
-        };
-        let wire = self.wires.iter().find(|(_, wire)| waits(wire));
-        if let Some((id, _)) = wire {
-            let id = *id;
-            self.deliver_one(id, 1);
-            return true;
-        }
-        let step = self.engine_steps().first().copied();
-        step.map(|step| self.engine_step(step)).is_some()
     }
 
     /// A packet of the node arrives at its adapter.

@@ -23,6 +23,7 @@ mod steps;
 mod trees;
 mod wires;
 
+use backbone::FIRST;
 pub(crate) use trees::part_of_each;
 
 /// A packet on the way in one direction of a connection.
@@ -97,12 +98,6 @@ pub(crate) struct Net {
     pub(crate) clients: Vec<Client>,
     pub(crate) time: u64,
     next_wire: usize,
-    /// Whether ids of former connections are reused, so that equal states have equal digests.
-    pub(crate) reuse: bool,
-    /// For exploring states: whether openings arrive at once. A late arrival is equivalent to a
-    /// late dial, because no decision depends on the content of an opening.
-    pub(crate) openings_at_once: bool,
-    answered: Vec<(usize, ConnId)>,
     /// A server for bridges, and unanswered dials of bridges.
     pub(crate) older: older::Older,
     pub(crate) bridge_dials: Vec<(usize, DialId)>,
@@ -210,9 +205,6 @@ impl Net {
             }
             self.execute(host, action, sent);
         }
-        if self.reuse {
-            self.run_irrelevant_events();
-        }
     }
 
     fn host(&mut self, host: usize) -> &mut Host {
@@ -258,7 +250,6 @@ impl Net {
                     pipe.fresh = false;
                 }
             }
-            Action::Ping { conn } if self.reuse => self.answered.push((host, conn)),
             Action::Ping { conn } => self.push(host, conn, [Packet::Ping]),
             Action::Discard { conn } => {
                 if let Some(pipe) = self.pipe_from(Party::Node(host, conn)) {
@@ -310,7 +301,7 @@ impl Net {
     pub(crate) fn connect(&mut self, host: usize, peer: PeerId, works: bool) {
         self.host(host).dials.remove(&peer);
         let other = peer.0 as usize;
-        let engine = other >= backbone::FIRST;
+        let engine = other >= FIRST;
         if works && engine && !self.engines_are_away {
             return self.connect_backbone(host, peer);
         }
@@ -318,15 +309,9 @@ impl Net {
             let why = DialFault::Unreachable;
             return self.event(host, Event::DialFailed { peer, why });
         }
-        let dialer = self.conn(host, other, true);
-        let acceptor = self.conn(other, host, false);
-        let first = (1 + host * 10 + other) * 1000;
-        let id = self.wire(
-            [Party::Node(host, dialer), Party::Node(other, acceptor)],
-            first,
-        );
-        // Equal states require equal nonces.
-        let nonce = if self.reuse { 1 } else { id as u128 + 1 };
+        let (dialer, acceptor) = (self.conn(host), self.conn(other));
+        let id = self.wire([Party::Node(host, dialer), Party::Node(other, acceptor)]);
+        let nonce = id as u128 + 1;
         let nonces = Nonces {
             dialer: nonce,
             acceptor: nonce << 64,
@@ -359,8 +344,8 @@ impl Net {
     /// A client connects.
     pub(crate) fn open(&mut self, host: usize, uid: &str, channel: &str) -> usize {
         let client = self.clients.len();
-        let conn = self.conn(host, 9, false);
-        let wire = self.wire([Party::Client(client), Party::Node(host, conn)], 0);
+        let conn = self.conn(host);
+        let wire = self.wire([Party::Client(client), Party::Node(host, conn)]);
         self.clients.push(Client {
             host,
             channel: channel.into(),
@@ -488,6 +473,17 @@ impl Net {
 
     pub(crate) fn host_of(&self, uid: NodeId) -> Option<usize> {
         (0..self.hosts.len()).find(|host| self.uid(*host) == uid)
+    }
+
+    /// The upstream of each host.
+    pub(crate) fn upstreams(&self) -> Vec<Option<usize>> {
+        let above = |host: &Rc<Host>| host.node.upstream().and_then(|uid| self.host_of(uid));
+        self.hosts.iter().map(above).collect()
+    }
+
+    pub(crate) fn is_forest(&self, lists: &[Vec<usize>]) -> bool {
+        let nodes = Vec::from_iter(self.hosts.iter().map(|host| &host.node));
+        trees::is_forest(&nodes, lists)
     }
 
     pub(crate) fn history(&self, host: usize, channel: &str) -> Vec<Entry> {

@@ -60,8 +60,8 @@ impl Net {
             self.older.ping = self.time + PING_INTERVAL;
         }
         self.older.sessions.insert(id, None);
-        let conn = self.conn(host, 8, true);
-        self.wire([Party::Node(host, conn), Party::Older(id)], 0);
+        let conn = self.conn(host);
+        self.wire([Party::Node(host, conn), Party::Older(id)]);
         let (role, source) = (Role::Bridged { dial }, Source(0));
         self.event(host, Event::Opened { conn, role, source });
         if self.older.pongs {

@@ -37,27 +37,15 @@ impl Net {
         }
     }
 
-    /// The id of a connection with the other host. If ids are reused, each pair of hosts has its
-    /// own.
-    pub(super) fn conn(&mut self, host: usize, other: usize, dialed: bool) -> ConnId {
-        if !self.reuse {
-            let next = &mut self.host(host).next_conn;
-            *next += 1;
-            return ConnId(*next - 1);
-        }
-        let class = 1000 * (2 * other as u64 + u64::from(dialed));
-        let used = |id: u64| self.find(Party::Node(host, ConnId(id))).is_some();
-        let free = (class..).find(|id| !used(*id));
-        ConnId(free.expect("a number"))
+    /// The id of a new connection.
+    pub(super) fn conn(&mut self, host: usize) -> ConnId {
+        let next = &mut self.host(host).next_conn;
+        *next += 1;
+        ConnId(*next - 1)
     }
 
-    pub(super) fn wire(&mut self, parties: [Party; 2], first: usize) -> usize {
-        let id = match self.reuse {
-            true => (first..)
-                .find(|id| !self.wires.contains_key(id))
-                .expect("a number"),
-            false => self.next_wire,
-        };
+    pub(super) fn wire(&mut self, parties: [Party; 2]) -> usize {
+        let id = self.next_wire;
         self.next_wire += 1;
         let wire = parties.map(|to| Pipe {
             to,
@@ -88,14 +76,6 @@ impl Net {
         all
     }
 
-    /// Delivers the next packet of a direction.
-    pub(crate) fn deliver(&mut self, id: usize, side: usize) {
-        self.deliver_one(id, side);
-        if self.reuse {
-            self.run_irrelevant_events();
-        }
-    }
-
     /// Delivers all packets without advancing the time.
     pub(crate) fn deliver_all(&mut self) {
         while let Some((wire, side)) = self.deliverable().first().copied() {
@@ -103,7 +83,8 @@ impl Net {
         }
     }
 
-    pub(super) fn deliver_one(&mut self, id: usize, side: usize) {
+    /// Delivers the next packet of a direction.
+    pub(crate) fn deliver(&mut self, id: usize, side: usize) {
         let Some(wire) = self.wire_mut(id) else {
             return;
         };

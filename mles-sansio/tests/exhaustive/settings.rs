@@ -1,0 +1,41 @@
+//! The settings and the ids of the nodes.
+
+use std::time::Duration;
+
+use mles_sansio::{Config, Key, NodeId, Seed};
+
+use crate::bounds::Bounds;
+use crate::network::NODES_MAX;
+
+const NEVER: Duration = Duration::from_secs(100 * 24 * 60 * 60);
+
+/// A dial is due at once, so that the search can try it at any point. Nothing times out.
+pub(crate) fn config(bounds: &Bounds) -> Config {
+    let mut config = Config {
+        history_limit: bounds.window,
+        store_history: true,
+        header_timeout: NEVER,
+        ping_interval: NEVER,
+        ..Config::default()
+    };
+    config.peering = mles_sansio::peering::Config {
+        key: Key::new(b"peers"),
+        backoff_min: Duration::ZERO,
+        backoff_max: Duration::ZERO,
+        probe_after_min: Duration::ZERO,
+        probe_after_max: Duration::ZERO,
+        probe_rest: Duration::ZERO,
+        handshake_timeout: NEVER,
+        ping_interval: NEVER,
+        history_wait: NEVER,
+        ..config.peering
+    };
+    config
+}
+
+/// The node ids rise with the index.
+pub(crate) fn seed(index: usize) -> Seed {
+    let mut seeds = Vec::from_iter((0..=NODES_MAX as u8).map(|byte| Seed([byte; 32])));
+    seeds.sort_by_key(NodeId::of);
+    seeds[index]
+}

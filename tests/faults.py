@@ -11,8 +11,9 @@ What can be broken follows from the form of the line: a condition is never or al
 of a condition does not count. All faults are compiled into one copy of the core and chosen by a variable, so that a run
 costs one build and a second or so for each fault. As names play no part, faults survive renaming.
 
-The simulator gets the faults that no test of the core notices. It alone must find those of `simulator/mutants.json`,
-which replace an expression in the core or in the storage code. The word `mutant` selects them.
+The exhaustive searches, and then the simulator, get the faults that no other test of the core notices. Each of the two
+must also find the bugs in its own `mutants.json` without help. Those replace an expression in the core or in the storage
+code. The words `search-mutant` and `simulator-mutant` select them.
 
 With words, only faults whose description contains one of them are tried; with `--part 3/10`, every tenth, from the third.
 Exit status: 0 if a test notices each fault, else 1.
@@ -42,7 +43,9 @@ COMPARISON = re.compile(r" (==|!=|<=|>=|<|>) ")
 # Between the parts of a condition, the loosest first, with what makes one of them count for nothing.
 OPERATORS = {" || ": "!{} &&".format, " && ": "{} ||".format}
 
-MUTANT = "mutant"
+SIMULATOR_MUTANT = "simulator-mutant"
+SEARCH_MUTANT = "search-mutant"
+MUTANTS = {SIMULATOR_MUTANT: "tests/simulator/mutants.json", SEARCH_MUTANT: "mles-sansio/tests/exhaustive/mutants.json"}
 SEEDS = "0..1000"
 
 # Whether this fault is the chosen one. At the first sign of trouble the process ends: the other tests are not needed.
@@ -196,7 +199,8 @@ def instrument(path: Path, place: str, first: int) -> tuple[list[Fault], list[st
 def add_mutants(folder: Path) -> list[Fault]:
     """Puts a switch in place of each listed expression."""
     faults = []
-    for number, mutant in enumerate(json.loads((ROOT / "tests/simulator/mutants.json").read_bytes()), 1):
+    listed = [(kind, mutant) for kind, file in MUTANTS.items() for mutant in json.loads((ROOT / file).read_bytes())]
+    for number, (kind, mutant) in enumerate(listed, 1):
         path, right = folder / mutant["file"], mutant["right"]
         text = path.read_text(encoding="utf-8")
         if text.count(right) != 1:
@@ -204,7 +208,7 @@ def add_mutants(folder: Path) -> list[Fault]:
         core = "crate" if mutant["file"].startswith("mles-sansio") else "mles_sansio"
         switch = f"(if {core}::fault({number}) {{ {mutant['wrong']} }} else {{ {right} }})"
         path.write_text(text.replace(right, switch), encoding="utf-8")
-        faults.append(Fault(number, mutant["file"], MUTANT, "is wrong", mutant["bug"]))
+        faults.append(Fault(number, mutant["file"], kind, "is wrong", mutant["bug"]))
     return faults
 
 
@@ -278,6 +282,18 @@ def run(program: Path, folder: Path, fault: int, groups: list[Group]) -> str | N
     return None
 
 
+def search(program: Path, fault: int) -> str | None:
+    """What the quick searches say of this fault; none if they pass."""
+    environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0"}
+    limited = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh"]
+    command = [*limited, str(program), "--test-threads", "1", "--nocapture", "quick::"]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    if not done.returncode:
+        return None
+    said = re.search(r"The network .*", done.stderr) or re.search(r"panicked at \S+", done.stderr)
+    return said[0] if said else f"exit status {done.returncode}"
+
+
 def simulate(program: Path, fault: int) -> str | None:
     """What the simulator says of this fault; none if it names no violation."""
     with tempfile.TemporaryDirectory(dir="/dev/shm" if Path("/dev/shm").is_dir() else None) as disks:
@@ -328,21 +344,38 @@ def main() -> None:
     faults, solid = prepare(folder)
     chosen = [fault for fault in faults if not options.words or any(word in str(fault) for word in options.words)]
     chosen = chosen[(part - 1) % parts :: parts]
+    if not chosen:
+        sys.exit("no fault matches these words and this part")
     if options.list:
         print(*chosen, *(f"can't be broken: {line}" for line in solid), sep="\n")
         return
-    simulator = build(folder, "build", "--package", "mles-simulator", "--profile", "simulator")
-    if said := simulate(simulator, 0):
-        sys.exit(f"the simulator fails without any fault: {said}")
-    if any(fault.clauses != MUTANT for fault in chosen):
+    kinds = {fault.clauses for fault in chosen}
+    if kinds - {SEARCH_MUTANT}:
+        simulator = build(folder, "build", "--package", "mles-simulator", "--profile", "simulator")
+        if said := simulate(simulator, 0):
+            sys.exit(f"the simulator fails without any fault: {said}")
+    if kinds - {SIMULATOR_MUTANT}:
+        searches = build(folder, "test", "--package", "mles-sansio", "--test", "exhaustive", "--no-run")
+        if said := search(searches, 0):
+            sys.exit(f"the searches fail without any fault: {said}")
+    if kinds - MUTANTS.keys():
         program = build(folder, "test", "--package", "mles-sansio", "--test", "core", "--no-run")
         groups = by_duration(program, folder)
     survivors = 0
 
+    def verdict(fault: Fault) -> str | None:
+        number = fault.number
+        if fault.clauses == SIMULATOR_MUTANT:
+            return simulate(simulator, number)
+        if fault.clauses == SEARCH_MUTANT:
+            # Only a violation counts, and not a search that has given up.
+            said = search(searches, number)
+            return said if said and " fails after " in said else None
+        return run(program, folder, number, groups) or search(searches, number) or simulate(simulator, number)
+
     def attempt(fault: Fault) -> tuple[Fault, str | None, float]:
         begin = time.monotonic()
-        said = None if fault.clauses == MUTANT else run(program, folder, fault.number, groups)
-        return fault, said or simulate(simulator, fault.number), time.monotonic() - begin
+        return fault, verdict(fault), time.monotonic() - begin
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for fault, said, took in pool.map(attempt, chosen):

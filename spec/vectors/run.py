@@ -318,7 +318,7 @@ def main():
                 print(f"{case['id']}{at} ({case.get('clause', 'chat.md')}): {case['given']}\n"
                       f"  expected {json.dumps(expect)}\n  got      {json.dumps(got)}")
     print(f"{count} cases, {wrong} wrong" + (f", {skipped} not answered" if skipped else ""))
-    return min(wrong, 1)
+    return int(wrong > 0 or skipped == count)
 
 
 if __name__ == "__main__":

@@ -338,6 +338,15 @@ fn a_command_shows_and_deletes(binary: &Binary) {
 pub(crate) struct SmallDisk(pub(crate) TempDir);
 
 impl SmallDisk {
+    /// The test runner would hide the output of `eprintln!`.
+    pub(crate) fn report_skip() {
+        std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"\nskipped: only root can mount a small disk\n",
+        )
+        .unwrap();
+    }
+
     pub(crate) fn new(size: &str) -> Option<Self> {
         let disk = Self(TempDir::new());
         let options = format!("size={size}");
@@ -364,7 +373,7 @@ impl Drop for SmallDisk {
 
 fn a_full_disk(binary: &Binary) {
     let Some(disk) = SmallDisk::new("600k") else {
-        eprintln!("not run: only root can mount a small disk");
+        SmallDisk::report_skip();
         return;
     };
     let server = launch(binary, disk.0.path()).start();

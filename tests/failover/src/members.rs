@@ -102,6 +102,7 @@ impl Members {
         }
         let all = members.all.len() as u64;
         wait(|| members.shared.joined.load(Ordering::Relaxed) == all);
+        assert_eq!(members.shared.joined.load(Ordering::Relaxed), all);
         members
     }
 

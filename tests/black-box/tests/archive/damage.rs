@@ -251,7 +251,7 @@ fn a_reader_makes_a_running_server_salvage(binary: &Binary) {
 
 fn without_room_for_a_copy_the_file_stays_in_use(binary: &Binary) {
     let Some(disk) = SmallDisk::new("2m") else {
-        eprintln!("not run: only root can mount a small disk");
+        SmallDisk::report_skip();
         return;
     };
     let mut site = Site::new(binary);

@@ -38,7 +38,7 @@ fn free_bytes(disk: &SmallDisk) -> u64 {
 /// A stopped server has stored 2 MB on `open.sensor`, and 1 MB is free.
 fn tight(binary: &Binary) -> Option<(Site, SmallDisk)> {
     let Some(disk) = SmallDisk::new("16m") else {
-        eprintln!("not run: only root can mount a small disk");
+        SmallDisk::report_skip();
         return None;
     };
     let site = Site {

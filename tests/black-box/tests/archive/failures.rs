@@ -155,7 +155,7 @@ fn check(server: &Server, confirmed: &Confirmed, round: usize) {
 /// V4.6, V4.7
 fn a_full_disk_stops_no_delivery(binary: &Binary) {
     let Some(disk) = SmallDisk::new("2m") else {
-        eprintln!("not run: only root can mount a small disk");
+        SmallDisk::report_skip();
         return;
     };
     let mut site = Site::new(binary);

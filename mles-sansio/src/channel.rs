@@ -88,8 +88,6 @@ pub(crate) struct Channel {
     name_group: Option<NameGroup>,
     /// This node's numbers up to this one are from before the channel was last forgotten.
     pub(crate) seq_at_creation: u64,
-    /// Whether it has accepted an entry from a client or a peer.
-    pub(crate) has_new_entry: bool,
     /// From this time on, each message is in the history, among its losses, or deleted.
     pub(crate) known_from: u64,
     /// The highest ids that the upstream had at the join, if it reports what it cannot supply (V2.3).

@@ -49,6 +49,10 @@ pub(crate) struct Context {
     /// Whether the runtime has passed [`history::Input::EnableRepair`], and has an archive of its own.
     pub(crate) repairs: bool,
     pub(crate) is_replica: bool,
+    /// Whether this run has accepted an entry from a client or a peer.
+    pub(crate) has_accepted_any: bool,
+    /// The most that the clock of a peer has been ahead, in microseconds.
+    pub(crate) peer_lead: u64,
     /// The number of requests that repair has passed to the archive.
     pub(crate) repair_requests: u64,
     /// When the expiry timer is due, if it is armed.
@@ -74,6 +78,8 @@ impl Context {
             serves_feeds: false,
             repairs: false,
             is_replica: false,
+            has_accepted_any: false,
+            peer_lead: 0,
             repair_requests: 0,
             calendar: None,
             expiry_at: None,

@@ -101,7 +101,6 @@ impl Channel {
         if self.known_from == u64::MAX {
             self.known_from = record.ts;
         }
-        self.has_new_entry = true;
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10

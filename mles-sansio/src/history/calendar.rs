@@ -71,7 +71,8 @@ impl Calendar {
                 ),
             Some(stored) => self.trust(now, stored),
             None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
-                self.trust(now, TrustedTime::at(now.unix))
+                self.trust(now, TrustedTime::at(now.unix));
+                self.floor = now.unix;
             }
             None => {}
         }

@@ -187,7 +187,13 @@ impl<A: Queries> View<A> {
                 {
                     Some(self.time_before(id, ts)?)
                 }
-                found @ (Found::Message(_) | Found::Gone { .. } | Found::Unknown) => found.ts(),
+                Found::Unknown => self
+                    .window
+                    .losses
+                    .iter()
+                    .find(|loss| loss.id() == id)
+                    .map(|loss| loss.ts),
+                found @ (Found::Message(_) | Found::Gone { .. }) => found.ts(),
             });
         }
         Ok(start)

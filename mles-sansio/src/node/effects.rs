@@ -195,6 +195,7 @@ impl Node {
     /// Distributes an accepted message to everybody except its sender.
     pub(super) fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
+        cx.has_accepted_any = true;
         let (mut member, link, bridge) = match sender {
             Sender::Session(conn) | Sender::Joiner(conn) => (Some(conn), None, None),
             Sender::Link(conn) => (None, Some(conn), None),
@@ -246,7 +247,9 @@ impl Node {
                 self.observe(group, &record);
             }
             if let Some((channel, who)) = accepted.stored {
-                self.peering.links.offer_unjoined(&self.cx, &channel, group);
+                self.peering
+                    .links
+                    .offer_entry(&self.cx, (&channel, group), &record, link);
                 self.cx.store_time(true);
                 self.cx.out.emit(Output::Store {
                     channel,

@@ -15,6 +15,7 @@ impl Node {
         let Some(group) = self.cx.channels.id(&loss.channel) else {
             return self.cx.channels.forgotten.restore(&loss.channel, mark);
         };
+        let noticed = self.noticed_in_store(&loss.channel);
         let is_new = self.cx.channels.update(group, |channel| {
             let is_known = channel
                 .history
@@ -22,10 +23,7 @@ impl Node {
                 .iter()
                 .any(|known| known.origin == mark.origin && known.seq >= mark.seq);
             if !is_known {
-                channel.history.record_loss(Mark {
-                    noticed: channel.noticed_in_store(),
-                    ..mark
-                });
+                channel.history.record_loss(Mark { noticed, ..mark });
             }
             channel.history.losses.record(mark);
             !is_known
@@ -75,12 +73,14 @@ impl Node {
             && cx.deletions.find(name, record.id()).is_none()
             && !announces(&record.frame, &record.uid, name);
         let late = is_news.then(|| record.clone());
-        let channel = cx.channels.by_name(name).filter(|channel| {
-            cx.retentions.is_some()
-                && record.origin != cx.node_id
-                && !channel.has_accepted(cx.node_id, &record)
-        });
-        let noticed = channel.map_or(Noticed::Earlier, Channel::noticed_in_store);
+        let is_known = cx
+            .channels
+            .by_name(name)
+            .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
+        let noticed = match cx.retentions.is_some() && record.origin != cx.node_id && !is_known {
+            true => self.noticed_in_store(name),
+            false => Noticed::Earlier,
+        };
         self.restore_entry(name, record, noticed);
         if noticed != Noticed::Earlier {
             self.sessions.doubt_order_of_arrival(&self.cx);
@@ -89,13 +89,16 @@ impl Node {
             self.sessions.send_restored(&mut self.cx, group, &record);
         }
     }
-}
 
-impl Channel {
-    /// What a store supplies after the channel's first entry of this run is news to the clients of this run.
-    fn noticed_in_store(&self) -> Noticed {
-        match self.has_new_entry {
-            true => Noticed::After(self.seq),
+    /// What a store supplies after the first entry of this run is news to the clients of this run.
+    fn noticed_in_store(&self, name: &str) -> Noticed {
+        match self.cx.has_accepted_any {
+            true => Noticed::After(
+                self.cx
+                    .channels
+                    .by_name(name)
+                    .map_or(0, |channel| channel.seq),
+            ),
             false => Noticed::Earlier,
         }
     }

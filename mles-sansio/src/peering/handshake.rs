@@ -213,6 +213,7 @@ impl Peering {
         let upstream = peer.is_some();
         let wake = cx.now.mono + cx.config.peering.ping_interval;
         cx.out.timers.arm(wake, Timer::KeepAlive(conn));
+        cx.peer_lead = cx.peer_lead.max(handshake.ts.saturating_sub(cx.now.unix));
         let repairs = offers_history(cx) && cx.repairs && has_history(frame) && has_repair(frame);
         let link = Link {
             node_id: handshake.uid,

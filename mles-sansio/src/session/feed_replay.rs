@@ -177,8 +177,12 @@ impl Feed {
         // V8.5: the date of the cursor's message has been corrected.
         let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
         let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
-        let start = Start::find(cursor.filter(is_usable), &sources, cx.wall_clock.started)
-            .or_by_time(&sources, merged);
+        let start = Start::find(
+            cursor.filter(is_usable),
+            &sources,
+            cx.wall_clock.started + cx.peer_lead,
+        )
+        .or_by_time(&sources, merged);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         // Messages from before this run resume by their time, so the confirmation names the latest of them.
         let rank =

@@ -116,10 +116,9 @@ impl Links {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
-        // V9.3: the hole may be filled now, here and on the peers that have passed it.
+        // V9.3: the hole may be filled now.
         if was_lost {
             self.schedule_repair(cx, Some(&label.channel));
-            self.offer_repaired(cx, conn, &label.channel);
         }
         cx.out.stats.link_accepted += 1;
         cx.out.stats.link_recovered += u64::from(recovering);

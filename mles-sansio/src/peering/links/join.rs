@@ -188,7 +188,7 @@ impl Links {
         };
         if self.upstream != Some(conn) {
             self.leave_link(cx, conn, group);
-            self.offer_left(cx, conn, name);
+            self.offer_on(cx, conn, name);
         } else if let Some(sync) = self.channel_mut(conn, group) {
             if sync.state != SyncState::AwaitJoinReply {
                 return Err(Violation::LinkFrame);
@@ -197,7 +197,7 @@ impl Links {
             sync.state = SyncState::Refused { retry }; // C1.8
             cx.out.stats.link_refusals += 1;
             self.note_refusal(name);
-            self.offer_left(cx, conn, name);
+            self.offer_on(cx, conn, name);
             self.rechecks.add(retry, group);
             self.channel_synced(cx, group);
         }

@@ -197,16 +197,32 @@ impl Links {
 
     /// A channel has a new entry, which some links may not carry (V9.3).
     #[inline]
-    pub(crate) fn offer_unjoined(&mut self, cx: &Context, name: &Name, group: GroupId) {
-        if !self.by_conn.is_empty() {
-            self.offer(cx, name, Some(group), |_, sync| {
-                sync.is_none_or(|sync| matches!(sync.state, SyncState::Refused { .. }))
-            });
+    pub(crate) fn offer_entry(
+        &mut self,
+        cx: &Context,
+        (name, group): (&Name, GroupId),
+        record: &Record,
+        from: Option<ConnId>,
+    ) {
+        if self.by_conn.is_empty() {
+            return;
         }
+        self.offer(cx, name, Some(group), |conn, sync| match sync {
+            None
+            | Some(ChannelSync {
+                state: SyncState::Refused { .. },
+                ..
+            }) => true,
+            // The other end may have passed the entry's number, with a hole.
+            Some(sync) => {
+                from.is_some_and(|from| from != conn)
+                    && !(sync.accepts_messages() && sync.lacks(record.origin, record.seq))
+            }
+        });
     }
 
-    /// A link no longer carries a channel, so its last messages may not arrive.
-    pub(super) fn offer_left(&mut self, cx: &Context, conn: ConnId, name: &Name) {
+    /// The other end of a link may lack messages of a channel that the link will not carry.
+    pub(super) fn offer_on(&mut self, cx: &Context, conn: ConnId, name: &Name) {
         self.offer(cx, name, None, |link, _| link == conn);
         // An answer may have waited for the channel.
         self.wake_repair(conn);
@@ -285,10 +301,17 @@ impl Links {
         fetched: Fetched,
     ) {
         let takes_all = cx.is_replica || self.upstream != Some(conn); // V9.3
+        let takes = |name: &str| {
+            takes_all
+                || cx
+                    .channels
+                    .by_name(name)
+                    .is_some_and(|channel| channel.links.contains(&conn))
+        };
         if let Some(repair) = self.repair_mut(conn)
             && let Some(fetched) = repair.supplier.handle_fetched(fetched)
         {
-            repair.asker.handle_fetched(cx, fetched, takes_all);
+            repair.asker.handle_fetched(cx, fetched, takes);
         }
         self.continue_repair(cx, conn);
     }

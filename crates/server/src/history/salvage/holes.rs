@@ -125,7 +125,10 @@ fn mark_skipped_numbers(
     let select = "SELECT channel, server, seq, ts, id FROM archived ORDER BY channel, server, seq";
     let mut insert = target.prepare("INSERT OR IGNORE INTO hole VALUES (?, 0, ?, ?, ?, ?)")?;
     for ((channel, server), ends) in skipped_numbers(target, select, damaged)? {
-        for Skipped { seq, ts } in ends {
+        let [first, mut last] = ends;
+        // A hole that ends at a stored message stands for all earlier places, so repair vouches for none of them (V9.6).
+        last.seq += i64::from(last.seq != first.seq);
+        for Skipped { seq, ts } in [first, last] {
             insert.execute([channel, server, seq, ts, found])?;
         }
     }

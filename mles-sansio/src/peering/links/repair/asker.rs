@@ -101,12 +101,20 @@ impl Asker {
         self.rounds.give_up_channel();
     }
 
-    /// `takes_all`: this end also copies the channels that it does not archive yet.
-    pub(super) fn handle_fetched(&mut self, cx: &Context, fetched: Fetched, takes_all: bool) {
-        let channel = match &self.state {
-            State::Reading(id, channel) if *id == fetched.id => channel.clone(),
-            _ => return,
+    /// `takes` says whether this end copies a channel that it does not archive yet.
+    pub(super) fn handle_fetched(
+        &mut self,
+        cx: &Context,
+        fetched: Fetched,
+        takes: impl Fn(&str) -> bool,
+    ) {
+        let State::Reading(id, channel) = &self.state else {
+            return;
         };
+        if *id != fetched.id {
+            return;
+        }
+        let channel = channel.clone();
         self.state = State::Idle;
         let (wanted, inventory) = match (fetched.repair.map(|reply| *reply), fetched.progress) {
             (_, Progress::Behind) => return self.rounds.pause(cx.now.mono),
@@ -115,7 +123,7 @@ impl Asker {
                     is_archived: false, ..
                 }),
                 Progress::End,
-            ) if !takes_all => return self.advance(Span::ALL.last), // V9.3
+            ) if !takes(&channel) => return self.advance(Span::ALL.last), // V9.3
             (
                 Some(Reply::Inventory {
                     wanted, inventory, ..
@@ -229,16 +237,12 @@ impl Asker {
 
     /// Returns an answer that has arrived completely, and has to be stored.
     pub(super) fn take_copies(&mut self, cx: &Context) -> Option<Box<Copies>> {
-        let (mut copies, header) = match core::mem::take(&mut self.state) {
-            State::Receiving { copies, header, .. }
-                if copies.supply.messages.len() as u64 == header.count =>
-            {
-                (copies, header)
-            }
-            other => {
-                self.state = other;
-                return None;
-            }
+        let is_complete = matches!(&self.state, State::Receiving { copies, header, .. } if copies.supply.messages.len() as u64 == header.count);
+        let State::Receiving {
+            mut copies, header, ..
+        } = is_complete.then(|| core::mem::take(&mut self.state))?
+        else {
+            return None;
         };
         let supply = &mut copies.supply;
         (supply.last, supply.deleted, supply.holes) = (header.last, header.deleted, header.holes);
@@ -262,10 +266,12 @@ impl Asker {
     }
 
     pub(super) fn handle_copied(&mut self, id: FetchId, merge: Option<&Merge>) {
-        let last = match self.state {
-            State::Storing(awaited, last) if awaited == id => last,
-            _ => return,
+        let State::Storing(awaited, last) = self.state else {
+            return;
         };
+        if awaited != id {
+            return;
+        }
         self.state = State::Idle;
         let Some(merge) = merge else {
             return self.give_up_channel();

@@ -187,13 +187,7 @@ impl<A: Queries> View<A> {
                 {
                     Some(self.time_before(id, ts)?)
                 }
-                Found::Unknown => self
-                    .window
-                    .losses
-                    .iter()
-                    .find(|loss| loss.id() == id)
-                    .map(|loss| loss.ts),
-                found @ (Found::Message(_) | Found::Gone { .. }) => found.ts(),
+                found @ (Found::Message(_) | Found::Gone { .. } | Found::Unknown) => found.ts(),
             });
         }
         Ok(start)

@@ -49,5 +49,14 @@ pub(super) fn replay_start(
     let too_old = positions
         .into_iter()
         .nth_back(usize::try_from(last).unwrap_or(usize::MAX));
-    covered.map(|it| it.order()).chain(too_old).max() // Q4.2
+    // A large message leaves the history before older ones (M3.12).
+    let evicted = channel.history.losses.own().filter(|mark| {
+        since.is_some_and(|since| since.highest(mark.id().server) == Some(mark.seq))
+    });
+    let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
+    covered
+        .map(|it| it.order())
+        .chain(evicted)
+        .chain(too_old)
+        .max() // Q4.2
 }

@@ -302,7 +302,7 @@ fn large_networks_become_stable() {
     });
 }
 
-/// Without backoff, these nodes can replace a link for ever, as `exhaustive/` shows (P2, U1.3).
+/// Without backoff, these nodes can replace a link forever, as `exhaustive/` shows (P2, U1.3).
 #[test]
 fn nodes_that_dial_each_other_merge_with_a_third() {
     search::some_of(8, (0..=u8::MAX).collect(), |seed| {

@@ -1,6 +1,6 @@
-//! Finds the sets of states in which a fair run can stay for ever.
+//! Finds the sets of states in which a fair run can stay forever.
 //!
-//! A run is *fair* if no packet stays in transit for ever, and each timer that can fire again and
+//! A run is *fair* if no packet stays in transit forever, and each timer that can fire again and
 //! again does fire.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

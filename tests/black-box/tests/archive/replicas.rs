@@ -8,6 +8,7 @@ black_box::pairs!(either_server_recovers_from_an_empty_disk);
 
 black_box::shared!(
     a_replica_needs_its_settings,
+    a_stored_tombstone_outlives_the_log_of_deletions,
     a_replica_of_a_server_without_an_archive_warns,
     a_peer_supplies_missing_payload_files,
     a_raised_size_limit_brings_evicted_photos_back
@@ -120,4 +121,23 @@ fn a_peer_supplies_missing_payload_files(binary: &Binary) {
         ask(&root, BOB, &format!("GET family/messages/{id}")).body == photo("cat", 100_000)
     });
     sites[0].wait_for_end_of(&root, "archive_payloads_missing");
+}
+
+/// Both samples are of one archive with three orders. In the later one, order 2 is deleted, and the log is empty.
+fn a_stored_tombstone_outlives_the_log_of_deletions(binary: &Binary) {
+    let sites = [binary; 2].map(Site::new);
+    fs::write(&sites[0].file, include_bytes!("version-2-tombstones.db")).unwrap();
+    fs::write(&sites[1].file, include_bytes!("version-2-checksums.db")).unwrap();
+    let root = sites[0].launch("--keep forever").below(&[]).start();
+    let replica = sites[1]
+        .launch("--keep forever --replica")
+        .below(&[&root])
+        .start();
+    for (site, server) in sites.iter().zip([&root, &replica]) {
+        wait_for_comparison(site, server);
+        assert_eq!(
+            column(&pages(server, ADMIN, "orders", ""), "payload"),
+            ["order 1", "order 3"]
+        );
+    }
 }

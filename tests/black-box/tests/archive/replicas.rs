@@ -27,7 +27,7 @@ fn start_replica(site: &Site, root: &Server, options: &str) -> Server {
 
 /// Waits until a server has compared all channels with its peer. Returns the number of copied messages.
 pub(super) fn wait_for_comparison(site: &Site, server: &Server) -> Value {
-    let read = || site.status(server)["archive"]["peers"][0].take();
+    let read = || site.status(server)["archive"]["peers"][0].clone();
     black_box::wait_until("a comparison", read, |peer| peer["compared"].is_string());
     read()["copied"].take()
 }
@@ -60,10 +60,11 @@ fn either_server_recovers_from_an_empty_disk(pair: &Pair) {
     wait_for_comparison(&sites[2], &root);
     let _ = replica.stop();
     assert_eq!(contents(&root), expected);
+    // The first disk may have the deleted bytes in its free pages, but they were never copied.
     assert!(
-        sites
+        !sites[1..]
             .iter()
-            .all(|site| !is_on_disk(site.folder.path(), "my PIN"))
+            .any(|site| is_on_disk(site.folder.path(), "my PIN"))
     );
 }
 

@@ -226,7 +226,7 @@ impl Channel {
 
     /// Whether the entry was accepted before, or counts as accepted (S1.1). `own` is this node.
     pub(crate) fn has_accepted(&self, own: NodeId, entry: &Entry) -> bool {
-        match entry.origin == own {
+        match entry.origin == own || own.padded() == Some(entry.origin) {
             true => entry.seq <= self.seq,
             false => self.versions.contains(entry.origin, entry.seq, entry.ts),
         }

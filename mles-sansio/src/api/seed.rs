@@ -55,6 +55,12 @@ impl fmt::Debug for Seed {
 pub struct NodeId(pub u128);
 
 impl NodeId {
+    /// The id by which a damaged archive knows this node: the part that entry ids contain, and zeros (spec: V9.7).
+    pub(crate) fn padded(self) -> Option<Self> {
+        let server = self.0 >> 80;
+        (server != 0).then_some(Self(server << 80))
+    }
+
     /// The first node id of `seed`: blocks 0 and 1 of the label `node`, block 0 in the upper half.
     #[must_use]
     pub fn of(seed: &Seed) -> Self {

@@ -26,10 +26,23 @@ struct Latest {
 impl VersionVector {
     /// Whether a message was accepted before, or counts as accepted.
     pub(crate) fn contains(&self, origin: NodeId, seq: u64, ts: u64) -> bool {
+        if self.alias_of(origin).is_some_and(|alias| seq <= alias.seq) {
+            return true;
+        }
         match self.latest.get(&origin) {
             Some(newest) => seq <= newest.seq, // S1.1
             None => ts <= self.floor,
         }
+    }
+
+    /// The numbers of an origin's padded id, or of its full id if it is padded.
+    fn alias_of(&self, origin: NodeId) -> Option<&Latest> {
+        let padded = origin.padded()?;
+        if origin != padded {
+            return self.latest.get(&padded);
+        }
+        let (full, numbers) = self.latest.range(NodeId(padded.0 + 1)..).next()?;
+        (full.padded() == Some(padded)).then_some(numbers)
     }
 
     /// Records an accepted message. With more than `most` origins, it forgets the one that was idle

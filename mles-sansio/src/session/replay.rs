@@ -75,7 +75,7 @@ impl Sessions {
         let (group, may_read) = (session.group, session.rights().may_read());
         let watched = plan.watch.zip(cx.channels.get(group));
         let since = plan.since.as_ref();
-        let start = watched.and_then(|(last, it)| watch::replay_start(it, last, since));
+        let start = watched.and_then(|(last, it)| watch::replay_start(cx, it, last, since));
         let form = |it: &Record| match plan.form(it, session, node) {
             _ if start.is_some_and(|start| it.order() <= start) => Form::Omitted,
             Form::Entry | Form::Stub(_) if !may_read => Form::Omitted, // A5.2

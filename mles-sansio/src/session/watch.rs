@@ -4,8 +4,9 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::{Joiner, Session};
-use crate::api::{Name, Record};
+use crate::api::{Name, NodeId, Record};
 use crate::channel::{Channel, Position};
+use crate::context::Context;
 use crate::wire::envelope::Since;
 use crate::wire::header::announces;
 
@@ -36,6 +37,7 @@ impl Session {
 /// The last entry that the replay of a watcher leaves out: it has at most `last` messages, and none
 /// before an entry that `since` covers (Q4.2).
 pub(super) fn replay_start(
+    cx: &Context,
     channel: &Channel,
     last: u64,
     since: Option<&Since>,
@@ -54,9 +56,15 @@ pub(super) fn replay_start(
         since.is_some_and(|since| since.highest(mark.id().server) == Some(mark.seq))
     });
     let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
+    let deleted = since.into_iter().flat_map(Since::iter).filter_map(|id| {
+        let deletion = cx.deletions.find(&channel.name, id)?;
+        let is_dated = deletion.range.high == id.number && !cx.is_in_future(deletion.newest);
+        is_dated.then_some((deletion.newest, NodeId(0), 0))
+    });
     covered
         .map(|it| it.order())
         .chain(evicted)
+        .chain(deleted)
         .chain(too_old)
         .max() // Q4.2
 }

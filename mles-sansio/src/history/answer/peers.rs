@@ -68,6 +68,14 @@ pub(super) fn missing<R: Rows>(
         }
     }
     missing.sort_unstable();
+    // The peer remembers only the last loss of a server, so that one needs the latest time.
+    for of_server in missing.chunk_by_mut(|(first, _), (second, _)| first.server == second.server) {
+        let mut latest = 0;
+        for (_, ts) in of_server {
+            latest = latest.max(*ts);
+            *ts = latest;
+        }
+    }
     missing.dedup();
     let is_covered = |id: EntryId| {
         fetch

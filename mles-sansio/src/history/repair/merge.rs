@@ -96,7 +96,10 @@ impl Copies {
             if merge.is_empty() { wanted.start } else { 0 },
         );
         for end in supply.holes.into_iter().filter(|end| end.ts >= start) {
-            let is_known = doubts.ends.contains_key(&end.id) || evictions.contains(end.id);
+            // Another peer may have filled a hole since the question.
+            let was_asked = self.asked.iter().any(|asked| asked.id == end.id);
+            let is_known =
+                was_asked || doubts.ends.contains_key(&end.id) || evictions.contains(end.id);
             // Beyond the span, the peer announces a message. If that is deleted, it will never come.
             let is_void = end.id > span.last && rows.tombstone_of(end.id)?.is_some();
             if is_known || is_void || !doubts.contains(end)? {

@@ -56,7 +56,7 @@ complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum siz
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
-complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy every channel that --keep matches from the peer, even if no client uses the channel on this server' -r
+complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy all kept channels from the peer' -r
 complete -c mles -n "__fish_mles_needs_command" -l archive-server -d 'Read the archive of this server instead of storing one' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r

@@ -4,6 +4,7 @@ use std::fmt;
 
 mod damage;
 mod generate;
+mod mesh;
 
 /// Virtual time, in microseconds since the start of the run.
 pub(crate) type Time = u64;

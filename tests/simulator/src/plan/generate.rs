@@ -2,6 +2,7 @@
 
 use fastrand::Rng;
 
+use super::mesh::is_mesh;
 use super::{
     Action, HOUR, Key, Kind, Limits, MILLISECOND, Plan, ReaderSetup, SECOND, SKEW_MAX, ServerSetup,
     Setup, Step, Target,
@@ -86,6 +87,7 @@ impl Plan {
             setup,
         }
         .with_damage()
+        .with_mesh()
     }
 }
 
@@ -112,6 +114,7 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
         pick(rng, &[1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]),
         1 + below(rng, 3),
     );
+    let servers = if is_mesh(seed) { 3 } else { servers };
     let retentions = [
         "forever", "forever", "forever", "1y", "1y", "1h", "latest", "", "",
     ];

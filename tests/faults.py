@@ -286,11 +286,11 @@ def search(program: Path, fault: int) -> str | None:
     """What the quick searches say of this fault; none if they pass."""
     environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0"}
     limited = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh"]
-    command = [*limited, str(program), "--test-threads", "1", "--nocapture", "quick::"]
+    command = [*limited, str(program), "--test-threads", "1", "--nocapture", "quick::", "client::"]
     done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     if not done.returncode:
         return None
-    said = re.search(r"The network .*", done.stderr) or re.search(r"panicked at \S+", done.stderr)
+    said = re.search(r"The (network|client) .*", done.stderr) or re.search(r"panicked at \S+", done.stderr)
     return said[0] if said else f"exit status {done.returncode}"
 
 

@@ -91,7 +91,7 @@ pub(crate) struct Runtime {
     repair_inputs: u128,
 }
 
-fn digest(value: impl Hash) -> u128 {
+pub(crate) fn digest(value: impl Hash) -> u128 {
     let mut hasher = SipHasher13::new();
     value.hash(&mut hasher);
     hasher.finish128().as_u128()

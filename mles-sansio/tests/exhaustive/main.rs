@@ -5,6 +5,7 @@
 mod bounds;
 mod cache;
 mod checks;
+mod client;
 mod graph;
 mod host;
 mod member;

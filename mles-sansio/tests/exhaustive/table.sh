@@ -6,8 +6,8 @@ cd "$(dirname "$0")"
 
 # One at a time, because a long search needs gigabytes of memory.
 output=$(cargo test --locked --package mles-sansio --test exhaustive -- --include-ignored --nocapture --test-threads 1)
-rows=$(grep -oE '\| `(quick|long)::.*' <<< "$output")
-page=$(grep -vE '^\| `(quick|long)::' README.md && grep quick:: <<< "$rows" && grep long:: <<< "$rows")
+rows=$(grep -oE '\| `(quick|long|client)::.*' <<< "$output")
+page=$(grep -vE '^\| `(quick|long|client)::' README.md && grep quick:: <<< "$rows" && grep long:: <<< "$rows" && grep client:: <<< "$rows")
 if [ "${1-}" = --write ]; then
     echo "$page" > README.md
 elif ! diff README.md - <<< "$page"; then

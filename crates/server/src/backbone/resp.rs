@@ -116,7 +116,8 @@ fn value(input: &mut Bytes, depth: u8) -> Result<Value, Malformed> {
         b'+' | b',' | b'(' | b'#' => Value::Bytes(text),
         b':' => Value::Number(number(&text)?),
         b'*' | b'~' | b'>' | b'%' if depth < DEPTH_MAX => {
-            let count = number(&text)? * if kind == b'%' { 2 } else { 1 };
+            let count = u64::try_from(number(&text)?).map_err(|_| Malformed)?;
+            let count = count * if kind == b'%' { 2 } else { 1 };
             let values = (0..count).map(|_| value(input, depth + 1));
             let values = values.collect::<Result<_, _>>()?;
             match kind {
@@ -212,6 +213,7 @@ mod tests {
             "HTTP/1.1 400 Bad Request\r\n",
             ":x\r\n",
             "*1\r\n$-2\r\n",
+            "%-9223372036854775807\r\n",
             &deep,
         ] {
             assert_eq!(

@@ -41,13 +41,14 @@ pub(crate) fn head(entry: &Entry) -> String {
 /// Parses an entry.
 pub(crate) fn parse(stored: Bytes) -> Option<Entry> {
     let (ts, origin, seq) = parse_position(&stored)?;
-    let kind = match stored.get(64)? {
-        b't' => Kind::Text,
-        b'b' => Kind::Binary,
+    let uid = stored.get(65..)?.split(|byte| *byte == 0).next()?;
+    let payload = stored.get(65 + uid.len() + 1..)?;
+    let kind = match stored[64] {
+        b't' if std::str::from_utf8(payload).is_ok() => Kind::Text,
+        // A damaged text would break the connections of its recipients, and refusing it would end the link.
+        b't' | b'b' => Kind::Binary,
         _ => return None,
     };
-    let uid = stored[65..].split(|byte| *byte == 0).next()?;
-    let payload = stored.get(65 + uid.len() + 1..)?;
     Some(Entry {
         ts,
         origin,
@@ -76,4 +77,22 @@ pub(crate) fn sent_element(entry: &Entry, sent: Sent) -> String {
 pub(crate) fn parse_sent_element(element: &[u8]) -> Option<(EntryId, Sent)> {
     let (id, sent) = std::str::from_utf8(element).ok()?.split_once(' ')?;
     EntryId::parse(id).zip(Sent::parse(sent))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_that_is_not_utf8_becomes_binary() {
+        for frame in [Frame::text("ü"), Frame::binary(vec![0xfc])] {
+            let stored = [
+                position(1, NodeId(2), 3).as_bytes(),
+                b"tann\0",
+                &frame.payload,
+            ]
+            .concat();
+            assert_eq!(parse(stored.into()).unwrap().frame, frame);
+        }
+    }
 }

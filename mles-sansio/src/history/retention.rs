@@ -73,7 +73,11 @@ impl fmt::Display for Retention {
             Self::Forever => return f.write_str("forever"),
             Self::For(age) => age.as_secs(),
         };
-        let fits = |(unit, length): &(char, u64)| *unit != 'w' && seconds.is_multiple_of(*length);
+        // Weeks are used only if the number of days is too large for `parse`.
+        let needs_weeks = seconds / (24 * HOUR) > u32::MAX.into();
+        let fits = |(unit, length): &(char, u64)| {
+            (*unit != 'w' || needs_weeks) && seconds.is_multiple_of(*length)
+        };
         let (unit, length) = UNITS.into_iter().find(fits).unwrap_or(('h', HOUR));
         write!(f, "{}{unit}", seconds.div_ceil(length))
     }
@@ -157,7 +161,7 @@ mod tests {
     #[test]
     fn retentions_are_parsed_and_written() {
         let written = |text| Retention::parse(text).map(|it| it.to_string());
-        for same in ["off", "latest", "forever", "1y", "7d", "36h"] {
+        for same in ["off", "latest", "forever", "1y", "7d", "36h", "4294967295w"] {
             assert_eq!(written(same).as_deref(), Some(same));
         }
         assert_eq!(written("2w").as_deref(), Some("14d"));

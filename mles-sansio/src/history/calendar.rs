@@ -61,14 +61,17 @@ impl Calendar {
         self.restored = self.restored.max(newest);
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
-            Some(stored) if (stored.date..=stored.date + AHEAD_MAX).contains(&newest) => self
-                .trust(
+            Some(stored)
+                if (stored.date..=stored.date.saturating_add(AHEAD_MAX)).contains(&newest) =>
+            {
+                self.trust(
                     now,
                     TrustedTime {
                         date: newest,
                         ..stored
                     },
-                ),
+                )
+            }
             Some(stored) => self.trust(now, stored),
             None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
                 self.trust(now, TrustedTime::at(now.unix));
@@ -236,6 +239,13 @@ mod tests {
         assert!(!calendar.is_wrong(NOON + 9 * HOUR, at(0, 0)));
         calendar.restore(Now::default(), Some(TrustedTime::at(0)), NOON);
         assert!(!calendar.is_wrong(NOON, Now::default()));
+    }
+
+    #[test]
+    fn the_largest_trusted_time_can_be_restored() {
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 0), Some(TrustedTime::at(u64::MAX)), NOON);
+        assert_eq!(calendar.overrides(at(0, 0)), Some(u64::MAX));
     }
 
     /// Z2.3

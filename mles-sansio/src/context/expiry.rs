@@ -20,6 +20,14 @@ impl Context {
             if self.config.peering.key.is_some() && self.has_kept_window(group) {
                 let now = self.now.unix;
                 self.channels.update(group, |it| it.renewed_at = now);
+                // A renewal that gains no time would be due again at once.
+                if last == now {
+                    let at = self.now.mono + Duration::from_micros(EXPIRY_CHECK_INTERVAL);
+                    return self
+                        .out
+                        .timers
+                        .reset(&mut self.expiry_at, Some(at), Timer::Expiry);
+                }
             } else if let Some(channel) = self.channels.forget(group) {
                 self.out.notice(Notice::Expired { channel });
             }
@@ -59,3 +67,39 @@ impl Context {
 
 /// Longest time between two checks, in microseconds.
 const EXPIRY_CHECK_INTERVAL: u64 = 60 * 60 * 1_000_000;
+
+#[cfg(test)]
+mod tests {
+    use crate::access::Channels;
+    use crate::history::{self, Retention, Retentions};
+    use crate::{Config, Entry, Event, Input, Key, Node, NodeId, Now, Seed};
+
+    #[test]
+    fn renewing_a_kept_channel_ends_at_the_largest_date() {
+        let mut config = Config::default();
+        config.peering.key = Key::new(b"peers");
+        let mut node = Node::new(config, &Seed([1; 32]));
+        let now = Now {
+            unix: u64::MAX,
+            ..Now::default()
+        };
+        let all = Retentions::new([(Channels::Prefix("".into()), Retention::Forever)].into());
+        let entry = Entry {
+            origin: NodeId(2),
+            seq: 1,
+            ts: 1,
+            uid: "bob".into(),
+            frame: "hello".into(),
+        };
+        let channel = "room".into();
+        for input in [
+            Input::History(history::Input::Enable(all.into())),
+            Event::Restored { channel, entry }.into(),
+            Event::Timeout.into(),
+        ] {
+            node.step(now, input).for_each(drop);
+        }
+        assert!(node.next_timeout().is_none_or(|(at, _)| at > now.mono));
+        assert_eq!(node.history("room").count(), 1);
+    }
+}

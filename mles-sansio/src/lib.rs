@@ -272,6 +272,7 @@ pub mod history;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::history::view::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
+    pub use crate::wire::repair_frame::fuzz as fuzz_repair_frame;
 }
 mod node;
 pub mod peering;

@@ -47,6 +47,7 @@ mod advice;
 mod connection;
 mod deprecated;
 mod entry;
+pub(crate) mod fuzz;
 mod greeting;
 mod link;
 mod requests;

@@ -31,6 +31,7 @@
 mod client;
 pub(crate) mod clock;
 mod diagnosis;
+pub(crate) mod fuzz;
 mod http_senders;
 mod lists;
 mod node;

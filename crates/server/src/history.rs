@@ -72,7 +72,7 @@ mod read;
 #[cfg(feature = "history")]
 mod restore;
 #[cfg(feature = "history")]
-mod salvage;
+pub(crate) mod salvage;
 #[cfg(feature = "history")]
 pub(crate) mod stepped;
 #[cfg(feature = "history")]

@@ -17,3 +17,18 @@ pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 #[cfg(feature = "history")]
 pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
+
+/// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
+/// if the result is wrong.
+pub mod fuzz {
+    pub use crate::backbone::fuzz::{backbone_record, backbone_stream};
+    pub use crate::control::fuzz::control_request;
+    pub use crate::history::remote::wire::fuzz::{archive_answer, archive_request};
+    #[cfg(feature = "history")]
+    pub use crate::history::salvage::fuzz::{damaged_database, intact_database};
+    #[cfg(feature = "push")]
+    pub use crate::push::store::fuzz::subscriptions;
+    pub use crate::time::fuzz::{age, date};
+    pub use crate::web::proxy::fuzz::upstream_response;
+    pub use crate::web::site::fuzz::site_request;
+}

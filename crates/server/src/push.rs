@@ -34,7 +34,7 @@ mod sender;
 #[cfg(feature = "push")]
 mod service;
 #[cfg(feature = "push")]
-mod store;
+pub(crate) mod store;
 #[cfg(test)]
 #[cfg(feature = "push")]
 mod tests;

@@ -8,6 +8,8 @@ use jiff::{Span, SpanRelativeTo, Timestamp};
 use mles_common::io::units;
 use mles_sansio::history::Retention;
 
+pub(crate) mod fuzz;
+
 /// Completes an error message.
 pub(crate) const FORMS: &str = "an age such as 30m, 1h30m or 2w, a date such as 2027-01-31, or a time such as 2027-01-31T14:00:00Z";
 

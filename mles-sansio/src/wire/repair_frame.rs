@@ -105,6 +105,18 @@ impl RepairFrame {
     }
 }
 
+/// Returns whether the frame is a repair frame, and panics if it does not survive a round trip.
+pub fn fuzz(frame: &Frame) -> bool {
+    let Some((uid, parsed)) = RepairFrame::parse(frame) else {
+        return false;
+    };
+    assert_eq!(
+        RepairFrame::parse(&parsed.compose(uid)),
+        Some((uid, parsed))
+    );
+    true
+}
+
 impl Request {
     fn fields(&self) -> (&'static str, String) {
         match self {

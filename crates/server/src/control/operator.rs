@@ -146,7 +146,7 @@ impl Operator {
 }
 
 /// The command checks the same, but any program can use the socket.
-fn checked(filter: &ClientFilter) -> Result<Filter, String> {
+pub(super) fn checked(filter: &ClientFilter) -> Result<Filter, String> {
     let name = |name: &Option<String>| match name.as_deref() {
         Some(name) if name.len() > HEADER_MAX => Err("a name in the filter is too long"),
         name => Ok(name.map(Name::from)),
@@ -162,7 +162,7 @@ fn checked(filter: &ClientFilter) -> Result<Filter, String> {
 }
 
 /// For the log. Quoting escapes line feeds and invisible characters.
-fn describe(filter: &ClientFilter) -> String {
+pub(super) fn describe(filter: &ClientFilter) -> String {
     let fields = [
         ("who", &filter.who),
         ("name", &filter.name),

@@ -27,6 +27,7 @@ use trees::Trees;
 
 pub(crate) mod check;
 mod copy;
+pub(crate) mod fuzz;
 mod holes;
 mod names;
 mod pages;

@@ -15,6 +15,7 @@ use mles_sansio::push::{Stored, Subscription};
 use crate::push::queue::{Id, id};
 
 pub(crate) mod format;
+pub(crate) mod fuzz;
 
 #[derive(Debug)]
 pub(crate) struct Store {

@@ -23,6 +23,7 @@
 //! The client is our own because an upgrade and a stream of events need the socket itself, which `ureq` keeps.
 
 mod exchange;
+pub(crate) mod fuzz;
 mod headers;
 mod link;
 pub(crate) mod rule;

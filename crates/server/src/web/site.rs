@@ -38,6 +38,7 @@ mod cache;
 mod coding;
 pub(super) mod conditions;
 mod files;
+pub(crate) mod fuzz;
 mod headers;
 mod packer;
 mod root;

@@ -89,7 +89,7 @@ impl Requests {
 }
 
 /// Parses the answer of `deletions.lua`.
-pub(super) fn parse_log(parts: &[Value]) -> Option<(u64, Vec<Deletion>)> {
+pub(crate) fn parse_log(parts: &[Value]) -> Option<(u64, Vec<Deletion>)> {
     let [count, Value::List(records)] = parts else {
         return None;
     };
@@ -98,13 +98,13 @@ pub(super) fn parse_log(parts: &[Value]) -> Option<(u64, Vec<Deletion>)> {
 }
 
 /// Parses a stored or published record.
-pub(super) fn parse_record(record: &[u8]) -> Option<Deletion> {
+pub(crate) fn parse_record(record: &[u8]) -> Option<Deletion> {
     let (_cost, json) = std::str::from_utf8(record).ok()?.split_once(' ')?;
     Deletion::parse(json)
 }
 
 /// Parses what `report.lua` publishes after the count.
-pub(super) fn parse_report(channel: &Name, count: u64, report: &[u8]) -> Option<Event> {
+pub(crate) fn parse_report(channel: &Name, count: u64, report: &[u8]) -> Option<Event> {
     let (by, position) = report.split_at_checked(32)?;
     let by = NodeId(u128::from_str_radix(std::str::from_utf8(by).ok()?, 16).ok()?);
     let loss = parse_loss(channel, position)?;
@@ -112,7 +112,7 @@ pub(super) fn parse_report(channel: &Name, count: u64, report: &[u8]) -> Option<
 }
 
 /// Parses the losses in the answer of `read.lua`.
-pub(super) fn parse_losses(channel: &Name, parts: &[Value]) -> Option<Losses> {
+pub(crate) fn parse_losses(channel: &Name, parts: &[Value]) -> Option<Losses> {
     let [Value::Bytes(recorded), Value::Bytes(untracked), reports] = parts else {
         return None;
     };

@@ -39,7 +39,7 @@ impl Requests {
 }
 
 /// Parses the answer of `channels.lua`.
-pub(super) fn parse_list(parts: &[Value]) -> Option<Event> {
+pub(crate) fn parse_list(parts: &[Value]) -> Option<Event> {
     let [cursor, Value::List(names)] = parts else {
         return None;
     };

@@ -12,6 +12,8 @@ use ring::hmac;
 
 use crate::history::shared::{Found, Position};
 
+pub(crate) mod fuzz;
+
 /// The route below `/mles`. A channel has no resource of this name.
 pub(crate) const PATH: &str = "/-/archive";
 

@@ -1,20 +1,19 @@
 //! The configuration file.
 
-use std::fs::File;
-use std::io::{Seek, Write};
-use std::os::fd::AsRawFd;
-
 use arbitrary::{Arbitrary, Unstructured};
-use mles_common::io::text::decode;
+use mles_common::io::text::{decode, lossy};
 use mles_server::config::Config;
-use rustix::fs::{MemfdFlags, memfd_create};
 
+use crate::memory_file;
 use crate::node::{List, one_of};
 
 /// One file.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
 pub struct Run {
     lines: List<Line>,
+    /// An empty first line ends the list, so a seed can be a plain file with any settings.
+    #[arbitrary(with = |u: &mut Unstructured<'_>| u.bytes(u.len()).map(<[u8]>::to_vec))]
+    rest: Vec<u8>,
 }
 
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -141,11 +140,17 @@ impl Run {
     pub fn check(self) {
         let mut text = Vec::new();
         self.lines.0.iter().for_each(|line| line.put(&mut text));
-        let file = memfd_create("mles.toml", MemfdFlags::CLOEXEC).expect("memory");
-        let mut file = File::from(file);
-        file.write_all(&text).expect("memory");
-        file.rewind().expect("a file");
-        let path = format!("/proc/self/fd/{}", file.as_raw_fd());
+        text.extend(self.rest);
+        // The fuzzer learns the secret from comparisons, and copies it to places that errors may quote.
+        let secrets = self
+            .lines
+            .0
+            .iter()
+            .filter(|line| matches!(line, Line::Secret(_)));
+        if lossy(&decode(&text)).matches(SECRET).count() > secrets.count() {
+            return;
+        }
+        let (_file, path) = memory_file::create(&text);
         let load = || {
             let words = ["mles", "--config", &path].map(Into::into).into_iter();
             Config::load(words, &|_| None, &|_| Vec::new())
@@ -159,7 +164,7 @@ impl Run {
         assert!(!exit.stderr.contains(SECRET), "A3.2: {}", exit.stderr);
         assert!(exit.stderr.ends_with('\n'), "{:?}", exit.stderr);
         // Editors have more ends of lines than LF.
-        let count = decode(&text).split(|byte| *byte == b'\n').count();
+        let count = lossy(&decode(&text)).split('\n').count();
         for line in exit.stderr.lines() {
             let mistake = line.strip_prefix("error: ");
             let mistake = mistake.unwrap_or_else(|| panic!("{line:?}: {}", exit.stderr));

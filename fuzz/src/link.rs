@@ -1,11 +1,12 @@
 //! A node and its peers: any frames on its links, beside what clients do.
 
 use arbitrary::{Arbitrary, Result, Unstructured};
+use mles_sansio::auth::link_auth;
 use mles_sansio::peering::wire::{Handshake, Label, LinkFrame};
-use mles_sansio::{Config, ConnId, DialFault, Event, Frame, NodeId, PeerId, Seed, peering};
+use mles_sansio::{Config, ConnId, DialFault, Event, Frame, NodeId, PeerId, Seed, Stats, peering};
 
 use crate::node::{List, Name, Newest, Size, Step, one_of};
-use crate::runtime::{Runtime, START};
+use crate::runtime::{NONCES, Runtime, START};
 
 /// One run.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -25,7 +26,7 @@ pub struct Run {
 
 /// One thing that happens.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
-enum LinkStep {
+pub(crate) enum LinkStep {
     /// Anything else.
     Client(Step),
     /// A node links itself below this one.
@@ -55,9 +56,9 @@ enum LinkStep {
 
 /// An entry of the list of peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Peer(u32);
+pub(crate) struct Peer(u32);
 
-const FAULTS: [DialFault; 4] = [
+pub(crate) const FAULTS: [DialFault; 4] = [
     DialFault::Unreachable,
     DialFault::Untrusted,
     DialFault::NotMles,
@@ -109,7 +110,8 @@ fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
         0 | 1 => LinkFrame::Handshake(Handshake {
             uid,
             channel: name(u)?,
-            auth: None,
+            // It is wrong for the other names.
+            auth: Some(link_auth(&uid.to_string(), "a", None, NONCES)),
             path: path(u)?,
             ts: time(u)?,
             max: one_of(u, &[0, 100, 1 << 20])?,
@@ -140,11 +142,16 @@ fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
 }
 
 /// A good handshake.
-fn hello(runtime: &Runtime, uid: NodeId, path: Vec<NodeId>) -> Frame {
+pub(crate) fn hello(runtime: &Runtime, uid: NodeId, path: Vec<NodeId>) -> Frame {
     let handshake = Handshake {
         uid,
         channel: "mles".into(),
-        auth: None,
+        auth: Some(link_auth(
+            &uid.to_string(),
+            "mles",
+            runtime.node.config().peering.key.as_ref(),
+            NONCES,
+        )),
         path,
         ts: runtime.now.unix,
         max: 1 << 20,
@@ -156,6 +163,11 @@ fn hello(runtime: &Runtime, uid: NodeId, path: Vec<NodeId>) -> Frame {
 impl Run {
     /// Runs it. The node checks its own invariants, too, after each event.
     pub fn check(self) {
+        self.stats();
+    }
+
+    /// The same, and returns the counters of the node at the end.
+    pub fn stats(self) -> Stats {
         let mut runtime = Runtime::new(Config {
             history_limit: self.history_limit,
             peering: peering::Config {
@@ -173,11 +185,12 @@ impl Run {
             step.run(&mut runtime);
         }
         runtime.finish();
+        runtime.node.stats()
     }
 }
 
 impl LinkStep {
-    fn run(self, runtime: &mut Runtime) {
+    pub(crate) fn run(self, runtime: &mut Runtime) {
         let id = |Newest(back)| ConnId(runtime.opened.wrapping_sub(back.into()));
         match self {
             Self::Client(step) => step.run(runtime),

@@ -5,14 +5,17 @@ use std::time::Duration;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_sansio::header::{announcement, compose};
-use mles_sansio::{Config, ConnId, Ending, Entry, Event, Fault, Frame, NodeId};
+use mles_sansio::{Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, NodeId};
 
 use crate::recording::{Recorder, kinds};
-use crate::runtime::{MARK, NAMES, Runtime, START};
+use crate::runtime::{MARK, NAMES, Remote, Runtime, START};
 
 mod features;
+mod peer;
+mod server;
 
 use features::FeatureStep;
+use server::Server;
 
 /// One run.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -25,8 +28,10 @@ pub struct Run {
     history_bytes: u64,
     /// The base protocol alone. The target `link` shares these steps.
     steps: List<Step>,
-    /// The rest of the run, with keys, entries, publishing and push.
+    /// Then with keys, entries, publishing and push.
     feature_steps: List<FeatureStep>,
+    /// Then a restart with all other features.
+    server: Option<Server>,
 }
 
 /// A list that prints each element in a line.
@@ -160,20 +165,32 @@ impl Run {
         kinds::unreached(runs.map(|run| run.record().steps))
     }
 
+    /// The inputs that the run passes to the node.
+    pub fn inputs(self) -> impl Iterator<Item = Input> {
+        self.record().steps.into_iter().map(|step| step.input)
+    }
+
     fn record(self) -> Recorder {
-        let mut runtime = Runtime::new(Config {
+        let mut config = Config {
             history_limit: self.history_limit,
             history_channel_bytes: self.history_channel_bytes,
             history_bytes: self.history_bytes,
             store_history: true,
             ..Config::default()
-        });
+        };
+        if let Some(server) = &self.server {
+            server.configure(&mut config);
+        }
+        let mut runtime = Runtime::new(config);
         runtime.handle(runtime.node.enable_push());
         for step in self.steps.0 {
             step.run(&mut runtime);
         }
         for step in self.feature_steps.0 {
             step.run(&mut runtime);
+        }
+        if let Some(server) = self.server {
+            server.run(&mut runtime);
         }
         runtime.finish();
         runtime.node
@@ -185,7 +202,9 @@ impl Step {
     pub fn run(self, runtime: &mut Runtime) {
         let id = |Newest(back)| ConnId(runtime.opened.wrapping_sub(back.into()));
         match self {
-            Self::Join(uid, channel) => runtime.join(compose(uid.0, channel.0, None), false),
+            Self::Join(uid, channel) => {
+                runtime.join(compose(uid.0, channel.0, None), Remote::Client)
+            }
             Self::Connect => drop(runtime.accept(false)),
             Self::Header(conn, uid, channel) => {
                 runtime.frame(id(conn), compose(uid.0, channel.0, None));

@@ -3,12 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use mles_sansio::feed::Item;
+use mles_sansio::history::wire::HistoryFrame;
+use mles_sansio::internal::fuzz_repair_frame;
+use mles_sansio::peering::prefixes::PrefixFrame;
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{
-    Config, ConnId, Ending, Event, Frame, Frames, GroupId, Input, Instant, Nonces, Now, Output,
-    PeerId, Role, Source, Timer, envelope,
+    Config, ConnId, DialFault, DialId, Ending, Event, Frame, Frames, GroupId, Input, Instant,
+    Nonces, Now, Output, PeerId, Role, Source, Timer, control, envelope, header, history,
 };
 
+use crate::archive::Archive;
 use crate::recording::Recorder;
 use crate::recording::inputs::TOKEN;
 
@@ -21,6 +26,12 @@ pub const NAMES: [&str; 4] = ["a", "b", "ü", "\"\\\u{1}"];
 /// The text that a client may have sent behind its replay (J2.7).
 pub const MARK: &str = "mark";
 
+/// The same on all connections, so that a handshake is valid on any of them.
+pub const NONCES: Nonces = Nonces {
+    dialer: 1,
+    acceptor: 2,
+};
+
 /// A node and its connections.
 pub struct Runtime {
     /// The node.
@@ -32,13 +43,25 @@ pub struct Runtime {
     conns: BTreeMap<ConnId, Conn>,
     /// Dials that are not answered yet.
     dials: BTreeSet<PeerId>,
+    bridge_dials: Vec<DialId>,
+    pub(crate) archive: Archive,
+}
+
+/// Who is at the other end of a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Remote {
+    Client,
+    ClientWithEntries,
+    Feed,
+    /// It may also turn out to be a client.
+    Peer,
+    Bridge,
 }
 
 struct Conn {
     reading: Reading,
     group: Option<GroupId>,
-    may_be_link: bool,
-    has_entries: bool,
+    remote: Remote,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,48 +87,54 @@ impl Runtime {
             opened: 0,
             conns: BTreeMap::new(),
             dials: BTreeSet::new(),
+            bridge_dials: Vec::new(),
+            archive: Archive::default(),
         }
     }
 
     /// Somebody connects: a client, or what may be a node.
     pub fn accept(&mut self, peer: bool) -> ConnId {
-        let role = match peer {
-            true => Role::Peer(self.nonces()),
-            false => Role::Accepted,
-        };
-        self.open(role, peer)
+        match peer {
+            true => self.open(Role::Peer(NONCES), Remote::Peer),
+            false => self.open(Role::Accepted, Remote::Client),
+        }
     }
 
     /// A dial of the node's ends with a connection, if there is one.
     pub fn connect(&mut self, peer: PeerId) -> Option<ConnId> {
-        let nonces = self.nonces();
+        let nonces = NONCES;
         let is_dialed = self.dials.remove(&peer);
-        is_dialed.then(|| self.open(Role::Dialed { peer, nonces }, true))
+        is_dialed.then(|| self.open(Role::Dialed { peer, nonces }, Remote::Peer))
     }
 
     /// A dial of the node's ends without a connection, if there is one.
-    pub fn fail(&mut self, peer: PeerId, why: mles_sansio::DialFault) {
+    pub fn fail(&mut self, peer: PeerId, why: DialFault) {
         if self.dials.remove(&peer) {
             self.handle(Event::DialFailed { peer, why });
         }
     }
 
-    fn nonces(&self) -> Nonces {
-        Nonces {
-            dialer: u128::from(self.opened),
-            acceptor: 1,
+    /// The newest dial of a bridge ends, if there is one.
+    pub fn end_bridge_dial(&mut self, fault: Option<DialFault>) {
+        match (self.bridge_dials.pop(), fault) {
+            (Some(dial), None) => drop(self.open(Role::Bridged { dial }, Remote::Bridge)),
+            (Some(dial), Some(why)) => self.handle(Event::BridgeFailed { dial, why }),
+            (None, _) => {}
         }
     }
 
-    fn open(&mut self, role: Role, may_be_link: bool) -> ConnId {
+    fn open(&mut self, role: Role, remote: Remote) -> ConnId {
         self.opened += 1;
         let conn = ConnId(self.opened);
-        let reading = Reading::First;
+        let reading = if remote == Remote::Bridge {
+            Reading::Paused
+        } else {
+            Reading::First
+        };
         let new = Conn {
             reading,
             group: None,
-            may_be_link,
-            has_entries: false,
+            remote,
         };
         self.conns.insert(conn, new);
         let source = Source(0);
@@ -126,11 +155,8 @@ impl Runtime {
     }
 
     /// A client connects and sends this header.
-    pub fn join(&mut self, header: Frame, has_entries: bool) {
-        let conn = self.accept(false);
-        if let Some(known) = self.conns.get_mut(&conn) {
-            known.has_entries = has_entries;
-        }
+    pub(crate) fn join(&mut self, header: Frame, remote: Remote) {
+        let conn = self.open(Role::Accepted, remote);
         self.frame(conn, header);
     }
 
@@ -138,16 +164,25 @@ impl Runtime {
     pub fn restart(&mut self, has_push: bool) {
         self.conns.clear();
         self.dials.clear();
-        for input in self.node.restart(has_push) {
+        self.bridge_dials.clear();
+        let losses = self.node.losses().collect();
+        let inputs = self.node.restart(has_push);
+        for input in self.archive.restart(inputs, losses) {
             self.handle(input);
         }
     }
 
     /// A connection is lost.
     pub fn lose(&mut self, conn: ConnId) {
-        self.conns.remove(&conn);
+        // A step first closes the sessions whose keys have expired (A6.1), or corrects dates. Until then, the node
+        // does not know about the loss.
+        if !self.node.has_rules() && !self.archive.is_enabled() {
+            self.conns.remove(&conn);
+        }
         let how = Ending::Lost;
-        self.handle(Event::Closed { conn, how });
+        self.step(Event::Closed { conn, how }.into());
+        self.conns.remove(&conn);
+        self.check_stats();
     }
 
     /// Time passes, without a timeout.
@@ -159,11 +194,20 @@ impl Runtime {
 
     /// Hands an input to the node, and does what it asks.
     pub fn handle(&mut self, input: impl Into<Input>) {
-        for output in self.node.step(self.now, input.into()) {
+        self.step(input.into());
+        self.check_stats();
+    }
+
+    fn step(&mut self, input: Input) {
+        for output in self.node.step(self.now, input) {
+            self.archive.execute(&output, self.now.unix);
             self.execute(output);
         }
+    }
+
+    fn check_stats(&self) {
         let stats = self.node.stats();
-        let known = stats.sessions + stats.opening + stats.links;
+        let known = stats.sessions + stats.opening + stats.links + stats.bridge_connections;
         assert_eq!(known, self.conns.len() as u64, "each connection is known");
         assert_eq!(stats.breaches, 0, "this runtime keeps to the contract");
     }
@@ -185,13 +229,21 @@ impl Runtime {
                 assert_eq!(before, None, "{conn} is in one group at most");
             }
             Output::Leave { conn, group } => {
-                assert_eq!(self.conn(conn).group.take(), Some(group));
+                // A member can lag while it waits for the archive or the upstream, before it is in a group.
+                let may_wait = self.archive.is_enabled()
+                    || self.node.config().peering != Config::default().peering;
+                assert!(
+                    self.conn(conn)
+                        .group
+                        .take()
+                        .map_or(may_wait, |own| own == group)
+                );
             }
             Output::Resume { conn, link } => {
                 let known = self.conn(conn);
                 assert!(known.reading == Reading::Paused, "{conn} was read already");
                 known.reading = Reading::On;
-                assert!(known.may_be_link || !link, "{conn} is a client");
+                assert!(known.remote == Remote::Peer || !link, "{conn} is a client");
             }
             Output::Replay { conn, frames } => {
                 assert!(!frames.is_empty(), "a replay has frames");
@@ -203,32 +255,45 @@ impl Runtime {
                 let is_own = from.is_none_or(|from| from == group);
                 assert!(is_own || self.node.has_rules(), "M1.8");
             }
-            Output::Ping { conn } | Output::Discard { conn } => drop(self.conn(conn)),
+            Output::Ping { conn }
+            | Output::Discard { conn }
+            | Output::Control(control::Output::Pace(conn, _))
+            | Output::History(history::Output::Pause(conn) | history::Output::Unpause(conn)) => {
+                self.conn(conn);
+            }
             Output::Send { conn, frames } => self.sent(conn, &frames),
             Output::Dial { peer } => {
                 assert!(self.dials.insert(peer), "{peer} is dialed once at a time");
             }
+            Output::DialBridge { dial, .. } => self.bridge_dials.push(dial),
             // The recorder checks the outputs of the optional features.
             _ => {}
         }
     }
 
     /// What a link is sent can be read by the other end (F1). A client is sent nothing alone but
-    /// its mark, its token, and frames with an envelope.
+    /// its mark, its token, notices, and frames with an envelope.
     fn sent(&mut self, conn: ConnId, frames: &Frames) {
-        let Conn {
-            may_be_link,
-            has_entries,
-            ..
-        } = *self.conn(conn);
+        let remote = self.conn(conn).remote;
+        let may_be_link = remote == Remote::Peer;
         // No number on a link is larger (F1): the year 2255.
         if self.now.unix >= 1 << 53 {
             return;
         }
         match frames {
             Frames::One(frame) if *frame == Frame::text(MARK) => {}
-            Frames::One(frame) if has_entries => {
-                assert!(frame.payload == TOKEN || envelope::split(frame).is_some());
+            Frames::One(frame) if remote == Remote::Bridge => assert!(header::parse(frame).is_ok()),
+            Frames::One(frame) if remote == Remote::Feed => {
+                assert!(Item::parse(frame).is_some(), "{frame}")
+            }
+            Frames::One(frame)
+                if may_be_link && self.archive.is_enabled() && is_extension(frame) => {}
+            Frames::One(frame) if remote == Remote::ClientWithEntries => {
+                let may_be_notice = self.archive.is_enabled() && is_notice(frame);
+                assert!(
+                    frame.payload == TOKEN || envelope::split(frame).is_some() || may_be_notice,
+                    "{frame}"
+                );
             }
             Frames::One(header) => {
                 let frame = wire::parse(header).expect("a frame of a link");
@@ -273,4 +338,17 @@ impl Runtime {
         let next = self.node.next_timeout();
         next.is_some_and(|(at, _)| at <= self.now.mono)
     }
+}
+
+fn is_extension(frame: &Frame) -> bool {
+    HistoryFrame::parse(frame).is_some()
+        || PrefixFrame::parse(frame).is_some()
+        || fuzz_repair_frame(frame)
+}
+
+fn is_notice(frame: &Frame) -> bool {
+    let fields: serde_json::Value = serde_json::from_slice(&frame.payload).unwrap_or_default();
+    ["gap", "deleted", "stored", "unstored"]
+        .iter()
+        .any(|name| fields.get(name).is_some())
 }

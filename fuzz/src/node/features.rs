@@ -8,7 +8,7 @@ use mles_sansio::{Frame, Input, push};
 
 use super::{Name, Size, Step, one_of};
 use crate::recording::inputs::{self, ENDPOINTS, KEYS, RIGHTS};
-use crate::runtime::Runtime;
+use crate::runtime::{Remote, Runtime};
 
 /// One thing that happens.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub(super) struct Caller {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Secret(&'static str);
+pub(super) struct Secret(pub(super) &'static str);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Endpoint(&'static str);
@@ -82,7 +82,7 @@ impl Arbitrary<'_> for Permission {
 }
 
 impl Rule {
-    fn build(self, unix: u64) -> mles_sansio::access::Rule {
+    pub(super) fn build(self, unix: u64) -> mles_sansio::access::Rule {
         let end = self
             .lifetime
             .map(|it| unix.saturating_add(u64::from(it) * 1_000_000));
@@ -92,7 +92,7 @@ impl Rule {
 }
 
 impl Caller {
-    fn build(self) -> mles_sansio::publish::Caller {
+    pub(super) fn build(self) -> mles_sansio::publish::Caller {
         inputs::caller(self.channel.0, self.key.0, self.name.map(|it| it.0))
     }
 }
@@ -116,7 +116,10 @@ impl FeatureStep {
                     fields += &inputs::push_field(endpoint.0, key.0, is_on);
                 }
                 let header = inputs::header(uid.0, channel.0, key.0, &fields);
-                runtime.join(header, entries.is_some());
+                runtime.join(
+                    header,
+                    entries.map_or(Remote::Client, |_| Remote::ClientWithEntries),
+                );
             }
             Self::SetRules(rules) => {
                 let rules = rules.into_iter().map(|it| it.build(runtime.now.unix));

@@ -17,7 +17,7 @@ use permissions::Permissions;
 #[derive(Clone)]
 pub(crate) struct Step {
     now: Now,
-    input: Input,
+    pub(crate) input: Input,
     outputs: Vec<Output>,
 }
 

@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
+use mles_sansio::feed::Item;
 use mles_sansio::publish::{Caller, Identity, Rejection};
-use mles_sansio::{ConnId, Event, Frame, GroupId, Input, Key, Name, Notice, Output};
+use mles_sansio::{ConnId, Event, Frame, Frames, GroupId, Input, Key, Name, Notice, Output};
 use mles_sansio::{auth, header, push};
 
 use super::Step;
 use super::inputs::{KEYS, key, key_of_device};
+
+/// The list of a feed that reads every channel that it may.
+const ALL: &str = "*";
 
 #[derive(Default)]
 pub(super) struct Permissions {
@@ -22,7 +26,7 @@ pub(super) struct Permissions {
     groups: BTreeMap<ConnId, GroupId>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct User {
     uid: Name,
     channel: Name,
@@ -69,6 +73,9 @@ impl Permissions {
     fn follow_membership(&mut self, output: &Output) {
         if let Output::Join { conn, group } = *output {
             self.groups.insert(conn, group);
+        } else if let Output::Resume { conn, link: true } = output {
+            // The rules do not apply to a peer.
+            self.conns.remove(conn);
         } else if let Output::Leave { conn, .. }
         | Output::Close { conn, .. }
         | Output::Notice(Notice::Left { conn, .. }) = output
@@ -78,10 +85,22 @@ impl Permissions {
     }
 
     fn check_output(&self, input: &Input, output: &Output) {
-        if let Output::Broadcast { group, except, .. } = *output {
-            let sender = except.and_then(|conn| self.conns[&conn].as_ref());
+        if let Output::Broadcast {
+            group,
+            except,
+            ref frames,
+        } = *output
+        {
+            let sender = except.and_then(|conn| self.conns.get(&conn)?.as_ref());
             for user in self.members(|conn, it| it == group && Some(conn) != except) {
-                assert!(self.allows(user, Rights::Read), "A5.2: {user:?}");
+                let mut user = user.clone();
+                if *user.channel == *ALL
+                    && let Frames::One(frame) = frames
+                    && let Some(Item::Message { channel, .. }) = Item::parse(frame)
+                {
+                    user.channel = channel;
+                }
+                assert!(self.allows(&user, Rights::Read), "A5.2: {user:?}");
                 assert!(sender.is_none_or(|it| it.channel == user.channel), "M1.8");
             }
         } else if let Output::Push(push::Output::Notify(notification)) = output {
@@ -120,7 +139,7 @@ impl Permissions {
     fn members(&self, filter: impl Fn(ConnId, GroupId) -> bool) -> impl Iterator<Item = &User> {
         let members = self.groups.iter();
         let members = members.filter(move |(conn, group)| filter(**conn, **group));
-        members.filter_map(|(conn, _)| self.conns[conn].as_ref())
+        members.filter_map(|(conn, _)| self.conns.get(conn)?.as_ref())
     }
 
     /// The nodes of these runs have no shared key, so everything is allowed before the first rules.
@@ -129,6 +148,7 @@ impl Permissions {
             return true;
         };
         let covers = |channels: &Channels| match channels {
+            _ if *user.channel == *ALL => true,
             Channels::One(name) => *name == user.channel,
             Channels::Prefix(prefix) => user.channel.starts_with(&**prefix),
         };

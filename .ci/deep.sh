@@ -113,7 +113,13 @@ microcontrollers() {
 }
 
 fuzz_corpus() {
-    cargo test --manifest-path fuzz/Cargo.toml --target-dir target --locked
+    cargo test --manifest-path fuzz/Cargo.toml --target-dir target --all-features --locked
+}
+
+# Searches for new inputs, guided by coverage.
+fuzz() {
+    apt g++ g++
+    fuzz/run
 }
 
 other_executor() {

@@ -30,4 +30,6 @@ jobs:
         uses: actions/upload-artifact@v7
         with:
           name: logs
-          path: target/ci-logs/
+          path: |
+            target/ci-logs/
+            target/fuzz/findings/

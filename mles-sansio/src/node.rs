@@ -174,6 +174,7 @@ impl Node {
         }
         self.settle();
         self.enforce_budget(now);
+        let cost = self.cx.channels.cost();
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
         if self.bridges.has_rechecks() {
             self.bridges.recheck_channels(cx, |group, channel| Demand {
@@ -187,6 +188,10 @@ impl Node {
         self.sessions.request_commits(cx);
         self.peering.write(cx);
         self.settle();
+        // Joining a channel on a link costs memory too.
+        if self.cx.channels.cost() > cost.max(self.cx.config.history_bytes) {
+            self.cx.out.timers.arm(now.mono, Timer::Relief);
+        }
         if !self.subscribers.outputs.is_empty() {
             let outputs = self.subscribers.outputs.drain(..);
             self.cx.out.queue.extend(outputs.map(Output::Push));

@@ -4,7 +4,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mles_sansio::{Event, Notice, Output, history};
+use mles_sansio::auth::link_auth;
+use mles_sansio::peering::wire::{Handshake, LinkFrame};
+use mles_sansio::{ConnId, Event, NodeId, Nonces, Notice, Output, PeerId, Role, Source, history};
 
 use crate::common::{World, announcement, binary, frame, header, lost, replayed};
 use crate::recording::{Recorder, inputs};
@@ -284,4 +286,47 @@ fn evicted_messages_are_reported_once_an_hour() {
         assert_eq!(entries(&world, ["family"]), [before - 1]);
         assert_eq!(outputs.contains(&report), is_reported, "{before}");
     }
+}
+
+/// M3.7
+#[test]
+fn joining_an_upstream_evicts_without_waiting_for_another_event() {
+    let filled = |budget| {
+        let mut world =
+            World::with(|config| (config.history_bytes, config.peering.open) = (budget, true));
+        talk(&mut world, 0, "family", &[SHARE; 3]);
+        world
+    };
+    let budget = filled(BUDGET).node.stats().history_bytes;
+    let mut world = filled(budget);
+    let (peer, uid, nonces) = (
+        PeerId(0),
+        NodeId(7),
+        Nonces {
+            dialer: 1,
+            acceptor: 2,
+        },
+    );
+    world.step(Event::Peers { peers: vec![peer] });
+    world.step(Event::Timeout);
+    world.step(Event::Opened {
+        conn: ConnId(1),
+        role: Role::Dialed { peer, nonces },
+        source: Source(0),
+    });
+    let reply = Handshake {
+        uid,
+        channel: "mles".into(),
+        auth: Some(link_auth(&uid.to_string(), "mles", None, nonces)),
+        path: Vec::new(),
+        ts: world.now.unix,
+        max: BUDGET,
+        probe: false,
+    };
+    world.step(frame(1, LinkFrame::Handshake(reply).compose()));
+    assert_eq!(world.node.upstream(), Some(uid));
+    if world.advance_to_timer(world.now.mono) {
+        world.step(Event::Timeout);
+    }
+    assert!(world.node.stats().history_bytes <= budget);
 }

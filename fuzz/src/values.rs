@@ -39,8 +39,11 @@ pub const PARSERS: Parsers = Parsers(&[
     ("database", Text(database)),
 ]);
 
+/// The host and the port survive a round trip. A path need not, because quotes at its end are removed.
 fn address(text: &str) -> bool {
-    round_trip(text, |text| Some(Address::parse_typed(text).ok()?.uri))
+    round_trip(text, |text| {
+        Some(format!("wss://{}", Address::parse_typed(text).ok()?))
+    })
 }
 
 /// Neither the address nor an error shows the password.

@@ -1,20 +1,21 @@
 //! `invite`: makes a key, appends its line to the file of keys, and prints the link.
 
-use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, chown};
 use std::path::Path;
 use std::process::ExitCode;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
-use mles_common::io::{random, text};
-use mles_sansio::Key;
+use mles_common::client::link::Link;
+use mles_common::io::text;
 use mles_sansio::access::{Channels, Rights, Rule};
 use mles_server::config::{Invitation, InviteCommand};
-use mles_server::internal::is_omitted_from_links;
+use mles_server::internal::{is_omitted_from_links, new_key};
 use mles_server::keys::{self, KeyList, KeysWatch};
 
-use crate::say;
+use crate::locked_file::LockedFile;
+use crate::{key_file, say};
+
+mod replace;
 
 /// Only the link goes to stdout.
 pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
@@ -22,37 +23,32 @@ pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     if command.show {
         return show(&invitation);
     }
+    if let Some(keys) = &command.replace {
+        return replace::run(&invitation, keys);
+    }
     let key = new_key()?;
     (invitation.line.0.key, invitation.link.key) = (key.clone(), key);
     let Invitation {
         file, line, link, ..
     } = &invitation;
-    let (path, existed) = (file.path.display(), file.path.exists());
-    let before = match existed {
-        true => file.read(2 * keys::BYTES_MAX)?,
-        false => Vec::new(),
-    };
-    let (addition, list) = addition(&invitation, &before)?;
-    let written = append(&file.path, &addition).map_err(|error| {
-        let advice = match error.kind() == io::ErrorKind::PermissionDenied {
-            true => "run this command with sudo",
-            false => "nobody was invited",
-        };
-        format!("can't write to '{path}': {error}; {advice}")
-    });
-    let printed = written.and_then(|()| {
-        // So that the link works as soon as it is printed.
-        std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
-        let printed = writeln!(io::stdout(), "{}", link.reveal());
-        printed.map_err(|error| format!("can't write to stdout: {error}; nobody was invited"))
-    });
-    if let Err(error) = printed {
+    let mut locked = LockedFile::open_or_create(&file.path)?;
+    let (before, is_new) = (locked.content().to_vec(), locked.is_new);
+    let (after, list) = with_line(&invitation, &before)?;
+    locked.write(&after)?;
+    let is_private = is_new && key_file::give_to_service(&file.path).is_none();
+    drop(locked);
+    // So that the link works as soon as it is printed.
+    std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
+    if let Err(error) = print_link(link) {
         // The first error is reported.
-        drop(undo(&file.path, &addition, existed.then_some(&before)));
-        return Err(error);
+        drop(undo(&file.path, &before, &after, is_new));
+        return Err(format!("{error}; nobody was invited"));
     }
-    say(&format!("Added to '{path}': {}", line.explain(0)));
-    let is_private = !existed && give_to_service(&file.path).is_none();
+    say(&format!(
+        "Added to '{}': {}",
+        file.path.display(),
+        line.explain(0)
+    ));
     let notes = notes(&invitation, &list, before.is_empty(), is_private);
     for note in command.reach.into_iter().chain(notes) {
         say(&note);
@@ -66,13 +62,18 @@ pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
+pub(crate) fn print_link(link: &Link) -> Result<(), String> {
+    writeln!(io::stdout(), "{}", link.reveal())
+        .map_err(|error| format!("can't write to stdout: {error}"))
+}
+
 /// Prints the link of each valid line of WHO.
 fn show(invitation: &Invitation) -> Result<ExitCode, String> {
     let (file, who) = (&invitation.file, &invitation.line.0.who);
     let content = file.read(2 * keys::BYTES_MAX)?;
     let list = KeyList::parse(&text::decode(&content), invitation.shared_key.as_ref());
     let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
+    let now = key_file::now();
     let rules = list.lines.iter().map(|(_, line)| line);
     let valid: Vec<_> = rules
         .filter(|it| it.0.who == *who && !it.0.is_expired(now))
@@ -84,8 +85,7 @@ fn show(invitation: &Invitation) -> Result<ExitCode, String> {
         ));
     }
     for line in valid {
-        let printed = writeln!(io::stdout(), "{}", invitation.link_for(&line.0).reveal());
-        printed.map_err(|error| format!("can't write to stdout: {error}"))?;
+        print_link(&invitation.link_for(&line.0))?;
         say(&line.explain(now));
         private_note(&line.0).inspect(|note| say(note));
     }
@@ -107,11 +107,14 @@ fn private_note(rule: &Rule) -> Option<String> {
 /// What the host has to know. `list` includes the new line.
 fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
     let rule = &invitation.line.0;
-    let keys = list
+    let (who, now) = (&rule.who, key_file::now());
+    let mut others = list
         .lines
         .iter()
-        .filter(|(_, it)| it.0.who == rule.who)
-        .count();
+        .map(|(_, line)| &line.0)
+        .filter(|other| other.key != rule.key);
+    let has_other_key =
+        others.any(|other| other.who == *who && other.key.is_some() && !other.is_expired(now));
     let channel = match invitation.link.channel {
         Some(_) => "",
         None => " --channel NAME",
@@ -127,7 +130,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
         (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
-        (keys > 1).then(|| format!("{} has {keys} lines now; the earlier keys stay valid.", rule.who)),
+        has_other_key.then(|| format!("The earlier keys of {who} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.")),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
         is_first.then(|| "Restart the server with mles restart: until then it does not use this file.".to_owned()),
@@ -135,16 +138,11 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
     notes.into_iter().flatten().collect()
 }
 
-/// 130 random bits.
-fn new_key() -> Result<Option<Key>, String> {
-    let mut bytes = [0; 26];
-    random::fill(&mut bytes).map_err(|error| error.to_string())?;
-    let letter = |byte: u8| b"abcdefghijklmnopqrstuvwxyz234567"[usize::from(byte % 32)];
-    Ok(Key::new(&bytes.map(letter)))
-}
-
-/// What to append to the file, if the server will then find the line in it, and the file with it.
-fn addition(invitation: &Invitation, before: &[u8]) -> Result<(String, KeyList), String> {
+/// The file with the new line, if the server will find the line in it.
+pub(crate) fn with_line(
+    invitation: &Invitation,
+    before: &[u8],
+) -> Result<(Vec<u8>, KeyList), String> {
     let Invitation {
         file,
         line,
@@ -177,7 +175,7 @@ fn addition(invitation: &Invitation, before: &[u8]) -> Result<(String, KeyList),
     }
     match parse(&after) {
         Ok(list) if list.lines.len() == count + 1 && list.lines[count].1 == *line => {
-            Ok((addition, list))
+            Ok((after, list))
         }
         Ok(_) | Err(_) => Err(format!(
             "a line can't be added to '{}': save it in UTF-8, with a line feed after each line",
@@ -186,34 +184,12 @@ fn addition(invitation: &Invitation, before: &[u8]) -> Result<(String, KeyList),
     }
 }
 
-/// One write, so that the server never reads half a line. A new file in its place would have another owner.
-fn append(path: &Path, addition: &str) -> io::Result<()> {
-    let mut options = OpenOptions::new();
-    let mut file = options.append(true).create(true).mode(0o600).open(path)?;
-    let _ = file.lock(); // `mles revoke` may be changing the file. Some file systems have no locks.
-    file.write_all(addition.as_bytes())?;
-    file.sync_all()
-}
-
-/// Takes back what was appended, unless others have changed the file. A part of a line may allow more than all of it.
-fn undo(path: &Path, addition: &str, before: Option<&[u8]>) -> io::Result<()> {
-    let now = fs::read(path)?;
-    let added = now.strip_prefix(before.unwrap_or_default());
-    match before {
-        _ if !added.is_some_and(|added| addition.as_bytes().starts_with(added)) => Ok(()),
-        Some(before) => OpenOptions::new()
-            .write(true)
-            .open(path)?
-            .set_len(before.len() as u64),
-        None => fs::remove_file(path),
+/// Takes back what was appended, unless others have changed the file.
+fn undo(path: &Path, before: &[u8], after: &[u8], is_new: bool) -> Result<(), String> {
+    let mut file = LockedFile::open(path)?;
+    file.is_new = is_new;
+    match file.content() == after {
+        true => file.write(before),
+        false => Ok(()),
     }
-}
-
-/// Lets the packaged service read a new file among its settings.
-fn give_to_service(path: &Path) -> Option<()> {
-    path.canonicalize().ok()?.strip_prefix("/etc/mles").ok()?;
-    let groups = fs::read_to_string("/etc/group").ok()?;
-    let entry = groups.lines().find_map(|line| line.strip_prefix("mles:"))?;
-    chown(path, None, Some(entry.split(':').nth(1)?.parse().ok()?)).ok()?;
-    fs::set_permissions(path, Permissions::from_mode(0o640)).ok()
 }

@@ -17,7 +17,7 @@ use mles_server::config::{
     CommandConfig, Config, ControlCommand, EraseCommand, InviteCommand, SecretCommand, Settings,
     Task, variable_warnings,
 };
-use mles_server::internal::HistoryRequest;
+use mles_server::internal::{GrantCommand, HistoryRequest};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -29,11 +29,14 @@ mod control;
 mod default_name;
 mod erase;
 mod feed;
+mod grant;
 mod held;
 #[cfg(feature = "history")]
 mod history;
 mod input;
 mod invite;
+mod key_file;
+mod locked_file;
 mod messages;
 mod missing_secret;
 mod program;
@@ -61,6 +64,11 @@ fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     match InviteCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
         Ok(Some(command)) => return exit_code(invite::run(command)),
+        Err(exit) => return startup::quit(&exit),
+    }
+    match GrantCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(grant::run(&command)),
         Err(exit) => return startup::quit(&exit),
     }
     match SecretCommand::load(std::env::args_os()) {

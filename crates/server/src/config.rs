@@ -22,6 +22,7 @@ mod document;
 mod erase;
 mod exit;
 mod filter_names;
+pub(crate) mod grant;
 pub(crate) mod history_file;
 mod hyphens;
 pub(crate) mod invite;

@@ -38,6 +38,7 @@ mod driver;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]
 pub mod echo;
+mod encoded_text;
 pub mod history;
 mod inbox;
 #[doc(hidden)]

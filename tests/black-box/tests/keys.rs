@@ -93,7 +93,7 @@ fn run(binary: &Binary, line: &str) -> Ended {
     Tool::start(binary, &line.split(' ').collect::<Vec<_>>(), &[]).wait()
 }
 
-fn key_of(link: &str) -> &str {
+pub(crate) fn key_of(link: &str) -> &str {
     link.split("key=")
         .nth(1)
         .unwrap()

@@ -6,6 +6,9 @@ use std::net::Shutdown;
 use black_box::{Binary, Ended, Launch, Response, Server, TempDir, Tool};
 use serde_json::Value;
 
+use crate::keys::key_of;
+
+mod key_changes;
 mod moderation;
 mod rates;
 mod restart;

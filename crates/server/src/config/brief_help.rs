@@ -16,7 +16,8 @@ const EXAMPLES: [(&str, &str); 3] = [
 ];
 
 /// Commands that share the line of another command.
-const GROUPS: [(&str, &[&str]); 2] = [
+const GROUPS: [(&str, &[&str]); 3] = [
+    ("invite", &["grant"]),
     ("status", &["who", "channels", "messages", "trust-clock"]),
     ("kick", &["revoke", "erase", "restart"]),
 ];

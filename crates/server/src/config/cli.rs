@@ -9,7 +9,9 @@ use super::arguments::matches;
 use super::exit::Exit;
 use super::kind::Kind;
 use super::settings::{CONFIG, GENERAL, SECTIONS, Setting};
-use super::{brief_help, client, control, erase, history_file, invite, secret, settings, units};
+use super::{
+    brief_help, client, control, erase, grant, history_file, invite, secret, settings, units,
+};
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -175,6 +177,7 @@ pub fn command() -> Command {
     let commands = commands
         .chain([
             invite::options::command(),
+            grant::command(),
             secret::command(),
             history_file::command(),
         ])

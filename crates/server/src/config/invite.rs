@@ -18,6 +18,7 @@ use super::exit::Exit;
 use super::page_address::{PAGE, page_at};
 use super::server::Config;
 use super::{arguments, hyphens, key_file_location};
+use crate::control::Location;
 use crate::keys::{self, Line};
 use crate::program::banner;
 use crate::time;
@@ -53,6 +54,19 @@ pub struct InviteCommand {
     pub reach: Option<String>,
     /// Whether to print the links of the existing lines of WHO, and add nothing. The invitation's line is then empty.
     pub show: bool,
+    /// Present for `--replace`. The invitation's line then contains only WHO, and the date of `--until`.
+    #[doc(hidden)]
+    pub replace: Option<KeysToReplace>,
+}
+
+/// The arguments of `mles invite --replace`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct KeysToReplace {
+    /// Selects one line of the key file.
+    pub line: Option<usize>,
+    /// Where to find the server.
+    pub server: Location,
 }
 
 impl Invitation {
@@ -98,8 +112,9 @@ impl Invitation {
         env: &dyn Fn(&str) -> Option<OsString>,
     ) -> Result<Option<Self>, Exit> {
         match InviteCommand::load(args, env)? {
-            Some(command) if command.show => Err(Exit::mistakes(&[
-                "this program does not support --show: run mles or mles-std".to_owned(),
+            Some(command) if command.show || command.replace.is_some() => Err(Exit::mistakes(&[
+                "this program does not support --show or --replace: run mles or mles-std"
+                    .to_owned(),
             ])),
             command => Ok(command.map(|command| command.invitation)),
         }
@@ -128,7 +143,11 @@ impl InviteCommand {
         // Without either, the server probably has options that this command can't see.
         let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
         let reach = reach::describe(&rule, is_known.then_some(&settings), time::micros(now));
-        let config = settings.config;
+        let replace = given.replace.then(|| KeysToReplace {
+            line: given.line,
+            server: given.server.resolve_with(&settings, env),
+        });
+        let config = &settings.config;
         let is_default_address = given.url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
@@ -136,11 +155,11 @@ impl InviteCommand {
                  restart the server; from then on, every client needs a key",
                 path.display()
             ),
-            None => "no key file is given: add --keys FILE with the server's key file, or --config FILE".to_owned(),
+            None => key_file_location::NO_FILE.to_owned(),
         }))?;
         let address = match &given.url {
             Some(url) => page_at(url),
-            None => page_of(&config),
+            None => page_of(config),
         };
         let link = link_for(address.map_err(mistake)?, &rule);
         let invitation = Invitation {
@@ -155,6 +174,7 @@ impl InviteCommand {
             invitation,
             reach,
             show,
+            replace,
         }))
     }
 }
@@ -167,18 +187,7 @@ impl Invite {
             (false, true) => Rights::Write,
             (true, true) | (false, false) => Rights::ReadWrite,
         };
-        let items = self.channel.iter().flat_map(|it| channel_list::split(it));
-        let channels = items.map(|item| match item {
-            "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
-            item if channel_list::decode(item).contains('\0') => {
-                Err("--channel: a name can't contain %00")
-            }
-            item => Ok(match item.strip_suffix('*') {
-                Some(prefix) => Channels::Prefix(channel_list::decode(prefix).into()),
-                None => Channels::One(channel_list::decode(item).into()),
-            }),
-        });
-        let channels = channels.collect::<Result<_, _>>()?;
+        let channels = parse_channels(&self.channel)?;
         // Otherwise it could take the place of a member that sleeps (A5.4).
         let own_name = (rights == Rights::Write).then(|| who.to_string());
         let name = self.name.as_deref().map(unquoted).map(visible).or(own_name);
@@ -212,6 +221,22 @@ impl Invite {
         }
         Ok(rule)
     }
+}
+
+/// The values of `--channel`.
+pub(super) fn parse_channels(lists: &[String]) -> Result<Vec<Channels>, &'static str> {
+    let items = lists.iter().flat_map(|it| channel_list::split(it));
+    let channels = items.map(|item| match item {
+        "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
+        item if channel_list::decode(item).contains('\0') => {
+            Err("--channel: a name can't contain %00")
+        }
+        item => Ok(match item.strip_suffix('*') {
+            Some(prefix) => Channels::Prefix(channel_list::decode(prefix).into()),
+            None => Channels::One(channel_list::decode(item).into()),
+        }),
+    });
+    channels.collect()
 }
 
 /// The time that `--from` names, in microseconds since 1970.

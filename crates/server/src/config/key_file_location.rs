@@ -1,4 +1,4 @@
-//! Finds the server's key file for `mles invite` and `mles revoke`.
+//! Finds the server's key file for the commands that change it.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -9,6 +9,9 @@ use super::server::Settings;
 
 /// The settings of the packaged service.
 const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
+
+pub(super) const NO_FILE: &str =
+    "no key file is given: add --keys FILE with the server's key file, or --config FILE";
 
 /// The settings as the server would load them, and their file. The arguments are those of `--config` and `--keys`.
 pub(super) fn load(

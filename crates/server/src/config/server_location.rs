@@ -5,11 +5,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::layer::Env;
+use super::server::Settings;
 use crate::control::Location;
 use crate::tls::self_signed::data_directory;
 
 // A doc comment would replace the description of each command that uses this.
-#[derive(Args)]
+#[derive(Args, Default)]
 pub(super) struct ServerLocation {
     /// Use the server on this port, if several servers are running.
     #[arg(short, long, value_name = "PORT", conflicts_with = "control")]
@@ -21,6 +23,14 @@ pub(super) struct ServerLocation {
 }
 
 impl ServerLocation {
+    /// Without an option, the socket in the server's settings counts.
+    pub(super) fn resolve_with(mut self, settings: &Settings, env: Env<'_>) -> Location {
+        if self.port.is_none() && self.control.is_none() {
+            self.control.clone_from(&settings.control);
+        }
+        self.resolve(env)
+    }
+
     pub(super) fn resolve(self, env: &dyn Fn(&str) -> Option<OsString>) -> Location {
         let port = self.port;
         let variable = env("MLES_CONTROL").filter(|path| port.is_none() && !path.is_empty());

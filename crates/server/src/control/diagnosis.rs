@@ -290,7 +290,7 @@ fn check_keys(status: &mut Status, keys: &Usage) {
     let expired = is_valid.len() as u64 - valid;
     status.keys = Some(KeyStatus { valid, expired });
     if keys.is_outdated {
-        let text = "The key file has an error, so the previous keys are still in use. Run 'mles --check-config' with \
+        let text = "The key file has an error, so changes to it can only remove access. Run 'mles --check-config' with \
                     the server's settings to find it.";
         status.fail("key_file_invalid", text);
     }

@@ -76,6 +76,11 @@ pub(crate) fn is_all(pattern: &Channels) -> bool {
 
 /// Whether some channel matches both patterns.
 pub(crate) fn overlap(one: &Channels, other: &Channels) -> bool {
-    let includes = |outer: &Channels, inner: &Channels| matches!(outer, Channels::Prefix(prefix) if text_of(inner).starts_with(&**prefix));
-    one == other || includes(one, other) || includes(other, one)
+    includes(one, other) || includes(other, one)
+}
+
+/// Whether every channel that matches `inner` also matches `outer`.
+pub(super) fn includes(outer: &Channels, inner: &Channels) -> bool {
+    outer == inner
+        || matches!(outer, Channels::Prefix(prefix) if text_of(inner).starts_with(&**prefix))
 }

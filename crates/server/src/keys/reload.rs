@@ -12,7 +12,9 @@ use mles_sansio::access::{Rule, Rules};
 use mles_sansio::{Input, Key, Name};
 
 use super::counters::KeyCounters;
-use super::{KeyList, about, first_mistake, read_text};
+use super::narrow::narrow;
+use super::survey::Survey;
+use super::{KeyList, about, diagnosis, first_mistake, read_text, resemblance};
 use crate::inbox::Inbox;
 use crate::program::periodic::{self, Trigger};
 
@@ -27,6 +29,8 @@ pub struct KeysWatch {
     private_channels: u32,
     /// In use.
     pub(crate) rules: Arc<Rules>,
+    /// Of the last text that was applied. The rules allow no more than that text does.
+    digest: String,
     pub(crate) counters: Arc<KeyCounters>,
     /// What was last applied, or logged as a mistake.
     handled: Text,
@@ -75,6 +79,7 @@ impl KeysWatch {
             private_channels: 0,
             rules,
             counters,
+            digest: digest(&text),
             handled: Ok(text),
             candidate: None,
             stamp: None,
@@ -91,8 +96,8 @@ impl KeysWatch {
         let check = move |asked| {
             if let Some(rules) = self.check(asked) {
                 inbox.send(Input::SetRules(rules));
-                self.publish_rules();
             }
+            self.publish_rules();
             Self::INTERVAL
         };
         periodic::start("keys", Self::INTERVAL, check).map(Some)
@@ -100,9 +105,8 @@ impl KeysWatch {
 
     /// Tells the control socket which text is in use.
     fn publish_rules(&self) {
-        let digest = digest(self.handled.as_deref().unwrap_or_default());
         let mut usage = lock(&self.counters.0);
-        (usage.applied, usage.digest) = (self.rules.clone(), digest);
+        (usage.applied, usage.digest) = (self.rules.clone(), self.digest.clone());
     }
 
     /// Looks at the file. Returns its rules if they are new.
@@ -137,14 +141,36 @@ impl KeysWatch {
             list.map_err(|mistakes| first_mistake(&about(&self.file, mistakes)))
         });
         lock(&self.counters.0).is_outdated = list.is_err();
-        let list = match list {
-            Ok(list) => list.with_peer_key(self.peer_key.clone()),
+        // A file without any readable line does not tell which keys the operator has deleted.
+        let has_lines =
+            |text: &&Vec<u8>| !text.trim_ascii().is_empty() && diagnosis::of_format(text).is_none();
+        let text = self.handled.as_ref().ok().filter(has_lines);
+        if let Some(text) = text {
+            self.digest = digest(text);
+        }
+        let (rules, warnings) = match list {
+            Ok(list) => (
+                list.rules(),
+                list.with_peer_key(self.peer_key.clone())
+                    .warnings(&self.file),
+            ),
             Err(mistake) => {
-                tracing::warn!("{mistake}; the previous keys stay in use");
-                return None;
+                let narrowed = text.map(|text| narrow(&self.rules, &Survey::new(text)));
+                let Some(rules) = narrowed.filter(|rules| !rules.iter().eq(self.rules.iter()))
+                else {
+                    tracing::warn!("{mistake}; the previous keys stay in use");
+                    return None;
+                };
+                let warning = format!(
+                    "{mistake}; the previous keys stay in use, except for access that the file removes"
+                );
+                (
+                    Rules::new(rules).with_resemblance(resemblance::fold),
+                    vec![warning],
+                )
             }
         };
-        let rules = list.rules().with_private_channels(self.private_channels);
+        let rules = rules.with_private_channels(self.private_channels);
         let former = std::mem::replace(&mut self.rules, Arc::new(rules));
         let (before, after) = (by_who(&former), by_who(&self.rules));
         let mut usage = lock(&self.counters.0);
@@ -154,7 +180,7 @@ impl KeysWatch {
             .by_who
             .retain(|who, _| before.contains_key(who) || after.contains_key(who));
         drop(usage);
-        for warning in list.warnings(&self.file) {
+        for warning in warnings {
             tracing::warn!("{warning}");
         }
         tracing::info!("keys reloaded: {}", changes(&before, &after));

@@ -1,14 +1,11 @@
 //! Expires keys in the text of a key file, and changes nothing else.
 
-use mles_common::io::text;
 use mles_sansio::Key;
 use mles_sansio::access::Rule;
 
-use super::line::{last_day, split_at_word};
-use super::{KeyList, Line};
-
-/// This date holds even if the machine starts with an old clock. The line still reserves its name.
-const EXPIRY: &str = "1969-12-31";
+use super::KeyList;
+use super::edit::{Edit, KeyText};
+use super::survey::FaultyLine;
 
 /// A key file in which keys are revoked.
 #[derive(Debug)]
@@ -21,111 +18,87 @@ pub struct Revocation {
 }
 
 impl Revocation {
-    /// Expires the lines of `who`, or only the line with this number, and all other lines with the same keys. `list`
-    /// is the result of parsing `content` with the `shared` key.
+    /// Expires the lines of `who`, or only the line with this number, and all other lines with the same keys.
+    /// The lines still reserve their names. `shared` is the key of the whole server.
     ///
     /// # Errors
     /// One line that says what to do.
     pub fn new(
         content: &[u8],
-        (list, shared): (&KeyList, Option<&Key>),
+        (_, shared): (&KeyList, Option<&Key>),
         who: &str,
         line: Option<usize>,
     ) -> Result<Self, String> {
-        let selected = list.lines.iter().filter(|(number, Line(rule))| {
-            *rule.who == *who && line.is_none_or(|line| line == *number)
-        });
-        let selected: Vec<&Rule> = selected.map(|(_, Line(rule))| rule).collect();
-        if selected.is_empty() {
-            return Err(match line {
-                Some(line) => format!("line {line} does not begin with '{who}'"),
-                None => format!("no line begins with '{who}'; mles who shows the keys in use"),
-            });
-        }
-        if shared.is_some() && selected.iter().any(|rule| rule.key.as_ref() == shared) {
+        KeyText::new(content, shared)?.revoke(who, line)
+    }
+}
+
+impl KeyText<'_> {
+    /// Like [`Revocation::new`], even if the file has errors.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub fn revoke(&self, who: &str, line: Option<usize>) -> Result<Revocation, String> {
+        let (rules, faulty) = self.select(who, line)?;
+        let edit = self.revocation(who, &rules, &faulty)?;
+        let rules = self
+            .lines
+            .rules
+            .iter()
+            .filter(|(_, rule)| edit.changed.contains_key(rule));
+        let mut lines = Vec::from_iter(rules.map(|(number, rule)| (*number, rule.who.to_string())));
+        let faulty = self
+            .lines
+            .faulty
+            .iter()
+            .filter(|(_, line)| edit.revoked_faulty.contains(&line));
+        lines.extend(faulty.map(|(number, line)| (*number, line.who())));
+        lines.sort();
+        Ok(Revocation {
+            content: self.apply(&edit)?,
+            lines,
+        })
+    }
+
+    /// Revokes these lines of `who`, and all other lines with the same keys.
+    pub(super) fn revocation(
+        &self,
+        who: &str,
+        rules: &[&Rule],
+        faulty: &[&FaultyLine],
+    ) -> Result<Edit<'_>, String> {
+        let keys = rules.iter().filter_map(|rule| rule.key.clone());
+        let keys = Vec::from_iter(keys.chain(faulty.iter().filter_map(|line| line.key())));
+        if self.shared.is_some_and(|shared| keys.contains(shared)) {
             return Err(format!(
                 "the key of '{who}' is also the shared key, which would stay valid: change the shared key"
             ));
         }
-        let is_revoked = |rule: &Rule| {
-            let has_same_key = |it: &&Rule| it.key.is_some() && it.key == rule.key;
-            selected.iter().any(|it| *it == rule || has_same_key(it))
-        };
-        let content = map_lines(content, |line| {
-            let rule = parse(line).filter(is_revoked)?;
-            expire(line, &rule)
-        });
-        let mut expected = list.lines.clone();
-        let mut lines = Vec::new();
-        for (number, Line(rule)) in expected.iter_mut().filter(|(_, it)| is_revoked(&it.0)) {
-            rule.end = Some(0);
-            lines.push((*number, rule.who.to_string()));
+        let mut edit = Edit::default();
+        for rule in self.rules() {
+            if rules.contains(&rule) || rule.key.as_ref().is_some_and(|key| keys.contains(key)) {
+                edit.revoke(rule);
+            }
         }
-        match KeyList::parse(&text::decode(&content), shared) {
-            Ok(changed) if changed.lines == expected => Ok(Self { content, lines }),
-            Ok(_) | Err(_) => Err(format!(
-                "the lines have an unusual form: set the expiry date of line {} to {EXPIRY} in an editor",
-                lines[0].0
-            )),
+        for (_, line) in &self.lines.faulty {
+            // The second word of a faulty line may be no key, so it is compared only with that column.
+            let has_key = line.key().is_some_and(|key| keys.contains(&key))
+                || rules
+                    .iter()
+                    .flat_map(|rule| &rule.key)
+                    .any(|key| line.contains(key));
+            if has_key || faulty.contains(&line) {
+                edit.revoked_faulty.push(line);
+            }
         }
+        Ok(edit)
     }
-}
-
-/// Replaces the lines for which `change` returns a new line.
-fn map_lines(content: &[u8], change: impl Fn(&[u8]) -> Option<Vec<u8>>) -> Vec<u8> {
-    let map = |bytes: &[u8]| -> Vec<u8> {
-        let lines = bytes.split_inclusive(|byte| b"\r\n".contains(byte));
-        let lines = lines.flat_map(|line| change(line).unwrap_or_else(|| line.to_vec()));
-        lines.collect()
-    };
-    if !text::is_utf16(content) {
-        return map(content);
-    }
-    let is_big_endian = matches!(content, [0xfe | 0, ..]);
-    let order = |unit: u16| {
-        if is_big_endian {
-            unit.swap_bytes()
-        } else {
-            unit
-        }
-    };
-    let units = content.chunks_exact(2);
-    let units = units.map(|pair| order(u16::from_le_bytes([pair[0], pair[1]])));
-    let mapped = map(String::from_utf16_lossy(&Vec::from_iter(units)).as_bytes());
-    let mapped = String::from_utf8_lossy(&mapped);
-    let units = mapped.encode_utf16();
-    units.flat_map(|unit| order(unit).to_le_bytes()).collect()
-}
-
-fn parse(line: &[u8]) -> Option<Rule> {
-    let line = String::from_utf8_lossy(line).replace('\u{feff}', "");
-    Some(Line::parse(&line).ok()??.0)
-}
-
-/// The line of this rule with [`EXPIRY`] as its expiry date.
-fn expire(line: &[u8], rule: &Rule) -> Option<Vec<u8>> {
-    // Only a comment can be in another encoding.
-    let text = line.utf8_chunks().next()?.valid();
-    let (fields, _) = split_at_word(text, "#");
-    let replace = |start, end, new: &str| [&line[..start], new.as_bytes(), &line[end..]].concat();
-    let candidates = match rule.end.map(|end| last_day(end).to_string()) {
-        Some(date) => {
-            let places = fields.match_indices(&date);
-            Vec::from_iter(places.map(|(at, _)| replace(at, at + date.len(), EXPIRY)))
-        }
-        None => {
-            let end = split_at_word(fields, "name=").0.trim_end().len();
-            vec![replace(end, end, &format!("  {EXPIRY}"))]
-        }
-    };
-    let mut expected = rule.clone();
-    expected.end = Some(0);
-    let is_right = |line: &Vec<u8>| parse(line).as_ref() == Some(&expected);
-    candidates.into_iter().find(is_right)
 }
 
 #[cfg(test)]
 mod tests {
+    use mles_common::io::text;
+
     use super::*;
 
     fn revoke(content: &[u8], line: Option<usize>) -> Result<Vec<u8>, String> {

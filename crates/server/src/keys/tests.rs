@@ -7,6 +7,7 @@ use super::line::DATE_IN_NAME;
 use super::*;
 use crate::test_dir::TestDir;
 
+mod changes;
 mod moderate_and_from;
 
 /// Every later version has to read this file, and give it the same meaning.

@@ -191,11 +191,6 @@ fn revoke_says_what_it_has_not_done(binary: &Binary) {
     it.run("revoke nobody")
         .assert_error("no line begins with 'nobody'");
 
-    it.append("keys", "half a line");
-    it.run("revoke guest").assert_error("use 'mles kick guest'");
-    assert!(!fs::read_to_string(&path).unwrap().contains("1969"));
-    it.folder.replace("keys", &valid);
-
     let copy = it.folder.file("copy", &valid);
     let ended = it.run(&format!("revoke guest --keys {copy}"));
     ended.assert_code(3);

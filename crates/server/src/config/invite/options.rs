@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use clap::Parser;
 
 use crate::config::arguments;
+use crate::config::server_location::ServerLocation;
 
 /// Invite a person or a device. This command adds a personal key to the server's key file, and
 /// prints an invitation link that contains the key.
@@ -12,9 +13,12 @@ use crate::config::arguments;
 /// The link opens the chat page, and also works with mles talk, pub and sub. To show a QR code for
 /// a phone, run: mles invite guest --channel garden | qrencode -t ansiutf8
 ///
-/// To revoke a key, run mles revoke WHO. The server applies new and revoked keys without a restart.
+/// To add channels to a key, run mles grant. To revoke a key, run mles revoke. The server applies
+/// these changes without a restart.
 #[derive(Parser)]
 #[command(name = "mles invite", verbatim_doc_comment)]
+// Only --replace asks the server. Otherwise --port would look like the port of the link.
+#[command(mut_group("ServerLocation", |group| group.conflicts_with_all(["show", "channel"])))]
 pub(super) struct Invite {
     /// One-word label for the key, such as guest. The server's log shows this label.
     #[arg(value_name = "WHO")]
@@ -27,7 +31,7 @@ pub(super) struct Invite {
         short,
         long,
         value_name = "NAME",
-        required_unless_present = "show",
+        required_unless_present_any = ["show", "replace"],
         verbatim_doc_comment
     )]
     pub(super) channel: Vec<String>,
@@ -72,6 +76,16 @@ pub(super) struct Invite {
     #[arg(long, conflicts_with_all = ["channel", "until", "from", "rate", "moderate", "list", "read", "write", "name"])]
     pub(super) show: bool,
 
+    /// Revoke WHO's key, and print a new one with the same permissions and limits, for example
+    /// after a lost phone. The exit status is 3 if the key file was changed, but no server has
+    /// confirmed that the new link works.
+    #[arg(long, verbatim_doc_comment, conflicts_with_all = ["show", "channel", "from", "rate", "moderate", "list", "read", "write", "name"])]
+    pub(super) replace: bool,
+
+    /// Replace only the key on this line of the key file.
+    #[arg(long, value_name = "N", conflicts_with_all = ["show", "channel"])]
+    pub(super) line: Option<usize>,
+
     /// The server's configuration file, which provides the key file and the address. You can also
     /// set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
@@ -84,6 +98,9 @@ pub(super) struct Invite {
     /// Address of the chat page, if the configuration does not show it, as behind a proxy.
     #[arg(long, value_name = "URL")]
     pub(super) url: Option<String>,
+
+    #[command(flatten)]
+    pub(super) server: ServerLocation,
 }
 
 pub(super) const NAME: &str = "invite";

@@ -1,0 +1,227 @@
+//! Changes rules in the text of a key file. Comments, spacing and all other lines stay as they are.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use mles_common::io::text::{self, is_blank};
+use mles_sansio::Key;
+use mles_sansio::access::Rule;
+
+use super::line::{is_date, split_at_word};
+use super::survey::{FaultyLine, REVOKED, Survey};
+use super::{BYTES_MAX, KeyList, LINES_MAX, Line, diagnosis, patterns};
+use crate::encoded_text;
+
+/// The content of a key file, which may have errors.
+pub struct KeyText<'a> {
+    content: &'a [u8],
+    pub(super) shared: Option<&'a Key>,
+    pub(super) lines: Survey,
+    /// The errors because of which a server accepts no new access from this file.
+    pub errors: Vec<String>,
+}
+
+/// Changes of a [`KeyText`].
+#[derive(Default)]
+pub(super) struct Edit<'a> {
+    /// Each rule is either revoked, or gets other channels.
+    pub(super) changed: HashMap<&'a Rule, Rule>,
+    /// These lines keep their errors, and stay revoked when the operator fixes them.
+    pub(super) revoked_faulty: Vec<&'a FaultyLine>,
+    pub(super) added: Vec<Rule>,
+}
+
+impl<'a> Edit<'a> {
+    pub(super) fn revoke(&mut self, rule: &'a Rule) {
+        let mut revoked = rule.clone();
+        revoked.end = Some(0);
+        self.changed.insert(rule, revoked);
+    }
+
+    fn revokes(&self, line: &FaultyLine) -> bool {
+        !line.is_revoked()
+            && self
+                .revoked_faulty
+                .iter()
+                .any(|other| other.words == line.words)
+    }
+}
+
+impl<'a> KeyText<'a> {
+    /// `shared` is the key of the whole server.
+    ///
+    /// # Errors
+    /// The content is not text.
+    pub fn new(content: &'a [u8], shared: Option<&'a Key>) -> Result<Self, String> {
+        let decoded = text::decode(content);
+        if let Some(error) = diagnosis::of_format(&decoded) {
+            return Err(format!("the file {error}"));
+        }
+        Ok(Self {
+            content,
+            shared,
+            lines: Survey::new(&decoded),
+            errors: KeyList::parse_for_server(&decoded, shared)
+                .err()
+                .unwrap_or_default(),
+        })
+    }
+
+    pub(super) fn rules(&self) -> impl Iterator<Item = &Rule> + Clone {
+        self.lines.rules.iter().map(|(_, rule)| rule)
+    }
+
+    /// The lines with this label, or only the line with this number.
+    pub(super) fn select(
+        &self,
+        who: &str,
+        line: Option<usize>,
+    ) -> Result<(Vec<&Rule>, Vec<&FaultyLine>), String> {
+        let is_selected =
+            |number: usize, label: &str| label == who && line.is_none_or(|line| line == number);
+        let rules = self
+            .lines
+            .rules
+            .iter()
+            .filter(|(number, rule)| is_selected(*number, &rule.who));
+        let rules = Vec::from_iter(rules.map(|(_, rule)| rule));
+        let faulty = self
+            .lines
+            .faulty
+            .iter()
+            .filter(|(number, line)| is_selected(*number, &line.who()));
+        let faulty = Vec::from_iter(faulty.map(|(_, line)| line));
+        match line {
+            _ if !rules.is_empty() || !faulty.is_empty() => Ok((rules, faulty)),
+            Some(line) => Err(format!("line {line} does not begin with '{who}'")),
+            None => Err(format!(
+                "no line begins with '{who}'; mles who shows the keys in use"
+            )),
+        }
+    }
+
+    /// Like [`Self::select`], for a command that must know everything that the keys allow.
+    pub(super) fn select_intact(
+        &self,
+        who: &str,
+        line: Option<usize>,
+    ) -> Result<Vec<&Rule>, String> {
+        let (rules, selected) = self.select(who, line)?;
+        for (number, faulty) in &self.lines.faulty {
+            let has_key = rules
+                .iter()
+                .flat_map(|rule| &rule.key)
+                .any(|key| faulty.contains(key));
+            if has_key || selected.contains(&faulty) {
+                return Err(format!(
+                    "line {number} belongs to {who}, and has an error: fix it, or end all access with 'mles revoke {who}'"
+                ));
+            }
+        }
+        Ok(rules)
+    }
+
+    /// The new content, if a server will read it as intended.
+    pub(super) fn apply(&self, edit: &Edit<'_>) -> Result<Vec<u8>, String> {
+        let content =
+            encoded_text::map_lines(self.content, |line| match Line::parse(&readable(line)) {
+                Ok(parsed) => rewrite(line, edit.changed.get(&parsed?.0)?),
+                Err(_) if edit.revokes(&FaultyLine::new(&readable(line))) => {
+                    revoked_forms(line).next()
+                }
+                Err(_) => None,
+            });
+        let added = edit
+            .added
+            .iter()
+            .map(|rule| format!("{}\n", Line(rule.clone())));
+        let content = encoded_text::append(&content, &String::from_iter(added));
+        let after = Survey::new(&text::decode(&content));
+        if content.len() as u64 > BYTES_MAX
+            || !edit.added.is_empty() && after.rules.len() > LINES_MAX
+        {
+            return Err("the file is full: delete lines that are not used".to_owned());
+        }
+        // Revoking a line repairs it if its error was the date.
+        let is_repaired = |number: usize, rule: &Rule| {
+            rule.is_expired(0)
+                && self
+                    .lines
+                    .faulty
+                    .binary_search_by_key(&number, |(number, _)| *number)
+                    .is_ok()
+        };
+        let found = after
+            .rules
+            .iter()
+            .filter(|(number, rule)| !is_repaired(*number, rule));
+        let expected = self
+            .rules()
+            .map(|rule| edit.changed.get(rule).unwrap_or(rule));
+        let is_complete = !after.faulty.iter().any(|(_, line)| edit.revokes(line));
+        match is_complete && found.map(|(_, rule)| rule).eq(expected.chain(&edit.added)) {
+            true => Ok(content),
+            false => Err(format!(
+                "the lines have an unusual form: change them in an editor, where the expiry date {REVOKED} revokes a key"
+            )),
+        }
+    }
+}
+
+fn readable(line: &[u8]) -> String {
+    String::from_utf8_lossy(line).replace('\u{feff}', "")
+}
+
+/// Tries the places where the changed column can be, and lets the parser choose.
+fn rewrite(line: &[u8], target: &Rule) -> Option<Vec<u8>> {
+    let is_target = |line: &Vec<u8>| matches!(Line::parse(&readable(line)), Ok(Some(Line(rule))) if rule == *target);
+    if target.is_expired(0) {
+        return revoked_forms(line).find(is_target);
+    }
+    let list = Vec::from_iter(target.channels.iter().map(patterns::write)).join(",");
+    let words = words(&fields(line));
+    let start = words.get(3)?.start;
+    words[3..]
+        .iter()
+        .map(|last| splice(line, start..last.end, &list))
+        .find(is_target)
+}
+
+/// The line with [`REVOKED`] in place of each date, and then as an additional field.
+fn revoked_forms(line: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+    let fields = fields(line);
+    let end = split_at_word(&fields, "name=").0.trim_end().len();
+    let dates = words(&fields)
+        .into_iter()
+        .skip(2)
+        .filter(move |word| is_date(&fields[word.clone()]));
+    dates.map(|date| splice(line, date, REVOKED)).chain([splice(
+        line,
+        end..end,
+        &format!("  {REVOKED}"),
+    )])
+}
+
+/// The line without its comment. Each byte that is not UTF-8 becomes `?`, so that positions stay valid.
+fn fields(line: &[u8]) -> String {
+    let chunks = line
+        .utf8_chunks()
+        .map(|chunk| chunk.valid().to_owned() + &"?".repeat(chunk.invalid().len()));
+    split_at_word(&String::from_iter(chunks), "#").0.to_owned()
+}
+
+/// The position of each word.
+fn words(text: &str) -> Vec<Range<usize>> {
+    let (mut words, mut end) = (Vec::new(), 0);
+    for piece in text.split_inclusive(char::is_whitespace) {
+        end += piece.len();
+        let start = end - piece.trim_start_matches(is_blank).len();
+        words.push(start..start + piece.trim_matches(is_blank).len());
+    }
+    words.retain(|word| !word.is_empty());
+    words
+}
+
+fn splice(line: &[u8], range: Range<usize>, new: &str) -> Vec<u8> {
+    [&line[..range.start], new.as_bytes(), &line[range.end..]].concat()
+}

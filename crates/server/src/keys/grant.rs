@@ -1,0 +1,177 @@
+//! Adds channels to existing keys, and takes channels away.
+
+use mles_sansio::access::{Channels, Rule};
+
+use super::edit::{Edit, KeyText};
+use super::narrow::reservation;
+use super::patterns::{describe, includes, write};
+
+/// The keys and the channels of `mles grant`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Grant {
+    /// The labels of the keys.
+    pub labels: Vec<String>,
+    /// Selects one line.
+    pub line: Option<usize>,
+    /// What to add or remove.
+    pub channels: Vec<Channels>,
+}
+
+/// A key file in which keys have other channels.
+#[non_exhaustive]
+pub struct Granted {
+    /// The new bytes of the file.
+    pub content: Vec<u8>,
+    /// The changed rules.
+    pub rules: Vec<Rule>,
+    /// A sentence for each removed channel that a key can still use.
+    pub remaining: Vec<String>,
+}
+
+impl KeyText<'_> {
+    /// Adds the channels to each key that is valid at `unix`. A name is added even if a pattern already matches it,
+    /// because the chat page opens only named channels.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub fn grant(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+        let terms = |rule: &Rule| {
+            (
+                rule.rights,
+                rule.may_moderate,
+                rule.may_list,
+                rule.end,
+                rule.from,
+                rule.name.clone(),
+            )
+        };
+        let mut edit = Edit::default();
+        for who in &grant.labels {
+            let mut valid = self.select_intact(who, grant.line)?;
+            valid.retain(|rule| rule.key.is_some() && !rule.is_expired(unix));
+            if valid.is_empty() {
+                return Err(format!("{who} has no valid key: add one with mles invite"));
+            }
+            for rule in &valid {
+                let lines =
+                    Vec::from_iter(valid.iter().copied().filter(|other| other.key == rule.key));
+                if terms(rule) != terms(lines[0]) {
+                    return Err(format!(
+                        "the key of {who} has lines with different permissions or limits: choose one with --line"
+                    ));
+                }
+                let is_new =
+                    |pattern: &&Channels| !lines.iter().any(|line| line.channels.contains(pattern));
+                let mut extended = lines[0].clone();
+                extended
+                    .channels
+                    .extend(grant.channels.iter().filter(is_new).cloned());
+                if extended != *lines[0] {
+                    edit.changed.insert(lines[0], extended);
+                }
+            }
+        }
+        self.granted(&edit, Vec::new())
+    }
+
+    /// Removes the channels from each key that is valid at `unix`.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub fn take_away(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+        let mut selected = Vec::new();
+        for who in &grant.labels {
+            selected.extend(self.select_intact(who, grant.line)?);
+        }
+        selected.retain(|rule| !rule.is_expired(unix));
+        let valid = self.rules().filter(|rule| !rule.is_expired(unix));
+        let is_affected = |rule: &&Rule| {
+            selected.contains(rule)
+                || rule.key.is_some() && selected.iter().any(|other| other.key == rule.key)
+        };
+        let is_kept = |pattern: &Channels| !grant.channels.contains(pattern);
+        let mut edit = Edit::default();
+        for rule in valid.clone().filter(is_affected) {
+            let (mut kept, mut removed) = (rule.clone(), rule.clone());
+            (kept.channels, removed.channels) = rule.channels.iter().cloned().partition(is_kept);
+            let mut lines = valid.clone().filter(|other| other.key == rule.key);
+            if rule.key.is_some() && !lines.any(|line| line.channels.iter().any(is_kept)) {
+                let who = &rule.who;
+                return Err(format!(
+                    "a key of {who} would have no channel left: grant another channel first, or use 'mles revoke {who}'"
+                ));
+            } else if kept.channels.is_empty() {
+                edit.revoke(rule);
+            } else if !removed.channels.is_empty() {
+                edit.changed.insert(rule, kept);
+                // A private channel that no line lists would be open to every key (Y3.2).
+                edit.added
+                    .extend(Some(reservation(&removed)).filter(|rule| !rule.channels.is_empty()));
+            }
+        }
+        let after = valid.map(|rule| edit.changed.get(rule).unwrap_or(rule));
+        let after = Vec::from_iter(after.filter(|rule| !rule.is_expired(unix)));
+        let mut remaining = Vec::new();
+        for pattern in &grant.channels {
+            let mut reasons = selected
+                .iter()
+                .filter_map(|rule| self.remaining_access(rule, pattern, &after));
+            if !edit
+                .changed
+                .keys()
+                .any(|rule| rule.channels.contains(pattern))
+            {
+                let (labels, name) = (grant.labels.join(", "), write(pattern));
+                return Err(reasons
+                    .next()
+                    .unwrap_or_else(|| format!("no valid key of {labels} lists '{name}'")));
+            }
+            remaining.extend(reasons);
+        }
+        remaining.dedup();
+        self.granted(&edit, remaining)
+    }
+
+    /// Says why the `valid` rules let the key of `holder` use the channels, if they do.
+    fn remaining_access(
+        &self,
+        holder: &Rule,
+        removed: &Channels,
+        valid: &[&Rule],
+    ) -> Option<String> {
+        let mut own = valid
+            .iter()
+            .filter(|rule| rule.key.is_none() || rule.key == holder.key);
+        let reason = own.find_map(|rule| {
+            let pattern = write(
+                rule.channels
+                    .iter()
+                    .find(|outer| includes(outer, removed))?,
+            );
+            Some(match rule.key {
+                Some(_) => format!("the key allows '{pattern}': remove that pattern"),
+                None => format!("the line of {} opens '{pattern}' to anyone", rule.who),
+            })
+        });
+        let is_shared = self.shared.is_some() && holder.key.as_ref() == self.shared;
+        let reason = reason.or(is_shared.then(|| "the key is also the shared key".to_owned()))?;
+        Some(format!(
+            "{} can still use {}, because {reason}",
+            holder.who,
+            describe(removed)
+        ))
+    }
+
+    fn granted(&self, edit: &Edit<'_>, remaining: Vec<String>) -> Result<Granted, String> {
+        Ok(Granted {
+            content: self.apply(edit)?,
+            rules: self
+                .rules()
+                .filter_map(|rule| edit.changed.get(rule))
+                .cloned()
+                .collect(),
+            remaining,
+        })
+    }
+}

@@ -1,0 +1,95 @@
+//! Applies a key file that has an error. Such a file removes access, and never adds any.
+
+use std::collections::{HashMap, HashSet};
+
+use mles_sansio::Key;
+use mles_sansio::access::{Channels, ReservedName, Rights, Rule, Rules};
+
+use super::patterns::includes;
+use super::survey::Survey;
+
+/// The rules that allow only what both the `current` rules and the file allow.
+///
+/// A key whose own line has the error stays unchanged, so that a typo does not lock its user out.
+pub(super) fn narrow(current: &Rules, file: &Survey) -> Vec<Rule> {
+    let mut written: HashMap<Holder, Vec<&Rule>> = HashMap::new();
+    for (_, rule) in &file.rules {
+        written.entry(Holder::of(rule)).or_default().push(rule);
+    }
+    let unchanged: HashSet<&Rule> = file.rules.iter().map(|(_, rule)| rule).collect();
+    let mut mistyped = HashMap::new();
+    for (_, line) in &file.faulty {
+        for key in [line.key(), None] {
+            *mistyped.entry((line.who(), key)).or_insert(true) &=
+                !line.is_disabled && !line.is_revoked();
+        }
+    }
+    let mut rules = Vec::new();
+    for rule in current.iter() {
+        let lines = written.get(&Holder::of(rule));
+        let is_spared = lines.is_none()
+            && mistyped.get(&(rule.who.to_string(), rule.key.clone())) == Some(&true);
+        if rule.is_shared || rule.is_expired(0) || is_spared || unchanged.contains(rule) {
+            rules.push(rule.clone());
+        } else {
+            rules.extend(
+                lines
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|line| intersection(rule, line)),
+            );
+            rules.push(reservation(rule));
+        }
+    }
+    let mut seen = HashSet::new();
+    rules.retain(|rule| seen.insert(rule.clone()));
+    rules
+}
+
+/// Relates a rule in use to its lines in the changed file.
+#[derive(PartialEq, Eq, Hash)]
+enum Holder<'a> {
+    Key(&'a Key),
+    /// The label of a line without a key.
+    Anyone(&'a str),
+}
+
+impl<'a> Holder<'a> {
+    fn of(rule: &'a Rule) -> Self {
+        rule.key.as_ref().map_or(Self::Anyone(&rule.who), Self::Key)
+    }
+}
+
+/// A rule that allows nothing, but keeps the name bound (A4.3) and private channels restricted (Y3.2).
+pub(super) fn reservation(rule: &Rule) -> Rule {
+    let mut rule = rule.clone();
+    rule.end = Some(0);
+    rule.channels.retain(
+        |pattern| matches!(pattern, Channels::One(name) if ReservedName::of(name).is_some()),
+    );
+    rule
+}
+
+/// What both rules allow. The label and the rate are those of `old`.
+fn intersection(old: &Rule, new: &Rule) -> Option<Rule> {
+    if new.name.is_some() && new.name != old.name {
+        return None;
+    }
+    let mut rule = old.clone();
+    rule.rights = match (old.rights, new.rights) {
+        (Rights::ReadWrite, rights) | (rights, Rights::ReadWrite) => rights,
+        (old, new) => (old == new).then_some(old)?,
+    };
+    let allows = |rule: &Rule, pattern| rule.channels.iter().any(|outer| includes(outer, pattern));
+    rule.channels.clear();
+    for pattern in old.channels.iter().chain(&new.channels) {
+        if allows(old, pattern) && allows(new, pattern) && !rule.channels.contains(pattern) {
+            rule.channels.push(pattern.clone());
+        }
+    }
+    rule.end = old.end.into_iter().chain(new.end).min();
+    rule.from = old.from.max(new.from);
+    rule.may_moderate &= new.may_moderate;
+    rule.may_list &= new.may_list;
+    Some(rule)
+}

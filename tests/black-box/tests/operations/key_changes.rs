@@ -1,0 +1,168 @@
+//! `mles grant` and `mles invite --replace`, and taking access away while the key file has an error.
+
+use std::fs::{self, File};
+use std::os::unix::fs::{MetadataExt, symlink};
+use std::process::Command;
+
+use black_box::{Binary, TempDir, Tool, header};
+
+use super::{ANNA, GUEST, Operated, key_of};
+
+black_box::shared!(
+    channels_are_granted_and_removed,
+    a_replaced_key_opens_nothing,
+    a_faulty_file_only_removes_access,
+);
+
+black_box::once!(
+    concurrent_commands_lose_no_change,
+    an_interrupted_write_leaves_the_file_whole,
+    a_second_invitation_points_to_grant,
+);
+
+fn key_file(host: &Operated) -> String {
+    fs::read_to_string(host.folder.path().join("keys")).unwrap()
+}
+
+fn start(binary: &Binary, line: &str) -> Tool {
+    Tool::start(binary, &Vec::from_iter(line.split(' ')), &[])
+}
+
+fn channels_are_granted_and_removed(binary: &Binary) {
+    let host = Operated::start(binary, "", "# a visitor");
+    let before = key_file(&host);
+    host.run("grant guest,nobody -c xmas")
+        .assert_error("no line begins with 'nobody'");
+    assert_eq!(key_file(&host), before);
+
+    host.output("grant anna,guest --channel xmas");
+    assert_eq!(host.post(GUEST, "xmas", "hello").status, 200);
+    host.output("grant guest --channel xmas --remove");
+    assert_eq!(
+        ["xmas", "club"].map(|channel| host.post(GUEST, channel, "hello").status),
+        [403, 200]
+    );
+    // Anna's key allows all channels.
+    host.run("grant anna --channel xmas --remove")
+        .assert_code(3);
+    assert_eq!(key_file(&host), before);
+}
+
+fn a_replaced_key_opens_nothing(binary: &Binary) {
+    let fields = "2999-01-31  from=2020-01-31  rate=9/m  name=Gus";
+    let host = Operated::start(binary, "", &format!("{fields} # a visitor"));
+    let before = key_file(&host);
+    let replaced = host.run("invite guest --replace");
+    replaced.assert_code(0);
+    assert!(replaced.stderr.concat().contains("Unpair other devices"));
+    let key = key_of(&replaced.stdout[0]);
+    assert_eq!(
+        [GUEST, key].map(|key| host.post(key, "club", "hello").status),
+        [401, 200]
+    );
+    let after = key_file(&host);
+    assert!(
+        after.starts_with(&before.replace("2999-01-31", "1969-12-31")),
+        "{after}"
+    );
+    assert!(
+        after.ends_with(&format!("{key}  read+write  club  {fields}\n")),
+        "{after}"
+    );
+}
+
+fn a_faulty_file_only_removes_access(binary: &Binary) {
+    let host = Operated::start(binary, "", "name=Gus");
+    let mut bystander = host.server.join("bob", "lobby");
+    let text = key_file(&host).replace("guest key", "# guest key");
+    host.folder
+        .replace("keys", text + "half a line\nall - read+write club\n");
+    host.server.log().wait_for("keys reloaded: changed guest");
+    host.run("grant anna -c xmas").assert_error("line 4");
+    assert_eq!(
+        [ANNA, GUEST].map(|key| host.post(key, "club", "hello").status),
+        [200, 401]
+    );
+    host.server.assert_refuses(header("Gus", "lobby"), 4001);
+    host.server.assert_refuses(header("eve", "club"), 4001);
+
+    let revoked = host.run("revoke anna");
+    revoked.assert_code(0);
+    assert!(revoked.stderr.concat().contains("line 4"));
+    assert_eq!(host.post(ANNA, "club", "hello").status, 401);
+    // The new key has to wait for a valid file.
+    host.run("invite anna --replace").assert_code(3);
+    bystander.settle();
+}
+
+fn concurrent_commands_lose_no_change(binary: &Binary) {
+    let folder = TempDir::new();
+    let path = folder.file("keys", format!("guest {GUEST} read a\n"));
+    symlink(&path, format!("{path}.link")).unwrap();
+    let file = File::open(&path).unwrap();
+    file.lock().unwrap();
+    let commands = [
+        "grant guest -c b",
+        "grant guest -c c",
+        "invite guest --replace",
+        "invite eve -c e",
+    ];
+    let commands = commands.map(|line| start(binary, &format!("{line} --keys {path}.link")));
+    for command in &commands {
+        command.stderr().wait_for("Waiting for another command");
+    }
+    file.unlock().unwrap();
+    for (mut command, code) in commands.into_iter().zip([0, 0, 3, 0]) {
+        command.wait().assert_code(code);
+    }
+    let text = fs::read_to_string(&path).unwrap();
+    let valid = Vec::from_iter(text.lines().filter(|line| !line.ends_with("1969-12-31")));
+    assert!(
+        valid.len() == 2 && !valid.concat().contains(GUEST),
+        "{text}"
+    );
+    assert!(
+        text.contains("a,b,c\n") || text.contains("a,c,b\n"),
+        "{text}"
+    );
+    // A container that has mounted the file sees only this inode.
+    assert_eq!(
+        fs::metadata(&path).unwrap().ino(),
+        file.metadata().unwrap().ino()
+    );
+}
+
+/// The limit on file sizes kills the command in the middle of a write, or acts as a full disk.
+fn an_interrupted_write_leaves_the_file_whole(binary: &Binary) {
+    let folder = TempDir::new();
+    let before = format!("{:1020}\n", "guest guest-0123456789 read a");
+    let path = folder.file("keys", &before);
+    for (trap, code) in [("", None), ("trap '' XFSZ;", Some(1))] {
+        let script =
+            format!("{trap} ulimit -c 0 -f 1; exec \"$0\" grant guest -c christmas --keys {path}");
+        let ended = Command::new("bash")
+            .args(["-c", &script])
+            .arg(binary.path())
+            .output()
+            .unwrap();
+        assert_eq!(ended.status.code(), code, "{ended:?}");
+        assert_eq!(fs::read_to_string(&path).unwrap(), before);
+    }
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+}
+
+fn a_second_invitation_points_to_grant(binary: &Binary) {
+    let folder = TempDir::new();
+    let path = folder.file("keys", format!("bob {GUEST} read a 1969-12-31\n"));
+    for has_valid_key in [false, true] {
+        let notes = start(binary, &format!("invite bob -c a --keys {path}"))
+            .wait()
+            .stderr
+            .concat();
+        assert_eq!(
+            ["stay valid", "mles grant bob"].map(|text| notes.contains(text)),
+            [has_valid_key; 2],
+            "{notes}"
+        );
+    }
+}

@@ -273,7 +273,7 @@ impl Server {
     }
 }
 
-/// The runtime's clock starts later. Without sessions, these steps have no outputs.
+/// The runtime's clock starts later. Without sessions, these steps need no action.
 fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysWatch>) {
     let now = Now {
         unix: Clock::new().now().unix,
@@ -293,6 +293,7 @@ fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysW
         .into_iter()
         .chain(rules.map(Input::SetRules))
         .chain(alarms)
+        .chain(handover::take_blocks())
     {
         node.step(now, input).for_each(drop);
     }

@@ -100,12 +100,24 @@ impl Backend for Arc<Operator> {
 }
 
 impl Operator {
+    fn change_blocks(&self, input: control::Input) -> Result<control::Output, String> {
+        let answer = self.node.step(input)?;
+        match self
+            .restarter
+            .as_deref()
+            .is_some_and(Restarter::has_copied_blocks)
+        {
+            true => Err("the server is restarting: run this command again".to_owned()),
+            false => Ok(answer),
+        }
+    }
+
     fn kick(&self, given: &ClientFilter, duration: Duration) -> Result<Value, String> {
         let filter = checked(given)?;
         if filter == Filter::default() || duration > BLOCK_MAX {
             return Err("a block needs a filter, and lasts at most 366 days".to_owned());
         }
-        let answer = self.node.step(control::Input::Kick(filter, duration))?;
+        let answer = self.change_blocks(control::Input::Kick(filter, duration))?;
         let control::Output::Kicked(count) = answer else {
             return Err(format!(
                 "the server already has {BLOCKS_MAX} blocks: end some with mles kick --lift"
@@ -117,7 +129,7 @@ impl Operator {
     }
 
     fn lift(&self, given: &ClientFilter) -> Result<Value, String> {
-        let answer = self.node.step(control::Input::Lift(checked(given)?))?;
+        let answer = self.change_blocks(control::Input::Lift(checked(given)?))?;
         let control::Output::Lifted(count) = answer else {
             return Err("the node has given an unexpected answer".to_owned());
         };

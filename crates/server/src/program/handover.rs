@@ -2,7 +2,9 @@
 //!
 //! The old program sends its sockets into a socket pair, and calls `exec` with the other end as standard input. That
 //! needs neither fixed descriptor numbers nor `unsafe`. The message is a JSON [`Letter`], and every later version must
-//! read it. The state here is global, because it belongs to the process.
+//! read it. A second message carries the [`blocks`]; version 0.2 neither sends nor reads that one.
+//!
+//! The state here is global, because it belongs to the process.
 
 use std::ffi::OsString;
 use std::io::{self, IoSlice, IoSliceMut};
@@ -29,6 +31,10 @@ use socket2::{SockRef, Socket};
 use crate::config::HANDOVER_VARIABLE;
 use crate::control::{Reply, Restarted, write_line};
 use crate::program::logging;
+
+mod blocks;
+
+pub(super) use blocks::Block;
 
 /// The format of the handover.
 pub(super) const VERSION: u32 = 1;
@@ -58,6 +64,7 @@ struct Letter {
 pub(super) struct Plan {
     pub(super) program: PathBuf,
     pub(super) summary: Restarted,
+    pub(super) blocks: Vec<Block>,
     /// The connection of `mles restart`.
     pub(super) command: Option<UnixStream>,
 }
@@ -68,6 +75,8 @@ struct State {
     is_enabled: bool,
     /// Sockets from the previous program that no setting has taken yet.
     inherited: Vec<(Place, Socket)>,
+    /// Blocks from the previous program that the node has not taken yet.
+    blocks: Vec<Block>,
     /// Present until the start after a restart is reported.
     arrival: Option<(Restarted, Option<UnixStream>)>,
     /// Duplicates of the sockets in use.
@@ -94,16 +103,33 @@ pub(super) fn receive() {
         let _ = signal_hook::flag::register(signal, Arc::default());
     }
     // Without the sockets, the server binds new ones.
-    let Ok((letter, descriptors)) = read_letter(io::stdin().as_fd()) else {
+    let Ok((bytes, descriptors)) = read_message(io::stdin().as_fd()) else {
+        return;
+    };
+    let Ok(mut letter) = serde_json::from_slice::<Letter>(&bytes) else {
         return;
     };
     let (mut state, mut descriptors) = (lock(&STATE), descriptors.into_iter());
     let sockets = descriptors.by_ref().map(Socket::from);
     state.inherited = letter.places.into_iter().zip(sockets).collect();
+    let file = read_message(io::stdin().as_fd())
+        .ok()
+        .and_then(|(_, mut files)| files.pop());
+    state.blocks = file.and_then(blocks::read).unwrap_or_default();
+    letter.summary.blocks = letter
+        .summary
+        .blocks
+        .saturating_sub(state.blocks.len() as u64);
     state.arrival = Some((letter.summary, descriptors.next().map(UnixStream::from)));
 }
 
-fn read_letter(from: BorrowedFd<'_>) -> io::Result<(Letter, Vec<OwnedFd>)> {
+/// The inputs that restore the blocks of the previous program.
+pub(crate) fn take_blocks() -> impl Iterator<Item = mles_sansio::Input> {
+    let blocks = std::mem::take(&mut lock(&STATE).blocks);
+    blocks.into_iter().map(|block| block.into_input().into())
+}
+
+fn read_message(from: BorrowedFd<'_>) -> io::Result<(Vec<u8>, Vec<OwnedFd>)> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LISTENERS_MAX + 1))];
     let (mut ancillary, mut bytes) = (RecvAncillaryBuffer::new(&mut space), vec![0; LETTER_MAX]);
     let buffers = &mut [IoSliceMut::new(&mut bytes)];
@@ -117,7 +143,8 @@ fn read_letter(from: BorrowedFd<'_>) -> io::Result<(Letter, Vec<OwnedFd>)> {
     for descriptor in &descriptors {
         fcntl_setfd(descriptor, FdFlags::CLOEXEC)?;
     }
-    Ok((serde_json::from_slice(&bytes[..length])?, descriptors))
+    bytes.truncate(length);
+    Ok((bytes, descriptors))
 }
 
 /// Keeps the sockets that are bound from now on.
@@ -250,7 +277,7 @@ fn execute(
     };
     let descriptors = kept.iter().map(|(_, it)| it.as_fd());
     let descriptors = Vec::from_iter(descriptors.chain(command.map(AsFd::as_fd)));
-    let input = match write_letter(&letter, &descriptors) {
+    let input = match write_letter(&letter, &descriptors, &plan.blocks) {
         Ok(input) => input,
         Err(error) => return error,
     };
@@ -264,15 +291,25 @@ fn execute(
 }
 
 /// Returns the socket from which the letter can be read.
-fn write_letter(letter: &Letter, descriptors: &[BorrowedFd<'_>]) -> io::Result<OwnedFd> {
+fn write_letter(
+    letter: &Letter,
+    descriptors: &[BorrowedFd<'_>],
+    blocks: &[Block],
+) -> io::Result<OwnedFd> {
     let (ours, theirs) = UnixStream::pair()?;
+    write_message(&ours, &serde_json::to_vec(letter)?, descriptors)?;
+    // If this fails, the new program reports that the blocks have ended.
+    let _ = blocks::write(blocks).and_then(|file| write_message(&ours, b"\n", &[file.as_fd()]));
+    Ok(theirs.into())
+}
+
+fn write_message(to: &UnixStream, bytes: &[u8], descriptors: &[BorrowedFd<'_>]) -> io::Result<()> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LISTENERS_MAX + 1))];
     let mut ancillary = SendAncillaryBuffer::new(&mut space);
-    let bytes = serde_json::to_vec(letter)?;
     let fits = ancillary.push(SendAncillaryMessage::ScmRights(descriptors));
-    let buffers = &[IoSlice::new(&bytes)];
-    match fits && sendmsg(&ours, buffers, &mut ancillary, SendFlags::DONTWAIT)? == bytes.len() {
-        true => Ok(theirs.into()),
+    let buffers = &[IoSlice::new(bytes)];
+    match fits && sendmsg(to, buffers, &mut ancillary, SendFlags::DONTWAIT)? == bytes.len() {
+        true => Ok(()),
         false => Err(io::Error::other("there are too many listening sockets")),
     }
 }

@@ -19,7 +19,7 @@ use mles_connection::admission::Admission;
 
 use crate::control::{NodeHandle, Restarted};
 use crate::history::shared::History;
-use crate::program::handover::{self, Plan};
+use crate::program::handover::{self, Block, Plan};
 use crate::program::{restart_check, service_manager};
 use crate::run::Stop;
 
@@ -43,6 +43,8 @@ pub(crate) struct Restarter {
     program: PathBuf,
     stamp: Option<Stamp>,
     is_busy: AtomicBool,
+    /// Set before the blocks are copied for the next program.
+    has_copied_blocks: AtomicBool,
     node: NodeHandle,
     history: History,
     admission: Arc<Admission>,
@@ -56,6 +58,7 @@ impl Restarter {
             stamp: stamp(&program),
             program,
             is_busy: AtomicBool::new(false),
+            has_copied_blocks: AtomicBool::new(false),
             node: NodeHandle::new(history.inbox.clone()),
             history,
             admission,
@@ -67,11 +70,26 @@ impl Restarter {
         stamp(&self.program) != self.stamp
     }
 
+    /// Whether a restart may lose a change of the blocks that the node has just made.
+    pub(crate) fn has_copied_blocks(&self) -> bool {
+        self.has_copied_blocks.load(Ordering::SeqCst)
+    }
+
     /// Says what a restart would do.
     ///
     /// # Errors
     /// One line that says why a restart would fail.
     pub(crate) fn check(&self) -> Result<Restarted, String> {
+        let mut summary = self.prepare()?;
+        // Only version 0.2 does not take over the blocks.
+        if !summary.to.starts_with("0.2.") {
+            summary.blocks = 0;
+        }
+        Ok(summary)
+    }
+
+    /// The summary counts all blocks as ended. The next program subtracts those that it takes over.
+    fn prepare(&self) -> Result<Restarted, String> {
         let mut summary = Restarted::default();
         env!("CARGO_PKG_VERSION").clone_into(&mut summary.from);
         summary.to = restart_check::run(&self.program)?;
@@ -107,7 +125,7 @@ impl Restarter {
         if self.is_busy.swap(true, Ordering::SeqCst) {
             return Err("the server is already restarting".to_owned());
         }
-        let summary = self.check().map_err(|why| {
+        let mut summary = self.prepare().map_err(|why| {
             self.is_busy.store(false, Ordering::SeqCst);
             // Debug formatting keeps the output of a broken program on one line.
             tracing::warn!("no restart, the server keeps running: {why:?}");
@@ -115,7 +133,15 @@ impl Restarter {
         })?;
         service_manager::begin_reload();
         self.drain();
+        self.has_copied_blocks.store(true, Ordering::SeqCst);
+        let blocks = self
+            .node
+            .inspect(|node, now| Vec::from_iter(node.blocks(now).map(Block::new)));
+        if let Ok(blocks) = &blocks {
+            summary.blocks = blocks.len() as u64;
+        }
         handover::plan(Plan {
+            blocks: blocks.unwrap_or_default(),
             program: self.program.clone(),
             summary,
             command,

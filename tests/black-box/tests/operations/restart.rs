@@ -10,12 +10,13 @@ use std::thread;
 
 use black_box::{Binary, Launch, Signal, TempDir, request, tcp, unused_port, upgrade};
 
-use super::{ANNA, Operated};
+use super::{ANNA, GUEST, Operated};
 
 black_box::suite!(
     no_request_fails_and_no_message_is_lost,
     a_failed_check_changes_nothing,
     the_program_on_disk_takes_over,
+    blocks_survive,
     listeners_follow_the_settings,
     an_upload_finishes_first,
     a_stop_during_a_restart_wins,
@@ -116,12 +117,29 @@ fn a_failed_check_changes_nothing(binary: &Binary) {
     member.settle();
 }
 
+fn blocks_survive(binary: &Binary) {
+    let host = Operated::start(binary, "", "");
+    host.output("kick guest --for 2h");
+    host.output("kick --address 127.0.0.0/8 --channel lobby");
+    host.output("kick --name Eve");
+    for command in ["restart --check", "restart", "restart"] {
+        assert_eq!(host.column(command, "blocks"), [0]);
+    }
+    let refused = host.post(GUEST, "club", "hello");
+    let wait: u64 = refused.field("Retry-After").unwrap().parse().unwrap();
+    assert!((7000..=7200).contains(&wait), "{wait}");
+    assert_eq!(
+        ["lobby", "club"].map(|channel| host.post(ANNA, channel, "hello").status),
+        [429, 200]
+    );
+    assert_eq!(host.output("kick --lift"), ["Ended 3 blocks."]);
+}
+
 fn the_program_on_disk_takes_over(binary: &Binary) {
     let it = start_through_link(binary);
     install(&it, r#"echo $$ > "$0.pid"; exec -a "$0" "$MLES" "$@""#);
     assert_eq!(it.problems(), ["program_changed"]);
-    it.output("kick guest");
-    assert!(it.output("restart")[0].ends_with("The restart ended 1 block."));
+    it.output("restart");
     let pid = fs::read_to_string(it.folder.path().join("program.pid")).unwrap();
     assert_eq!(pid.trim(), it.server.id().to_string());
     assert_eq!(it.problems(), [""; 0]);

@@ -105,8 +105,8 @@ pub(super) struct Messages {
 /// Disconnect clients for a while.
 ///
 /// The command closes the sessions that match all given conditions, and blocks such clients for
-/// 10 minutes. Blocked clients keep trying, and return by themselves when the block ends. A restart
-/// ends all blocks. To remove a key for good, use mles revoke.
+/// 10 minutes. Blocked clients keep trying, and return by themselves when the block ends. Blocks
+/// survive mles restart, but end when the server stops. To remove a key for good, use mles revoke.
 #[derive(Parser)]
 #[command(name = "mles kick", verbatim_doc_comment)]
 pub(super) struct Kick {

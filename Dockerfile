@@ -1,11 +1,9 @@
 # The server, built from source, as a user without privileges.
 #
 #   docker build --tag mles .
-#   docker run --publish 443:8443 --volume /etc/mles:/etc/mles:ro --env MLES_KEY \
-#       mles --tls-cert /etc/mles/chain.pem --tls-key /etc/mles/private.pem
+#   docker run --rm -it --volume mles:/var/lib/mles mles setup example.org --name Alice
 #
-# User 10001 has to be able to read the files. Without a certificate the server makes one and is for its own machine
-# only, which here is the container: to try it all the same, publish 8443 and add --env MLES_LISTEN=0.0.0.0.
+# The second command prints the command that starts the server. See docs/install.md.
 
 FROM rust:1-slim-bookworm AS build
 WORKDIR /mles
@@ -25,6 +23,8 @@ USER 10001:10001
 # A port that needs no privileges, and where the server keeps the certificate that it makes itself, its history and its
 # push subscriptions: on a volume they outlive the container.
 ENV MLES_PORT=8443 XDG_DATA_HOME=/var/lib MLES_HISTORY_FILE=/var/lib/mles/history.db
+# Makes mles setup print commands for a container.
+ENV MLES_IN_CONTAINER=1
 EXPOSE 8443
 # 200, also with as many sessions as it takes. A port given by option is not known here: set MLES_PORT.
 HEALTHCHECK --interval=30s --timeout=5s --start-period=10s \

@@ -22,6 +22,9 @@ _mles() {
             mles,erase)
                 cmd="mles__subcmd__erase"
                 ;;
+            mles,grant)
+                cmd="mles__subcmd__grant"
+                ;;
             mles,help)
                 cmd="mles__subcmd__help"
                 ;;
@@ -49,6 +52,9 @@ _mles() {
             mles,secret)
                 cmd="mles__subcmd__secret"
                 ;;
+            mles,setup)
+                cmd="mles__subcmd__setup"
+                ;;
             mles,status)
                 cmd="mles__subcmd__status"
                 ;;
@@ -69,6 +75,9 @@ _mles() {
                 ;;
             mles__subcmd__help,erase)
                 cmd="mles__subcmd__help__subcmd__erase"
+                ;;
+            mles__subcmd__help,grant)
+                cmd="mles__subcmd__help__subcmd__grant"
                 ;;
             mles__subcmd__help,help)
                 cmd="mles__subcmd__help__subcmd__help"
@@ -97,6 +106,9 @@ _mles() {
             mles__subcmd__help,secret)
                 cmd="mles__subcmd__help__subcmd__secret"
                 ;;
+            mles__subcmd__help,setup)
+                cmd="mles__subcmd__help__subcmd__setup"
+                ;;
             mles__subcmd__help,status)
                 cmd="mles__subcmd__help__subcmd__status"
                 ;;
@@ -119,7 +131,7 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --replica --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --max-sessions --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --replica --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --max-sessions --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -154,6 +166,10 @@ _mles() {
                     return 0
                     ;;
                 --tls-self-signed)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --public-url)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -520,8 +536,54 @@ _mles() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        mles__subcmd__grant)
+            opts="-c -p -h --channel --remove --line --config --keys --port --control --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --channel)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -c)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --line)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keys)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --port)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -p)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --control)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         mles__subcmd__help)
-            opts="talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help"
+            opts="talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -549,6 +611,20 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help__subcmd__erase)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        mles__subcmd__help__subcmd__grant)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -688,6 +764,20 @@ _mles() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        mles__subcmd__help__subcmd__setup)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         mles__subcmd__help__subcmd__status)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -785,7 +875,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__invite)
-            opts="-c -u -h --channel --until --from --rate --moderate --list --read --write --name --show --config --keys --url --help"
+            opts="-c -u -p -h --channel --until --from --rate --moderate --list --read --write --name --show --replace --line --config --keys --url --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -819,6 +909,10 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --line)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -828,6 +922,18 @@ _mles() {
                     return 0
                     ;;
                 --url)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --port)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -p)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --control)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1092,6 +1198,40 @@ _mles() {
                     return 0
                     ;;
                 --secret-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        mles__subcmd__setup)
+            opts="-u -c -h --name --channel --config --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --name)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -u)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --channel)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -c)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

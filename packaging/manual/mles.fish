@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= replica= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= replica= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -30,6 +30,7 @@ complete -c mles -n "__fish_mles_needs_command" -l tls-cert -d 'Certificate chai
 complete -c mles -n "__fish_mles_needs_command" -l tls-key -d 'Private key of the certificate, in PEM format' -r
 complete -c mles -n "__fish_mles_needs_command" -s d -l domains -d 'Get a Let\'s Encrypt certificate for this domain' -r
 complete -c mles -n "__fish_mles_needs_command" -l tls-self-signed -d 'Serve your local network under this name' -r
+complete -c mles -n "__fish_mles_needs_command" -l public-url -d 'Address at which users reach the chat page, for the links of mles invite' -r
 complete -c mles -n "__fish_mles_needs_command" -l key-file -d 'File whose first line is the shared key, which works like one password for all clients' -r
 complete -c mles -n "__fish_mles_needs_command" -l keys -d 'Require a personal key from this key file' -r
 complete -c mles -n "__fish_mles_needs_command" -l private-channels -d 'Number of private channels that each personal key may create' -r
@@ -56,7 +57,7 @@ complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum siz
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
-complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy every channel that --keep matches from the peer, even if no client uses the channel on this server' -r
+complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy all kept channels from the peer' -r
 complete -c mles -n "__fish_mles_needs_command" -l archive-server -d 'Read the archive of this server instead of storing one' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r
@@ -97,7 +98,9 @@ complete -c mles -n "__fish_mles_needs_command" -s h -l help -d 'Print help (see
 complete -c mles -n "__fish_mles_needs_command" -f -a "talk" -d 'Chat on a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "pub" -d 'Publish to a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_needs_command" -f -a "setup" -d 'Set up a closed server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_needs_command" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
 complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
 complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
@@ -161,20 +164,36 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l json -d 'Print one JSO
 complete -c mles -n "__fish_mles_using_subcommand sub" -l names -d 'With --json: move the sender\'s name from the payload ("alice: hello") to "name"'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the history. If the server does not mark the end of the history, mles sub treats the first short pause as the end.'
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand setup" -s u -l name -d 'Your name in the chat' -r
+complete -c mles -n "__fish_mles_using_subcommand setup" -s c -l channel -d 'Channel that your link opens' -r
+complete -c mles -n "__fish_mles_using_subcommand setup" -l config -d 'Configuration file to write. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand setup" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens each named channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l line -d 'Replace only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page, if the configuration does not show it, as behind a proxy' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page for this link. To set it for all links, use the setting public-url' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
 complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s c -l channel -d 'Channel or pattern, as for mles invite. For several, repeat the option or use commas' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l line -d 'Change only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand grant" -l remove -d 'Take the channels away, and close the keys\' sessions on them'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand secret" -l title -d 'Title of the channel. The title is part of the link, and is never sent to the server' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Read the secret from this file instead of creating a new secret' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -215,7 +234,7 @@ complete -c mles -n "__fish_mles_using_subcommand kick" -l lift -d 'End the bloc
 complete -c mles -n "__fish_mles_using_subcommand kick" -l json -d 'Print one JSON object per line'
 complete -c mles -n "__fish_mles_using_subcommand kick" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand revoke" -l line -d 'Revoke only the key on this line of the key file' -r
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand revoke" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand revoke" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand revoke" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
@@ -243,19 +262,21 @@ complete -c mles -n "__fish_mles_using_subcommand erase" -l no-rewrite -d 'Do no
 complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
 complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "kick" -d 'Disconnect clients for a while'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "restart" -d 'Restart the server without closing its port'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "erase" -d 'Delete messages on a running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "setup" -d 'Set up a closed server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "kick" -d 'Disconnect clients for a while'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "restart" -d 'Restart the server without closing its port'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

@@ -8,6 +8,7 @@ where "…" matches anything. The only change to the text is a free port in plac
 A comment on the line before an `sh` block changes how the block runs:
 
     <!-- test: server -->         stop the previous server as Ctrl-C does, and leave this one running
+    <!-- test: public -->         stop the server, because this block gives it a public address
     <!-- test: check-config -->   append --check-config, because the server would order a certificate
     <!-- test: skip -->           do not run the block, because it would change this machine
 """
@@ -74,7 +75,8 @@ class Reader:
             "HOME": str(home),
             "PATH": f"{home / 'bin'}:{os.environ['PATH']}",
             "DIRECTORY_FILE": str(self.directory_file),
-            # Otherwise `mles restart` could find a packaged server of this machine.
+            # Otherwise the commands could find a packaged server of this machine.
+            "MLES_CONFIG": str(home / ".local/share/mles/mles.toml"),
             "MLES_CONTROL": str(home / "control.sock"),
         }
         self.loopback = {"MLES_LISTEN": "127.0.0.1", "MLES_PORT": str(port)}
@@ -86,10 +88,12 @@ class Reader:
         if step.mode == "server":
             output = self.start_server(step.script)
         elif step.mode == "check-config":
+            output = self.run(f"{step.script} --check-config --listen 127.0.0.1:0")
+        elif step.mode == "public":
             self.stop_server()
-            output = self.run(f"{step.script} --check-config")
             # From here on, invitations must contain the public address.
             self.loopback = {}
+            output = self.run(step.script)
         elif not step.mode:
             output = self.run(step.script)
         else:

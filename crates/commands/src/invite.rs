@@ -13,7 +13,7 @@ use mles_server::internal::{is_omitted_from_links, new_key};
 use mles_server::keys::{self, KeyList, KeysWatch};
 
 use crate::locked_file::LockedFile;
-use crate::{key_file, say};
+use crate::{key_file, qr_code, say};
 
 mod replace;
 
@@ -59,7 +59,15 @@ pub(crate) fn run(command: InviteCommand) -> Result<ExitCode, String> {
             say(&format!("warning: {warning}"));
         }
     }
+    show_qr_code(&invitation, &line.0);
     Ok(ExitCode::SUCCESS)
+}
+
+/// A write-only key is for a script or a sensor, which has no camera.
+fn show_qr_code(invitation: &Invitation, rule: &Rule) {
+    if rule.rights.may_read() {
+        qr_code::show(&invitation.link_for(rule));
+    }
 }
 
 pub(crate) fn print_link(link: &Link) -> Result<(), String> {
@@ -88,6 +96,7 @@ fn show(invitation: &Invitation) -> Result<ExitCode, String> {
         print_link(&invitation.link_for(&line.0))?;
         say(&line.explain(now));
         private_note(&line.0).inspect(|note| say(note));
+        show_qr_code(invitation, &line.0);
     }
     Ok(ExitCode::SUCCESS)
 }

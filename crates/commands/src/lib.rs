@@ -1,5 +1,5 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, `invite`, `secret` and
-//! `history`, and the commands for a running server, such as `status`.
+//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, `setup`, `invite`, `grant`,
+//! `secret` and `history`, and the commands for a running server, such as `status`.
 
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -17,7 +17,7 @@ use mles_server::config::{
     CommandConfig, Config, ControlCommand, EraseCommand, InviteCommand, SecretCommand, Settings,
     Task, variable_warnings,
 };
-use mles_server::internal::{GrantCommand, HistoryRequest};
+use mles_server::internal::{GrantCommand, HistoryRequest, SetupCommand};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -42,7 +42,9 @@ mod missing_secret;
 mod program;
 mod progress;
 mod publish;
+mod qr_code;
 mod secret;
+mod setup;
 mod show;
 mod state_file;
 mod subscribe;
@@ -61,6 +63,11 @@ pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -
 /// Runs an operator's command if the command line names one.
 fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
+    match SetupCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
+        Ok(None) => {}
+        Ok(Some(command)) => return exit_code(setup::run(&command)),
+        Err(exit) => return startup::quit(&exit),
+    }
     match InviteCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
         Ok(None) => {}
         Ok(Some(command)) => return exit_code(invite::run(command)),

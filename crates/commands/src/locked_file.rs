@@ -36,7 +36,7 @@ impl LockedFile {
 
     fn lock(path: &Path, may_create: bool) -> io::Result<Self> {
         loop {
-            let was_missing = !path.exists();
+            let is_new = !path.exists();
             let file = OpenOptions::new()
                 .read(true)
                 .write(true)
@@ -56,7 +56,6 @@ impl LockedFile {
             }
             if is_at(&file, path)? {
                 let content = read(&file)?;
-                let is_new = was_missing && content.is_empty();
                 return Ok(Self {
                     file,
                     path: path.canonicalize()?,

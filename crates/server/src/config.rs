@@ -41,6 +41,7 @@ mod server_location;
 mod service_links;
 mod session_limits;
 pub(crate) mod settings;
+pub(crate) mod setup;
 mod typos;
 pub(crate) mod units;
 mod variables;

@@ -4,6 +4,7 @@ pub use crate::config::grant::GrantCommand;
 pub use crate::config::history_file::HistoryRequest;
 pub use crate::config::invite::KeysToReplace;
 pub use crate::config::invite::is_omitted_from_links;
+pub use crate::config::setup::SetupCommand;
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::{Preview, erase_previewed, has_label, preview};
 #[cfg(feature = "history")]

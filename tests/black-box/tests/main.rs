@@ -44,6 +44,7 @@ mod push;
 mod python;
 mod refusals;
 mod service_manager;
+mod setup;
 mod shutdown;
 mod soak;
 mod stall;

@@ -100,11 +100,10 @@ def install_certificate() -> None:
     shell(install)
 
 
-def require_keys(options: str = "") -> tuple[str, str]:
-    """Follows steps 2 and 3 of the setup, and returns Alice's link and key, which allow all channels."""
-    _, settings, commands, _ = blocks("hosting.md", "Set up the server")
-    append(SETTINGS, settings)
-    return invite(replace(commands, "mles invite", f"mles invite {options}"))
+def require_keys(address: str = "example.org") -> tuple[str, str]:
+    """Sets up the server, and returns Alice's link and key, which allow all channels."""
+    commands, _ = blocks("hosting.md", "Set up the server")
+    return invite(replace(commands, "example.org", address))
 
 
 class Machine(unittest.TestCase):

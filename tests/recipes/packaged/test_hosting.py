@@ -34,8 +34,8 @@ class Setups(Machine):
         self.assertEqual(shell(f"curl -sS -o /dev/null -w %{{http_code}} {url}/mles/family/messages"), "401")
 
     def test_a_domain_name(self) -> None:
-        domain, _, _, invite_bob = blocks(PAGE, "Set up the server")
-        append(SETTINGS, domain + self.start_pebble())
+        _, invite_bob = blocks(PAGE, "Set up the server")
+        append(SETTINGS, self.start_pebble() + inline(PAGE, "Set up the server", "redirect"))
         link, _ = require_keys()
         self.log.expect("example.org: new certificate")
         self.check_invitation(link, "https://example.org")
@@ -51,14 +51,13 @@ class Setups(Machine):
         shell("".join(blocks(PAGE, heading)))
         install_certificate()
         shell(f"cp home.pem {inline(PAGE, heading, '/usr/local/')}; {inline(PAGE, heading, 'sudo update-')}")
-        link, _ = require_keys(inline(PAGE, heading, "--url"))
+        link, _ = require_keys(inline(PAGE, heading, "192."))
         self.check_invitation(link, "https://192.168.1.20")
 
     def test_a_self_signed_certificate(self) -> None:
-        [settings] = blocks(PAGE, "A self-signed certificate")
         add_address("192.168.1.20")
-        append(SETTINGS, settings)
-        link, _ = require_keys()
+        shell("ip route add 192.168.1.0/24 dev lo; ip route add default via 192.168.1.1")
+        link, _ = require_keys("")
         trust(shell("openssl x509 -in /var/lib/mles/named.pem"))
         self.check_invitation(link, "https://192.168.1.20:8077")
 

@@ -95,7 +95,7 @@ class Proxies(Machine):
 
     def check_proxy(self, url: str) -> None:
         append(SETTINGS, inline("ntfy.md", "Turn on the API", "ntfy ="))
-        link, key = require_keys(f"--url {url}/")
+        link, key = require_keys(url)
         authorization = ("-H", f"Authorization: Bearer {key}")
         channel = f"{url}/mles/family"
 

@@ -7,7 +7,7 @@ use mles_server::config::Invitation;
 use mles_server::internal::{KeyText, KeysToReplace};
 use mles_server::keys::Line;
 
-use super::{print_link, private_note};
+use super::{print_link, private_note, show_qr_code};
 use crate::locked_file::LockedFile;
 use crate::{key_file, say};
 
@@ -26,6 +26,21 @@ pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitC
     let mut is_complete = key_file::confirm(&keys.server, &file) && error.is_none();
     drop(file);
 
+    for lines in &replacement.keys {
+        let rule = for_link(lines);
+        show_qr_code(invitation, &rule);
+        // The old key stays revoked, because it may be in the wrong hands.
+        if let Err(why) = print_link(&invitation.link_for(&rule)) {
+            say(&format!(
+                "warning: {why}; 'mles invite {who} --show' prints the new link"
+            ));
+            is_complete = false;
+        }
+        for rule in lines {
+            say(&Line(rule.clone()).explain(now));
+        }
+        private_note(&rule).inspect(|note| say(note));
+    }
     say(&match replacement.keys.len() {
         1 => format!(
             "Replaced the key of {who} in '{path}'. Open the new link on each remaining device."
@@ -47,20 +62,6 @@ pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitC
             "  1. Choose \"Add a device\", then \"Unpair other devices\", and pair the remaining devices again.",
         );
         say("  2. Replace each private channel with a new one.");
-    }
-    for lines in &replacement.keys {
-        let rule = for_link(lines);
-        // The old key stays revoked, because it may be in the wrong hands.
-        if let Err(why) = print_link(&invitation.link_for(&rule)) {
-            say(&format!(
-                "warning: {why}; 'mles invite {who} --show' prints the new link"
-            ));
-            is_complete = false;
-        }
-        for rule in lines {
-            say(&Line(rule.clone()).explain(now));
-        }
-        private_note(&rule).inspect(|note| say(note));
     }
     if replacement.was_revoked && end.is_none() {
         say(

@@ -17,7 +17,7 @@ const EXAMPLES: [(&str, &str); 3] = [
 
 /// Commands that share the line of another command.
 const GROUPS: [(&str, &[&str]); 3] = [
-    ("invite", &["grant"]),
+    ("setup", &["invite", "grant"]),
     ("status", &["who", "channels", "messages", "trust-clock"]),
     ("kick", &["revoke", "erase", "restart"]),
 ];

@@ -10,7 +10,7 @@ use super::exit::Exit;
 use super::kind::Kind;
 use super::settings::{CONFIG, GENERAL, SECTIONS, Setting};
 use super::{
-    brief_help, client, control, erase, grant, history_file, invite, secret, settings, units,
+    brief_help, client, control, erase, grant, history_file, invite, secret, settings, setup, units,
 };
 
 /// The command line of the server, without that of the clients.
@@ -176,6 +176,7 @@ pub fn command() -> Command {
     let commands = client::commands().into_iter();
     let commands = commands
         .chain([
+            setup::command(),
             invite::options::command(),
             grant::command(),
             secret::command(),

@@ -39,7 +39,7 @@ impl Document {
         Ok(Document::parse(&text, &file.path))
     }
 
-    fn parse(bytes: &[u8], path: &Path) -> Document {
+    pub(super) fn parse(bytes: &[u8], path: &Path) -> Document {
         let mut document = Document {
             path: path.to_owned(),
             ..Document::default()
@@ -120,6 +120,10 @@ impl Document {
             }
         };
         self.mistakes.entry(line).or_insert(mistake);
+    }
+
+    pub(super) fn contains(&self, key: &str) -> bool {
+        self.entries.contains_key(key)
     }
 
     /// Takes what was written for a key.

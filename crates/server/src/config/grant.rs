@@ -43,7 +43,7 @@ struct Options {
     line: Option<usize>,
 
     /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
-    /// [default: /etc/mles/mles.toml, unless --keys is given]
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     config: Option<OsString>,
 

@@ -16,7 +16,7 @@ use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::exit::Exit;
 use super::page_address::{PAGE, page_at};
-use super::server::Config;
+use super::server::{Config, Settings};
 use super::{arguments, hyphens, key_file_location};
 use crate::control::Location;
 use crate::keys::{self, Line};
@@ -148,10 +148,11 @@ impl InviteCommand {
             server: given.server.resolve_with(&settings, env),
         });
         let config = &settings.config;
-        let is_default_address = given.url.is_none() && config_file.is_none();
+        let is_default_address =
+            given.url.is_none() && settings.public_url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
-                "the server has no key file: add the line keys = \"keys\" to '{}', run this command again, and \
+                "the server has no key file: run mles setup; or add the line keys = \"keys\" to '{}', run this command again, and \
                  restart the server; from then on, every client needs a key",
                 path.display()
             ),
@@ -159,7 +160,7 @@ impl InviteCommand {
         }))?;
         let address = match &given.url {
             Some(url) => page_at(url),
-            None => page_of(config),
+            None => public_page(&settings),
         };
         let link = link_for(address.map_err(mistake)?, &rule);
         let invitation = Invitation {
@@ -177,6 +178,35 @@ impl InviteCommand {
             replace,
         }))
     }
+}
+
+/// The invitation of `mles setup`, which opens the given channels, and may moderate all channels.
+pub(super) fn invitation_for_operator(
+    who: String,
+    name: String,
+    mut channel: Vec<String>,
+    settings: &Settings,
+) -> Result<Invitation, String> {
+    channel.push("*".to_owned());
+    let options = Invite {
+        who,
+        channel,
+        name: Some(name),
+        moderate: true,
+        ..Invite::default()
+    };
+    let rule = options.rule(Timestamp::now())?;
+    Ok(Invitation {
+        file: settings
+            .config
+            .keys
+            .clone()
+            .ok_or(key_file_location::NO_FILE)?,
+        shared_key: settings.config.key.read().unwrap_or_default(),
+        link: link_for(public_page(settings)?, &rule),
+        line: Line(rule),
+        is_default_address: false,
+    })
 }
 
 impl Invite {
@@ -272,9 +302,19 @@ fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
 const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
 
 /// The address of the page, as others reach it.
-fn page_of(config: &Config) -> Result<String, String> {
+fn public_page(settings: &Settings) -> Result<String, String> {
+    settings
+        .public_url
+        .clone()
+        .map_or_else(|| page_of(&settings.config), Ok)
+}
+
+/// The address of the page that follows from the certificate and the port.
+pub(super) fn page_of(config: &Config) -> Result<String, String> {
     let unknown = |why| {
-        format!("{why}: add --url with the address of its page, such as --url https://example.org")
+        format!(
+            "{why}: set public-url, or add --url, with the address of its page, such as https://example.org"
+        )
     };
     let own_names = || match Certificates::own(&config.certificates, SystemTime::now()) {
         Ok((certificates, _)) => certificates.host_names(),

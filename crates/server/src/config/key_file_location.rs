@@ -1,17 +1,23 @@
 //! Finds the server's key file for the commands that change it.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::PathBuf;
 
 use super::exit::Exit;
 use super::layer::Env;
 use super::server::Settings;
+use crate::tls::self_signed::data_directory;
 
 /// The settings of the packaged service.
-const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
+pub(super) const SERVICE_CONFIG: &str = "/etc/mles/mles.toml";
 
-pub(super) const NO_FILE: &str =
-    "no key file is given: add --keys FILE with the server's key file, or --config FILE";
+pub(super) const NO_FILE: &str = "no key file is given: add --keys FILE with the server's key file, or --config FILE; for a new server, run mles setup";
+
+/// The configuration that `mles setup` writes, and that the other commands read, unless an option names one.
+pub(super) fn default_config(env: Env<'_>) -> Option<PathBuf> {
+    let of_service = Some(PathBuf::from(SERVICE_CONFIG)).filter(|path| path.exists());
+    of_service.or_else(|| Some(data_directory(env)?.join("mles.toml")))
+}
 
 /// The settings as the server would load them, and their file. The arguments are those of `--config` and `--keys`.
 pub(super) fn load(
@@ -21,9 +27,10 @@ pub(super) fn load(
 ) -> Result<(Settings, Option<OsString>), Exit> {
     let variable = |name| env(name).filter(|value| !value.is_empty());
     let names_keys = keys.is_some() || variable("MLES_KEYS").is_some();
-    let of_service =
-        (!names_keys && Path::new(SERVICE_CONFIG).exists()).then(|| SERVICE_CONFIG.into());
-    let file = config.or_else(|| variable("MLES_CONFIG")).or(of_service);
+    let usual = default_config(env).filter(|path| !names_keys && path.exists());
+    let file = config
+        .or_else(|| variable("MLES_CONFIG"))
+        .or(usual.map(Into::into));
     let options = [("--config", file.clone()), ("--keys", keys)];
     let options = options
         .into_iter()

@@ -11,12 +11,14 @@ use super::check::Check;
 use super::exit::Exit;
 use super::key_variables::SHARED_KEY;
 use super::layer::Env;
+use super::page_address::parse_page;
 use super::server::{Config, LogFormat, Obstacle, Settings};
 use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 11] = [
+pub(super) const NOT_IN_CONFIG: [&str; 12] = [
+    "public-url",
     "keep",
     "keep-bytes",
     "replica",
@@ -147,6 +149,7 @@ impl Settings {
             send_rate: check.send_rate(),
             stop_timeout: check.duration("stop-timeout"),
             private_channels: check.number("private-channels"),
+            public_url: check.text("public-url", parse_page, String::clone),
             ntfy: check.switch("ntfy"),
             expectations: check.expectations(),
             file: check.path("config"),

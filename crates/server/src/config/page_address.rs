@@ -5,8 +5,12 @@ use mles_common::io::address::Address;
 
 /// The address of `--url`, for a browser.
 pub(super) fn page_at(url: &str) -> Result<String, String> {
-    let address = Address::parse_typed(&Link::parse(url).address);
-    let address = address.map_err(|why| format!("--url: {why}"))?;
+    parse_page(url).map_err(|why| format!("--url: {why}"))
+}
+
+/// The page of the server at this address.
+pub(super) fn parse_page(url: &str) -> Result<String, String> {
+    let address = Address::parse_typed(&Link::parse(url).address)?;
     let path = match address.uri.path() {
         "/" => PAGE,
         path => path,

@@ -42,6 +42,8 @@ pub struct Settings {
     pub ntfy: bool,
     /// Which channels must have regular messages.
     pub expectations: Option<Expectations>,
+    /// The address of the chat page in links, if the operator has given one.
+    pub(crate) public_url: Option<String>,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
     /// Present if a variable overrides the history file that the configuration file names.
@@ -61,6 +63,7 @@ impl From<Config> for Settings {
             private_channels: 0,
             ntfy: false,
             expectations: None,
+            public_url: None,
             file: None,
             history_file_warning: None,
         }

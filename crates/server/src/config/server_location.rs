@@ -45,4 +45,4 @@ impl ServerLocation {
 }
 
 /// The data directory of the packaged service.
-const SERVICE_DIRECTORY: &str = "/var/lib/mles";
+pub(super) const SERVICE_DIRECTORY: &str = "/var/lib/mles";

@@ -90,6 +90,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "tls-self-signed": Text("NAME", ANY), example: &["192.168.1.20", "nas.local"],
             summary: "Serve your local network under this name";
 
+        /// Address at which users reach the chat page, for the links of mles invite. Set it if the server is behind a
+        /// reverse proxy or a forwarded port. It does not change where the server listens.
+        "public-url": Text("URL", 1), default: "from the certificate's name and the port",
+            example: &["https://example.org/"];
+
         /// File whose first line is the shared key, which works like one password for all clients. Spaces and quotes
         /// are part of the key. You can set MLES_KEY to the key instead, but not both. For personal keys, see `keys`.
         /// If the server has neither kind of key, anyone who can connect can read and publish.

@@ -12,6 +12,9 @@ pub(crate) const HANDOVER_VARIABLE: &str = "MLES_HANDOVER";
 /// Tells `--check-restart` the addresses on which the running server listens.
 pub(crate) const LISTENING_VARIABLE: &str = "MLES_HANDOVER_ADDRESSES";
 
+/// Tells `mles setup` that it runs in one of our container images.
+pub(super) const IMAGE_VARIABLE: &str = "MLES_IN_CONTAINER";
+
 /// Warnings about variables: for a key that looks mistyped, and for a port that is the address of a service. They show
 /// no values.
 pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<String> {
@@ -38,7 +41,8 @@ pub fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
     let names = names.filter_map(|name| name.into_string().ok());
     let all: Vec<String> = names.filter(|name| name.starts_with("MLES_")).collect();
     let is_setting = |name: &str| settings::with_variables().any(|it| it.variable() == name);
-    let is_internal = |name: &str| [HANDOVER_VARIABLE, LISTENING_VARIABLE].contains(&name);
+    let is_internal =
+        |name: &str| [HANDOVER_VARIABLE, LISTENING_VARIABLE, IMAGE_VARIABLE].contains(&name);
     let is_known =
         |name: &str| is_setting(name) || key_variables::is_variable(name) || is_internal(name);
     let unknown = all.iter().filter(|name| !is_known(name));

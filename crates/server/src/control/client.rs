@@ -56,6 +56,20 @@ impl Client {
         Ok(Self { socket })
     }
 
+    /// Every server that may be at this location.
+    pub(crate) fn find_all(location: &Location) -> Vec<Self> {
+        let sockets = match location {
+            Location::Socket(path) => vec![path.clone()],
+            Location::Search { directories, port } => {
+                let paths = directories
+                    .iter()
+                    .flat_map(|directory| candidates(directory, *port).unwrap_or_default());
+                paths.filter(|path| probe(path).is_ok()).collect()
+            }
+        };
+        sockets.into_iter().map(|socket| Self { socket }).collect()
+    }
+
     /// The path of the server's socket.
     #[must_use]
     pub fn socket(&self) -> &Path {

@@ -136,10 +136,14 @@ fn is_here(address: &SocketAddr) -> bool {
 }
 
 /// The command that started this program, quoted for a shell.
-fn program(started_as: Option<OsString>) -> String {
+pub(crate) fn program(started_as: Option<OsString>) -> String {
     let name = started_as.and_then(|name| name.into_string().ok());
     let name = name.filter(|name| !name.is_empty());
-    let name = name.unwrap_or_else(|| "mles".to_owned());
+    shell_word(name.unwrap_or_else(|| "mles".to_owned()))
+}
+
+/// Quotes a name for a shell, if necessary.
+pub(crate) fn shell_word(name: String) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/._-".contains(&byte);
     if name.bytes().all(plain) {
         name

@@ -177,6 +177,29 @@ pub fn look(config: &Config) -> Vec<Obstacle> {
     obstacles
 }
 
+/// Says what to do if a server that this user started now could not listen.
+pub(crate) fn advice_before_start(config: &Config) -> Option<String> {
+    let (address, error) = sockets(&config.listen, socket).failed.into_iter().next()?;
+    // Another port is no remedy here, because the links and the certificate depend on the port.
+    let remedy = if error.kind() == io::ErrorKind::PermissionDenied {
+        let program = std::env::current_exe()
+            .unwrap_or_default()
+            .display()
+            .to_string();
+        format!(
+            "first run: sudo setcap cap_net_bind_service=+ep {}",
+            super::banner::shell_word(program)
+        )
+    } else if error.kind() == io::ErrorKind::AddrInUse {
+        "first stop the other program, or change the settings and run mles setup again".to_owned()
+    } else {
+        return Some(advice(address, &error));
+    };
+    Some(format!(
+        "the server cannot listen on {address}: {error}; {remedy}"
+    ))
+}
+
 /// Why the server can't make the Unix socket of this place.
 fn socket_obstacle(place: &PlainAddress) -> Option<Obstacle> {
     let PlainAddress::Unix(path) = place else {

@@ -5,6 +5,7 @@ use std::os::unix::fs::{MetadataExt, symlink};
 use std::process::Command;
 
 use black_box::{Binary, TempDir, Tool, header};
+use rustix::fs::{FlockOperation, flock};
 
 use super::{ANNA, GUEST, Operated, key_of};
 
@@ -100,7 +101,7 @@ fn concurrent_commands_lose_no_change(binary: &Binary) {
     let path = folder.file("keys", format!("guest {GUEST} read a\n"));
     symlink(&path, format!("{path}.link")).unwrap();
     let file = File::open(&path).unwrap();
-    file.lock().unwrap();
+    flock(&file, FlockOperation::LockExclusive).unwrap();
     let commands = [
         "grant guest -c b",
         "grant guest -c c",
@@ -111,7 +112,7 @@ fn concurrent_commands_lose_no_change(binary: &Binary) {
     for command in &commands {
         command.stderr().wait_for("Waiting for another command");
     }
-    file.unlock().unwrap();
+    flock(&file, FlockOperation::Unlock).unwrap();
     for (mut command, code) in commands.into_iter().zip([0, 0, 3, 0]) {
         command.wait().assert_code(code);
     }

@@ -145,7 +145,7 @@ pub(super) struct Revoke {
     pub(super) line: Option<usize>,
 
     /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
-    /// [default: /etc/mles/mles.toml, unless --keys is given]
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     pub(super) config: Option<OsString>,
 

@@ -10,12 +10,12 @@ use crate::config::server_location::ServerLocation;
 /// Invite a person or a device. This command adds a personal key to the server's key file, and
 /// prints an invitation link that contains the key.
 ///
-/// The link opens the chat page, and also works with mles talk, pub and sub. To show a QR code for
-/// a phone, run: mles invite guest --channel garden | qrencode -t ansiutf8
+/// The link opens the chat page, and also works with mles talk, pub and sub. In a terminal, the
+/// command also shows the link as a QR code.
 ///
 /// To add channels to a key, run mles grant. To revoke a key, run mles revoke. The server applies
 /// these changes without a restart.
-#[derive(Parser)]
+#[derive(Parser, Default)]
 #[command(name = "mles invite", verbatim_doc_comment)]
 // Only --replace asks the server. Otherwise --port would look like the port of the link.
 #[command(mut_group("ServerLocation", |group| group.conflicts_with_all(["show", "channel"])))]
@@ -87,7 +87,8 @@ pub(super) struct Invite {
     pub(super) line: Option<usize>,
 
     /// The server's configuration file, which provides the key file and the address. You can also
-    /// set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]
+    /// set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     pub(super) config: Option<OsString>,
 
@@ -95,7 +96,7 @@ pub(super) struct Invite {
     #[arg(long, value_name = "FILE")]
     pub(super) keys: Option<OsString>,
 
-    /// Address of the chat page, if the configuration does not show it, as behind a proxy.
+    /// Address of the chat page for this link. To set it for all links, use the setting public-url.
     #[arg(long, value_name = "URL")]
     pub(super) url: Option<String>,
 

@@ -1,0 +1,154 @@
+//! The command line of `mles setup`, and the plan of what it writes. Nothing here changes a file.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use clap::Parser;
+use mles_common::io::text::{is_blank, unquoted};
+use unicode_normalization::UnicodeNormalization;
+
+use super::exit::Exit;
+use super::invite::{Invitation, invitation_for_operator};
+use super::layer::Env;
+use super::{arguments, key_file_location};
+use crate::keys::parse_who;
+
+mod address;
+mod draft;
+mod installation;
+mod local_address;
+
+use draft::Draft;
+use installation::Installation;
+
+/// Set up a closed server. This command writes a configuration and a key file, and prints your own
+/// link and the command that starts the server.
+///
+/// The server admits only people whom you invite. It keeps messages for a year, allows private
+/// channels and pairing, and limits the send rate. Your key may moderate all channels.
+///
+/// If the files exist, the command only appends what they lack, so you can run it again. If it
+/// fails, it has changed nothing.
+#[derive(Parser)]
+#[command(name = "mles setup", verbatim_doc_comment)]
+struct Options {
+    /// Address at which users reach the server. A public name such as example.org gets a
+    /// certificate from Let's Encrypt, whose terms you thereby accept. An IP address or a local
+    /// name such as nas.local gets a self-signed certificate. With localhost, only this machine can
+    /// connect. If the configuration names a certificate or a proxy, DOMAIN only appears in links.
+    /// [default: this machine's address in the local network]
+    #[arg(value_name = "DOMAIN", verbatim_doc_comment)]
+    domain: Option<String>,
+
+    /// Your name in the chat.
+    #[arg(short = 'u', long, value_name = "NAME")]
+    name: String,
+
+    /// Channel that your link opens.
+    #[arg(short, long, value_name = "NAME", default_value = "family")]
+    channel: Vec<String>,
+
+    /// Configuration file to write. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<PathBuf>,
+}
+
+const NAME: &str = "setup";
+
+pub(super) fn command() -> clap::Command {
+    arguments::of::<Options>().name(NAME)
+}
+
+/// What `mles setup` does.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct SetupCommand {
+    /// The configuration file.
+    pub path: PathBuf,
+    /// Its present content, which is empty for a missing file.
+    pub before: Vec<u8>,
+    /// Its new content.
+    pub after: Vec<u8>,
+    /// The keys of the appended settings.
+    pub added: Vec<&'static str>,
+    /// The operator's line and link.
+    pub invitation: Invitation,
+    /// What the operator should know about this server.
+    pub notes: Vec<String>,
+    /// The commands that start the server and invite a friend, with their introductions.
+    pub next_steps: Vec<String>,
+}
+
+impl SetupCommand {
+    /// What these arguments (the first is the program's name) ask for; `None` if they are for another command.
+    ///
+    /// # Errors
+    /// `--help`, `--version`, or what is wrong.
+    pub fn load(
+        mut args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        let program = args.next();
+        if args.next().is_none_or(|command| command != NAME) {
+            return Ok(None);
+        }
+        let given: Options = arguments::parse(args)?;
+        let path = config_path(given.config, env)?;
+        let installation = Installation::of(&path, env);
+        let mut draft = Draft::read(&path, env)?;
+        address::add(&mut draft, given.domain.as_deref(), installation)?;
+        draft.add_features(installation)?;
+        let settings = draft.settings()?;
+        let invitation =
+            invitation_for_operator(label_for(&given.name), given.name, given.channel, &settings)
+                .map_err(error)?;
+        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        if real(&invitation.file.path) == real(&path) {
+            return Err(error(
+                "the configuration can't also be the key file: name it mles.toml",
+            ));
+        }
+        let restart = installation::restart_options(&settings, &path, env);
+        Ok(Some(Self {
+            notes: installation.notes(&settings, restart.is_some()),
+            next_steps: installation.next_steps(
+                program,
+                &path,
+                &settings,
+                &invitation.link,
+                restart,
+                env,
+            ),
+            after: draft.content()?,
+            added: draft.added_keys(),
+            before: draft.before,
+            invitation,
+            path,
+        }))
+    }
+}
+
+fn config_path(given: Option<PathBuf>, env: Env<'_>) -> Result<PathBuf, Exit> {
+    let variable = env("MLES_CONFIG").filter(|path| !path.is_empty());
+    let path = given
+        .or(variable.map(PathBuf::from))
+        .or_else(|| key_file_location::default_config(env));
+    let path = path.ok_or_else(|| error("there is no home directory: add --config FILE"))?;
+    if let Some(hint) = mles_common::io::file::mistyped(&path).filter(|_| !path.exists()) {
+        return Err(error(format!("--config: '{}': {hint}", path.display())));
+    }
+    std::path::absolute(path).map_err(|why| error(format!("--config: {why}")))
+}
+
+/// Such as `alice-miller` for `Alice Miller`.
+fn label_for(name: &str) -> String {
+    let name = String::from_iter(unquoted(name).nfc()).to_lowercase();
+    let words = name.split(|c: char| is_blank(c) || c.is_ascii_punctuation());
+    let label = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+    parse_who(&label).map_or_else(|_| "operator".to_owned(), |_| label)
+}
+
+fn error(line: impl Into<String>) -> Exit {
+    Exit::mistakes(&[line.into()])
+}

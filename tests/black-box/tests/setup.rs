@@ -1,0 +1,256 @@
+//! `mles setup`, and the links that `mles invite` prints afterwards.
+
+use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
+
+use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_port};
+
+black_box::suite!(three_commands_give_a_closed_server_and_a_link,);
+
+black_box::once!(
+    the_address_selects_the_certificate_and_appears_in_later_links,
+    existing_files_are_only_extended,
+    a_failure_changes_nothing,
+    a_container_publishes_the_port_of_the_link,
+    only_a_terminal_gets_a_qr_code,
+);
+
+fn run(binary: &Binary, line: &str, variables: &[(&str, &str)]) -> Ended {
+    Tool::start(binary, &Vec::from_iter(line.split(' ')), variables).wait()
+}
+
+#[track_caller]
+fn link(ended: &Ended) -> &str {
+    ended.assert_code(0);
+    assert_eq!(ended.stdout.len(), 1, "{ended:?}");
+    &ended.stdout[0]
+}
+
+/// The two commands that the setup has printed, without the program's name.
+fn next_commands(ended: &Ended) -> [&str; 2] {
+    let commands = ended
+        .stderr
+        .iter()
+        .filter_map(|line| line.strip_prefix("    ")?.split_once(' '));
+    Vec::from_iter(commands.map(|(_, arguments)| arguments))
+        .try_into()
+        .unwrap()
+}
+
+fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
+    let (folder, port) = (TempDir::new(), unused_port());
+    let line = format!(
+        "setup localhost:{port} --name Zoë --config {}/new/mles.toml",
+        folder.path().display()
+    );
+    let setup = run(binary, &line, &[]);
+    let own = link(&setup);
+    let [start, invite] = next_commands(&setup);
+    let server = Launch::new(binary)
+        .line(&format!("{start} --port {port} --limit 1"))
+        .start();
+    let invited = run(binary, invite, &[]);
+    server.log().wait_for("keys reloaded: added bob");
+    server.assert_refuses(header("eve", "family"), 4001);
+
+    let friend = link(&invited);
+    for rest in ["one", "two", "--channel ~AAAAAAAAAAAAAAAAAAAAAA pairing"] {
+        run(binary, &format!("pub {friend} --insecure {rest}"), &[]).assert_code(0);
+    }
+    let archived = run(
+        binary,
+        &format!("sub {own} --insecure --history --since 1h"),
+        &[],
+    );
+    assert_eq!(archived.stdout, ["one", "two"]);
+    let keys = folder.path().join("new/keys");
+    assert_eq!(fs::metadata(&keys).unwrap().permissions().mode() & 0o77, 0);
+    assert!(
+        fs::read_to_string(keys)
+            .unwrap()
+            .contains("+moderate  family,*  name=Zoë")
+    );
+
+    let other = run(binary, &line.replace("/new/", "/other/"), &[]);
+    assert!(
+        other
+            .stderr
+            .concat()
+            .contains("first stop the other program"),
+        "{other:?}"
+    );
+    let again = run(
+        binary,
+        &line,
+        &[("XDG_DATA_HOME", server.home().path().to_str().unwrap())],
+    );
+    assert_eq!(link(&again), own);
+    assert!(next_commands(&again)[0].starts_with("restart"), "{again:?}");
+}
+
+fn the_address_selects_the_certificate_and_appears_in_later_links(binary: &Binary) {
+    for (before, domain, setting, page) in [
+        ("", "https://Example.org/", "domains", "example.org/mles/"),
+        (
+            "",
+            "192.168.1.20",
+            "tls-self-signed",
+            "192.168.1.20:8077/mles/",
+        ),
+        ("", "fd00::1", "tls-self-signed", "[fd00::1]:8077/mles/"),
+        (
+            "",
+            "nas.local:9000",
+            "tls-self-signed",
+            "nas.local:9000/mles/",
+        ),
+        (
+            "listen-plain = '127.0.0.1:8080'",
+            "example.org/chat",
+            "public-url",
+            "example.org/chat/",
+        ),
+    ] {
+        let folder = TempDir::new();
+        let config = folder.file("mles.toml", before);
+        for line in [&format!("setup {domain} --name A"), "invite bob -c a"] {
+            let ended = run(binary, line, &[("MLES_CONFIG", &config)]);
+            assert!(
+                link(&ended).starts_with(&format!("https://{page}#")),
+                "{ended:?}"
+            );
+        }
+        let text = fs::read_to_string(config).unwrap();
+        for key in ["domains", "tls-self-signed", "public-url"] {
+            assert_eq!(
+                text.contains(&format!("\n{key} = ")),
+                key == setting,
+                "{text}"
+            );
+        }
+    }
+}
+
+fn existing_files_are_only_extended(binary: &Binary) {
+    let folder = TempDir::new();
+    let before = [
+        "keep = '7d'\r\nkeys = 'friends' # mine",
+        "all - read news # open",
+    ];
+    let paths = [
+        folder.file("mles.toml", before[0]),
+        folder.file("friends", before[1]),
+    ];
+    let variables = [("MLES_CONFIG", &*paths[0])];
+    let setup = run(binary, "setup localhost --name A", &variables);
+    assert!(
+        setup.stderr.concat().contains("still admits strangers"),
+        "{setup:?}"
+    );
+    for (path, before) in paths.iter().zip(before) {
+        assert!(fs::read_to_string(path).unwrap().starts_with(before));
+    }
+    let report = run(binary, "--check-config", &variables).stdout.concat();
+    for expected in [
+        "keeps messages for 7d",
+        "120/m",
+        "as 'A'",
+        "configuration is valid",
+    ] {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+}
+
+fn a_failure_changes_nothing(binary: &Binary) {
+    for (name, content, reason) in [
+        ("mles.toml", "prot = 1", "prot"),
+        (
+            "mles.toml",
+            "domains = 'other.example'",
+            "domains does not match",
+        ),
+        ("mles.toml", "listen = '127.0.0.1'", "listen does not match"),
+        ("mles.toml", "keys = 'missing/keys'", "can't write to"),
+        ("mles.toml", "keys = 'mles.toml'", "also be the key file"),
+        ("mles.toml", "# mine", "can't write to stdout"),
+        ("keys", "half a line", "line 1"),
+        (
+            "keys",
+            "anna anna-0123456789 read a name=A",
+            "a key of anna",
+        ),
+    ] {
+        let folder = TempDir::new();
+        let path = folder.file(name, content);
+        for (config, reason) in [
+            ("mles.toml", reason),
+            ("a/b/mles.toml", "can't write to stdout"),
+        ] {
+            let config = folder.path().join(config);
+            let args = [
+                "setup",
+                "example.org",
+                "--name",
+                "A",
+                "--config",
+                config.to_str().unwrap(),
+            ];
+            let ended = Tool::with_stdout(
+                binary,
+                &args,
+                &[],
+                File::create("/dev/full").unwrap().into(),
+            )
+            .wait();
+            assert!(
+                ended.stderr[0].starts_with("error: ") && ended.stderr[0].contains(reason),
+                "{ended:?}"
+            );
+        }
+        assert_eq!(fs::read_to_string(path).unwrap(), content);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "{content}");
+    }
+}
+
+fn a_container_publishes_the_port_of_the_link(binary: &Binary) {
+    for (domain, host, ports) in [
+        ("example.org", "example.org", "443:8443"),
+        ("localhost", "localhost:8443", "127.0.0.1:8443:8443"),
+    ] {
+        let folder = TempDir::new();
+        let config = folder.file("mles.toml", "");
+        let image = [
+            ("MLES_IN_CONTAINER", "1"),
+            ("MLES_PORT", "8443"),
+            ("MLES_CONFIG", &config),
+        ];
+        run(binary, "setup --name A", &image).assert_code(2);
+        let setup = run(binary, &format!("setup {domain} --name A"), &image);
+        assert!(
+            link(&setup).starts_with(&format!("https://{host}/")),
+            "{setup:?}"
+        );
+        assert!(
+            next_commands(&setup)[0].contains(&format!("--publish {ports} ")),
+            "{setup:?}"
+        );
+    }
+}
+
+fn only_a_terminal_gets_a_qr_code(binary: &Binary) {
+    // The first two rows of a finder pattern, after a quiet zone of four modules.
+    const CORNER: &str = "    █▀▀▀▀▀█ ";
+    let folder = TempDir::new();
+    let args = [
+        "invite",
+        "bob",
+        "-c",
+        "a",
+        "--keys",
+        &folder.file("keys", ""),
+    ];
+    let terminal = Terminal::start(env!("CARGO_BIN_EXE_foreground"), binary, &args);
+    terminal.screen().wait_for(CORNER);
+    let piped = Tool::start(binary, &args, &[]).wait();
+    assert!(link(&piped).is_ascii() && !piped.stderr.concat().contains(CORNER));
+}

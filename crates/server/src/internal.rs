@@ -1,7 +1,10 @@
 //! For the other crates of Mles. These items can change in any version.
 
+pub use crate::config::grant::GrantCommand;
 pub use crate::config::history_file::HistoryRequest;
+pub use crate::config::invite::KeysToReplace;
 pub use crate::config::invite::is_omitted_from_links;
+pub use crate::config::setup::SetupCommand;
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::{Preview, erase_previewed, has_label, preview};
 #[cfg(feature = "history")]
@@ -16,6 +19,8 @@ pub use crate::history::progress::{OnProgress, Progress};
 pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 #[cfg(feature = "history")]
 pub use crate::history::writer::{Next, Writer};
+pub use crate::keys::edit::KeyText;
+pub use crate::keys::grant::{Grant, Granted};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
@@ -32,3 +37,4 @@ pub mod fuzz {
     pub use crate::web::proxy::fuzz::upstream_response;
     pub use crate::web::site::fuzz::site_request;
 }
+pub use crate::keys::replace::{Replacement, new_key};

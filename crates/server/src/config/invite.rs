@@ -16,8 +16,9 @@ use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::exit::Exit;
 use super::page_address::{PAGE, page_at};
-use super::server::Config;
+use super::server::{Config, Settings};
 use super::{arguments, hyphens, key_file_location};
+use crate::control::Location;
 use crate::keys::{self, Line};
 use crate::program::banner;
 use crate::time;
@@ -53,6 +54,19 @@ pub struct InviteCommand {
     pub reach: Option<String>,
     /// Whether to print the links of the existing lines of WHO, and add nothing. The invitation's line is then empty.
     pub show: bool,
+    /// Present for `--replace`. The invitation's line then contains only WHO, and the date of `--until`.
+    #[doc(hidden)]
+    pub replace: Option<KeysToReplace>,
+}
+
+/// The arguments of `mles invite --replace`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct KeysToReplace {
+    /// Selects one line of the key file.
+    pub line: Option<usize>,
+    /// Where to find the server.
+    pub server: Location,
 }
 
 impl Invitation {
@@ -98,8 +112,9 @@ impl Invitation {
         env: &dyn Fn(&str) -> Option<OsString>,
     ) -> Result<Option<Self>, Exit> {
         match InviteCommand::load(args, env)? {
-            Some(command) if command.show => Err(Exit::mistakes(&[
-                "this program does not support --show: run mles or mles-std".to_owned(),
+            Some(command) if command.show || command.replace.is_some() => Err(Exit::mistakes(&[
+                "this program does not support --show or --replace: run mles or mles-std"
+                    .to_owned(),
             ])),
             command => Ok(command.map(|command| command.invitation)),
         }
@@ -128,19 +143,24 @@ impl InviteCommand {
         // Without either, the server probably has options that this command can't see.
         let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
         let reach = reach::describe(&rule, is_known.then_some(&settings), time::micros(now));
-        let config = settings.config;
-        let is_default_address = given.url.is_none() && config_file.is_none();
+        let replace = given.replace.then(|| KeysToReplace {
+            line: given.line,
+            server: given.server.resolve_with(&settings, env),
+        });
+        let config = &settings.config;
+        let is_default_address =
+            given.url.is_none() && settings.public_url.is_none() && config_file.is_none();
         let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
             Some(path) => format!(
-                "the server has no key file: add the line keys = \"keys\" to '{}', run this command again, and \
+                "the server has no key file: run mles setup; or add the line keys = \"keys\" to '{}', run this command again, and \
                  restart the server; from then on, every client needs a key",
                 path.display()
             ),
-            None => "no key file is given: add --keys FILE with the server's key file, or --config FILE".to_owned(),
+            None => key_file_location::NO_FILE.to_owned(),
         }))?;
         let address = match &given.url {
             Some(url) => page_at(url),
-            None => page_of(&config),
+            None => public_page(&settings),
         };
         let link = link_for(address.map_err(mistake)?, &rule);
         let invitation = Invitation {
@@ -155,8 +175,38 @@ impl InviteCommand {
             invitation,
             reach,
             show,
+            replace,
         }))
     }
+}
+
+/// The invitation of `mles setup`, which opens the given channels, and may moderate all channels.
+pub(super) fn invitation_for_operator(
+    who: String,
+    name: String,
+    mut channel: Vec<String>,
+    settings: &Settings,
+) -> Result<Invitation, String> {
+    channel.push("*".to_owned());
+    let options = Invite {
+        who,
+        channel,
+        name: Some(name),
+        moderate: true,
+        ..Invite::default()
+    };
+    let rule = options.rule(Timestamp::now())?;
+    Ok(Invitation {
+        file: settings
+            .config
+            .keys
+            .clone()
+            .ok_or(key_file_location::NO_FILE)?,
+        shared_key: settings.config.key.read().unwrap_or_default(),
+        link: link_for(public_page(settings)?, &rule),
+        line: Line(rule),
+        is_default_address: false,
+    })
 }
 
 impl Invite {
@@ -167,18 +217,7 @@ impl Invite {
             (false, true) => Rights::Write,
             (true, true) | (false, false) => Rights::ReadWrite,
         };
-        let items = self.channel.iter().flat_map(|it| channel_list::split(it));
-        let channels = items.map(|item| match item {
-            "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
-            item if channel_list::decode(item).contains('\0') => {
-                Err("--channel: a name can't contain %00")
-            }
-            item => Ok(match item.strip_suffix('*') {
-                Some(prefix) => Channels::Prefix(channel_list::decode(prefix).into()),
-                None => Channels::One(channel_list::decode(item).into()),
-            }),
-        });
-        let channels = channels.collect::<Result<_, _>>()?;
+        let channels = parse_channels(&self.channel)?;
         // Otherwise it could take the place of a member that sleeps (A5.4).
         let own_name = (rights == Rights::Write).then(|| who.to_string());
         let name = self.name.as_deref().map(unquoted).map(visible).or(own_name);
@@ -214,6 +253,22 @@ impl Invite {
     }
 }
 
+/// The values of `--channel`.
+pub(super) fn parse_channels(lists: &[String]) -> Result<Vec<Channels>, &'static str> {
+    let items = lists.iter().flat_map(|it| channel_list::split(it));
+    let channels = items.map(|item| match item {
+        "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
+        item if channel_list::decode(item).contains('\0') => {
+            Err("--channel: a name can't contain %00")
+        }
+        item => Ok(match item.strip_suffix('*') {
+            Some(prefix) => Channels::Prefix(channel_list::decode(prefix).into()),
+            None => Channels::One(channel_list::decode(item).into()),
+        }),
+    });
+    channels.collect()
+}
+
 /// The time that `--from` names, in microseconds since 1970.
 fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
     // Beside `--until 14d`, an age could be taken for a time in the future, and would reveal old messages.
@@ -247,9 +302,19 @@ fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
 const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
 
 /// The address of the page, as others reach it.
-fn page_of(config: &Config) -> Result<String, String> {
+fn public_page(settings: &Settings) -> Result<String, String> {
+    settings
+        .public_url
+        .clone()
+        .map_or_else(|| page_of(&settings.config), Ok)
+}
+
+/// The address of the page that follows from the certificate and the port.
+pub(super) fn page_of(config: &Config) -> Result<String, String> {
     let unknown = |why| {
-        format!("{why}: add --url with the address of its page, such as --url https://example.org")
+        format!(
+            "{why}: set public-url, or add --url, with the address of its page, such as https://example.org"
+        )
     };
     let own_names = || match Certificates::own(&config.certificates, SystemTime::now()) {
         Ok((certificates, _)) => certificates.host_names(),

@@ -105,8 +105,8 @@ pub(super) struct Messages {
 /// Disconnect clients for a while.
 ///
 /// The command closes the sessions that match all given conditions, and blocks such clients for
-/// 10 minutes. Blocked clients keep trying, and return by themselves when the block ends. A restart
-/// ends all blocks. To remove a key for good, use mles revoke.
+/// 10 minutes. Blocked clients keep trying, and return by themselves when the block ends. Blocks
+/// survive mles restart, but end when the server stops. To remove a key for good, use mles revoke.
 #[derive(Parser)]
 #[command(name = "mles kick", verbatim_doc_comment)]
 pub(super) struct Kick {
@@ -145,7 +145,7 @@ pub(super) struct Revoke {
     pub(super) line: Option<usize>,
 
     /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
-    /// [default: /etc/mles/mles.toml, unless --keys is given]
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     pub(super) config: Option<OsString>,
 

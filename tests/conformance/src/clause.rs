@@ -80,11 +80,15 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 11] = [
+const DOCUMENTS: [(&str, &str); 12] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
     ("access.md", include_str!("../../../spec/access.md")),
+    (
+        "introspection.md",
+        include_str!("../../../spec/introspection.md"),
+    ),
     ("http.md", include_str!("../../../spec/http.md")),
     ("history.md", include_str!("../../../spec/history.md")),
     ("repair.md", include_str!("../../../spec/repair.md")),

@@ -7,6 +7,8 @@ const RATES: &str =
 
 const FEEDS: &str = "the tester has no cases for feeds";
 
+const INTROSPECTION: &str = "the tester has no cases for introspection";
+
 const ALERTS: &str =
     "the tester has no cases for alerts and webhooks; alerts.json has vectors for their texts";
 
@@ -225,6 +227,15 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Y5.3", PAIRING),
     ("Y5.4", PAIRING),
     ("Y5.5", PAIRING),
+    ("A10.1", INTROSPECTION),
+    ("A10.2", INTROSPECTION),
+    ("A10.3", INTROSPECTION),
+    ("A10.4", INTROSPECTION),
+    ("A11.1", INTROSPECTION),
+    ("A11.2", INTROSPECTION),
+    ("A12.1", INTROSPECTION),
+    ("A12.2", INTROSPECTION),
+    ("A12.3", INTROSPECTION),
     ("Z1.1", FEEDS),
     ("Z1.2", FEEDS),
     ("Z1.3", FEEDS),

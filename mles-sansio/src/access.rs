@@ -24,6 +24,7 @@ use crate::api::{ConnId, Key, Name};
 use crate::control::SendRate;
 use crate::control::buckets::Terms;
 
+mod description;
 mod feeds;
 mod names;
 mod reserved;

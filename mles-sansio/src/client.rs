@@ -329,6 +329,7 @@ impl Client {
             ClientInput::SetOptions(options) => self.options = options,
             ClientInput::SetHistory(options) => self.set_history(options),
             ClientInput::SetDevice(device) => self.set_device(device),
+            ClientInput::SetUid(uid) => self.set_uid(uid),
             ClientInput::Opened { conn, features } => {
                 if self.state.is_dialing(conn) {
                     self.server_marks_replay_end = Some(features.marks_live);

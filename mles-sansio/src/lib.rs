@@ -272,6 +272,7 @@ pub mod history;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::history::view::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
+    pub use crate::wire::query::{compose_query, described_name};
 }
 mod node;
 pub mod peering;

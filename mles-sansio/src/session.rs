@@ -22,6 +22,7 @@ mod duplicate;
 mod feed;
 mod feed_catch_up;
 mod feed_replay;
+mod introspection;
 mod invariants;
 mod join;
 mod keep_alive;

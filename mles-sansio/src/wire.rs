@@ -9,5 +9,6 @@ pub(crate) mod json;
 pub mod link_frame;
 pub mod prefix_frame;
 pub(crate) mod push;
+pub(crate) mod query;
 pub(crate) mod repair_frame;
 pub(crate) mod replay;

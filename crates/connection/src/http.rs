@@ -300,7 +300,7 @@ pub fn built_in(
 ) -> Response {
     let response = match path {
         _ if head.is_changed_link() => Err(Refusal::ChangedLink),
-        _ if head.is_upgrade() => check_upgrade(head, availability).map(accept),
+        _ if head.is_upgrade() => check_upgrade(head, availability).map(|key| accept(key, health)),
         _ if !matches!(head.method, "GET" | "HEAD") => Err(Refusal::Method),
         "/healthz" if availability == Availability::ShuttingDown => Err(Refusal::ShuttingDown),
         "/healthz" => Ok(health.response()),
@@ -322,12 +322,16 @@ pub fn respond_with_metrics(head: &Head<'_>, metrics: impl FnOnce() -> String) -
 }
 
 /// Accepts a WebSocket, without extensions (T2.6).
-fn accept(key: &[u8]) -> Response {
-    Response::new(101)
+fn accept(key: &[u8], health: &Health) -> Response {
+    let response = Response::new(101)
         .with("Sec-WebSocket-Accept", websocket::accept_key(key))
         .with("Sec-WebSocket-Protocol", SUBPROTOCOL)
         .with("Mles-Live", "1") // J2.8
-        .with("Mles-Entries", "1") // E1.2
+        .with("Mles-Entries", "1"); // E1.2
+    match health.has_keys {
+        true => response.with("Mles-Query", "1"), // A10.1
+        false => response,
+    }
 }
 
 /// Checks an upgrade (RFC 6455 section 4.2.1, T2) and returns the client's key. Availability comes last: errors that a

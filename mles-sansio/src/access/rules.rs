@@ -24,7 +24,7 @@ pub struct Rules {
     names: BoundNames,
     check_time: Duration,
     /// How many private channels each key may create (Y3.2).
-    private_channels: u32,
+    pub(super) private_channels: u32,
     /// The channels with a reserved name that a rule lists by that name.
     listed: BTreeSet<Name>,
 }

@@ -22,6 +22,9 @@ pub enum ClientInput {
     /// Share the uid with the user's other devices, from the next connection on
     /// (`spec/devices.md`). Their messages arrive like those of any other member.
     SetDevice(Device),
+    /// Join under this uid, such as the name that the key is bound to (A12.1). It is ignored after
+    /// the first connection has opened, or if the uid is invalid.
+    SetUid(crate::Name),
     /// The dialed WebSocket is open. Pass this instead of [`ClientEvent::Opened`] if you can read
     /// the response to the upgrade.
     Opened {

@@ -139,6 +139,15 @@ impl Client {
         }
     }
 
+    pub(super) fn set_uid(&mut self, uid: Name) {
+        let header = self.header_for(&uid);
+        if !self.was_connected && header::parse(&header).is_ok() {
+            self.base_uid = (uid.clone(), 1);
+            self.config.uid = uid;
+            self.header = header;
+        }
+    }
+
     /// Changes to the next variant of the uid, if there is one, and returns its number.
     fn next_uid(&mut self) -> Option<u32> {
         if !self.options.rename_if_taken {

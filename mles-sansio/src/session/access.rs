@@ -5,6 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::introspection::KeyWatch;
 use super::{Conn, Effect, Joiner, Session, Sessions};
 use crate::Arc;
 use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
@@ -34,6 +35,7 @@ pub(super) struct Permit {
     pub(super) key: Option<Key>,
     grant: Grant,
     has_sent: bool,
+    pub(super) watch: Option<Box<KeyWatch>>,
 }
 
 /// A header that waits for its check.
@@ -97,6 +99,9 @@ impl Sessions {
 
     /// Refuses a header before it can disturb an incumbent (A4.2).
     fn check_header(&mut self, cx: &mut Context, rules: &Rules, it: AwaitCheck) -> Option<Effect> {
+        if it.joiner.is_query() {
+            return self.answer_query(cx, rules, it);
+        }
         let AwaitCheck { mut joiner, auth } = it;
         if joiner.is_feed() {
             return self.check_feed_header(cx, Some(rules), joiner, auth);
@@ -118,7 +123,11 @@ impl Sessions {
                 self.deny(cx, conn, Denial::TooManyChannels, Some(grant.who)) // Y3.3
             }
             Ok(grant) => {
-                joiner.permit = Some(self.access.permit(key.cloned(), grant));
+                let mut permit = self.access.permit(key.cloned(), grant);
+                if let Some(key) = key.filter(|_| joiner.extensions.wants_access) {
+                    permit.watch = Some(Box::new(self.access.watch_key(rules, key, cx.now.unix)));
+                }
+                joiner.permit = Some(permit);
                 self.claim_uid(cx, joiner)
             }
             Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
@@ -144,6 +153,7 @@ impl Sessions {
         let check = |(conn, member)| self.check_again(cx, &rules, conn, member);
         let effects = conns.into_iter().chain(members).filter_map(check).collect();
         self.update_rates(cx); // A8.1
+        self.report_key_changes(cx, &rules);
         effects
     }
 
@@ -190,8 +200,10 @@ impl Sessions {
                 return self.close(cx, conn, Closing::Restarting);
             }
             Ok(grant) => {
+                let watch = permit.take().and_then(|permit| permit.watch);
                 let renewed = permit.insert(self.access.permit(key, grant)); // A6.2
                 renewed.has_sent = has_sent;
+                renewed.watch = watch;
                 return None;
             }
         };
@@ -227,6 +239,7 @@ impl Access {
             key,
             grant,
             has_sent: false,
+            watch: None,
         })
     }
 }

@@ -5,7 +5,9 @@ use alloc::boxed::Box;
 use super::{
     Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Permit, Session, Sessions, Usage,
 };
-use crate::api::{ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Timer};
+use crate::api::{
+    ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Timer, Violation,
+};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::header::Extensions;
@@ -67,6 +69,9 @@ impl Sessions {
     ) -> Option<Effect> {
         let (header, extensions) = match header::parse_all(&frame) {
             Ok(header) => header,
+            Err(Violation::HeaderMissingMember) => {
+                return self.handle_query(cx, conn, source, &frame);
+            }
             Err(violation) => return self.close_for_violation(cx, conn, violation),
         };
         if header.peer {

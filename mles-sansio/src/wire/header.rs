@@ -50,6 +50,8 @@ pub(crate) struct Extensions {
     pub(crate) device: Option<Box<device::Request>>,
     /// It makes a watcher a feed, and its channel a list (Z1.1).
     pub(crate) feed: Option<Box<feed::Request>>,
+    /// Whether the client wants the tag of its key (A11.1).
+    pub(crate) wants_access: bool,
 }
 
 /// Also returns the optional members.
@@ -97,11 +99,11 @@ impl Extensions {
     fn parse(header: &str) -> Result<Self, Violation> {
         let names = [
             "live", "watch", "push", "feed", "cursor", "entries", "since", "sent", "stored",
-            "last", "start", "stubs", "notices", "device", "person", "seen", "owners",
+            "last", "start", "stubs", "notices", "device", "person", "seen", "owners", "access",
         ];
         let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
         let [token, since, sent, stored, rest @ ..] = rest;
-        let [replay @ .., device, person, seen, owners] = rest;
+        let [replay @ .., device, person, seen, owners, access] = rest;
         let (entries, watch) = (
             Request::parse([token, since, sent, stored]),
             watch.and_then(Value::into_number),
@@ -119,6 +121,7 @@ impl Extensions {
             push: push.and_then(push::Request::parse),
             device: device::Request::parse([device, person, seen, owners]),
             feed: feed.map(Box::new),
+            wants_access: access == Some(Value::Bool(true)),
         })
     }
 }

@@ -1,5 +1,6 @@
 //! Keys and rights (`spec/access.md`). The vectors in `access.json` show who may join.
 
+mod introspection;
 mod oracle;
 mod queue;
 mod random_runs;

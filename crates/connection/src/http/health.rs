@@ -12,6 +12,8 @@ use super::{Head, Response, below_page, page};
 pub struct Health {
     /// Whether the server has peers or accepts them.
     peering: bool,
+    /// Whether the server has a key file.
+    pub(super) has_keys: bool,
     links: AtomicU64,
     upstreams: AtomicU64,
     hops: AtomicU64,
@@ -56,6 +58,7 @@ impl Health {
     #[must_use]
     pub fn with_keys(mut self) -> Self {
         self.fields = self.fields.replace("Key: none", "Key: required") + "Mles-Keys: 1\r\n";
+        self.has_keys = true;
         self
     }
 

@@ -7,7 +7,7 @@ export interface FeedOptions {
   last?: number;
   /** Overrides the key in the link. */
   key?: string;
-  /** No member sees it. The default is `feed`, and a name that is bound to the link's key wins. */
+  /** No member sees it. The default is the key's name or `feed`, and a name that is bound to the link's key wins. */
   name?: string;
   /** The `cursor` of an earlier feed. It overrides `last`. */
   cursor?: string | null;

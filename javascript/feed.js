@@ -7,6 +7,7 @@ import {
   Download,
   addressOf,
   authOf,
+  describeKey,
   explainClose,
   faultOf,
   isPrivateLink,
@@ -48,6 +49,8 @@ const STABLE_MS = 10_000;
 /** A timer can fire slightly early. */
 const TIMER_SLACK_MS = 1000;
 const CURSOR = /^[0-9A-Za-z]{12}$/;
+/** The close reasons that a bound key gets under another name. */
+const WRONG_NAME = /^this key (is for another name|may not list)/;
 const MAY_BE_OLD = 'The server may be too old to support feeds.';
 
 /** @type {(value: unknown) => value is string} */
@@ -72,6 +75,8 @@ export class Feed extends EventTarget {
   cursor;
 
   #key;
+  /** The name is only the default, and the server has not been asked for that of the key. */
+  #mayAskName;
   #last;
   #retryFirst;
   #WebSocket;
@@ -109,6 +114,7 @@ export class Feed extends EventTarget {
     this.cursor = cursor ?? undefined;
     this.#hasHistory = this.cursor !== undefined;
     this.#key = key;
+    this.#mayAskName = key !== '' && options.name === undefined && found.name === '';
     this.#last = last;
     this.#retryFirst = retryFirst;
     this.#WebSocket = options.WebSocket ?? globalThis.WebSocket;
@@ -310,6 +316,7 @@ export class Feed extends EventTarget {
         text: 'The server does not accept this name or list of channels.',
       });
     }
+    if (code === 4001 && this.#mayAskName && WRONG_NAME.test(reason)) return this.#askName(details);
     if (code === 4001) return this.#giveUp('refused', details);
     if (!retry || !(this.#retryFirst || this.#wasConfirmed)) return this.#giveUp('closed', details);
     this.#drop();
@@ -318,6 +325,24 @@ export class Feed extends EventTarget {
     this.#tries += 1;
     this.#after(retryIn, () => this.connect());
     this.#setStatus('waiting', { ...details, retryIn });
+  }
+
+  /**
+   * Connects again under the name that the key is bound to (A12.1).
+   *
+   * @param {object} refusal What to report if there is no such name.
+   */
+  async #askName(refusal) {
+    const connection = this.#connection;
+    this.#cancelTimer();
+    const options = { key: this.#key, WebSocket: this.#WebSocket, clock: this.#clock };
+    const description = await describeKey(this.url, options).catch(() => undefined);
+    if (connection === null || connection !== this.#connection) return;
+    if (description === undefined) return void this.#closed(connection, 1006, '', '');
+    this.#mayAskName = false;
+    if (description?.name === undefined) return this.#giveUp('refused', refusal);
+    this.name = description.name;
+    this.connect();
   }
 
   /**

@@ -252,3 +252,15 @@ test('each replay that falls silent doubles the time for the next replay', () =>
   w.mark();
   assert.equal(w.wait(), 60_000);
 });
+
+test('A12.1: a feed without a name changes to the name of its key, once', async () => {
+  const w = world({ key: 'k' });
+  w.open();
+  w.close(4001, 'this key may not list channels');
+  assert.equal(w.open().query, '');
+  w.socket().get('{"rules":[],"name":"Bob"}');
+  await new Promise(setImmediate);
+  assert.equal(w.open().uid, 'Bob');
+  w.close(4001, 'this key may not list channels');
+  assert.equal(w.feed.status, 'refused');
+});

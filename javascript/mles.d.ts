@@ -174,10 +174,31 @@ export interface Events {
   gap: Event;
   /** Messages were deleted on the server. */
   deleted: DeletedEvent;
+  /** With the option `watchKey`: the client has joined, or `access`, `rights` or `moderate` has changed. */
+  access: Event;
 }
 
+/** What a key allows (spec/introspection.md). */
+export interface KeyDescription {
+  rules: { name?: string; permissions: string[]; channels: string[]; prefixes: string[] }[];
+  /** Whether the rules with `read` and `write` also cover private channels. */
+  private: boolean;
+  /** Changes whenever `rules` or `private` changes. */
+  access: string;
+  /** The name that the key is bound to. */
+  name?: string;
+}
+
+/**
+ * Asks the server what a key allows. Resolves to null if the server is too old, or has no key file. The error of a rejected
+ * promise has the close code as `code`, which is 4001 for a wrong or expired key.
+ */
+export function describeKey(link: string | URL, options?: Pick<Options, 'key' | 'channel' | 'WebSocket'>): Promise<KeyDescription | null>;
+
 export interface Options {
-  /** Default: that of the link. A name that comes with the link's key wins, unless this is that name with `-2` to `-9`. */
+  /** Enables the event `access`. Default: false. */
+  watchKey?: boolean;
+  /** Default: that of the link, or else the one that the key is bound to. A name that comes with the link's key wins, unless this is that name with `-2` to `-9`. */
   name?: string;
   /** Default: that of the link. */
   channel?: string;
@@ -234,6 +255,8 @@ export class Client extends EventTarget {
   constructor(url: string, options?: Options);
   /** Without the fragment of a link. */
   readonly url: string;
+  /** With the option `watchKey`: the current `access` of the key's description, if the server tells it. */
+  readonly access?: string;
   /** A name that came with a key takes `-2` to `-9` while other devices have it. */
   readonly name: string;
   readonly channel: string;

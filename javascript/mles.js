@@ -81,9 +81,9 @@ export function authOf(name, channel, key = '') {
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
 export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  const { device, person, watch, seen, owners, stored } = more;
+  const { device, person, watch, seen, owners, stored, access } = more;
   return JSON.stringify({
-    uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored,
+    uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored, access,
   });
 }
 
@@ -614,9 +614,61 @@ export const CLOCK = {
   },
 };
 
+const NO_NAME = 'The name is missing, and the server has not told one for this key.';
+
+/** The frame that asks what a key allows (A10.2). */
+const queryOf = (channel, key) => JSON.stringify({ query: channel, auth: authOf('\0', channel, key) });
+
+/** The description in the reply to a query, or null if it is malformed. */
+function parseDescription(frame) {
+  const isName = (name) => name === undefined || faultOf({ name, channel: '-' }) === '';
+  const isList = (list) => list.every((item) => typeof item === 'string');
+  const isRule = ({ name, permissions, channels, prefixes }) => isName(name) && [permissions, channels, prefixes].every(isList);
+  try {
+    const description = JSON.parse(frame);
+    return isName(description.name) && description.rules.every(isRule) ? description : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Asks the server what a key allows (spec/introspection.md). Resolves to null if the server does not support that. */
+export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CLOCK, ...given } = {}) {
+  return new Promise((resolve, reject) => {
+    const found = parseLink(String(link));
+    const { channel = found.channel, key = found.key } = given;
+    if (key === '') throw new TypeError('The key is missing.');
+    const socket = new WebSocket(addressOf(found.address), 'mles-websocket');
+    let isOpen = false;
+    const hangUp = () => {
+      cancel();
+      socket.onmessage = socket.onclose = null;
+      socket.close(1000);
+    };
+    const fail = ({ code, reason = '' }) => {
+      hangUp();
+      if (code === 4000) resolve(null);
+      else reject(Object.assign(new Error(explainClose(code, isOpen, String(reason)).text), { code }));
+    };
+    const cancel = clock.after(CONNECT_MS, () => fail({ code: 1006 }));
+    socket.onopen = () => {
+      isOpen = true;
+      socket.send(queryOf(channel, key));
+    };
+    socket.onmessage = ({ data }) => {
+      const description = parseDescription(data);
+      if (description === null) return fail({ code: 1002 });
+      hangUp();
+      resolve(description);
+    };
+    socket.onclose = fail;
+    socket.onerror = () => {}; // a close follows
+  });
+}
+
 const OPTIONS = [
   'name', 'channel', 'key', 'device', 'person', 'marked', 'retryFirst', 'last', 'start', 'replayLimit', 'stubs', 'position',
-  'receive', 'catchUp', 'allDeletions', 'fetch', 'WebSocket', 'clock',
+  'receive', 'catchUp', 'allDeletions', 'watchKey', 'fetch', 'WebSocket', 'clock',
 ];
 
 /**
@@ -695,7 +747,9 @@ export class Client extends EventTarget {
   person;
   keep; // the channel's retention; undefined if the last server does not support spec/history.md (V1.4)
   moderate = false; // the key may delete the messages of others
+  access; // the tag of the key, with the option `watchKey` (A11.1)
 
+  #watchesKey;
   #marked; // the server marks the end of the history (J2.8)
   #proven; // that is certain
   #retryFirst;
@@ -749,7 +803,8 @@ export class Client extends EventTarget {
     const isInvited = key !== '' && key === found.key;
     this.#ownNames = isInvited && found.name !== '' ? namesOf(found.name) : [];
     const name = this.#ownNames.length === 0 || this.#ownNames.includes(given.name) ? given.name ?? found.name : found.name;
-    const fault = faultOf({ name, channel, key });
+    const asksName = given.name === undefined && name === '' && key !== ''; // A12.1
+    const fault = faultOf({ name: asksName ? '-' : name, channel, key });
     if (fault !== '') throw new TypeError(fault);
     if (typeof WebSocket !== 'function') {
       throw new TypeError("There is no WebSocket here: give a class as the option `WebSocket`, such as that of the package 'ws'.");
@@ -770,7 +825,8 @@ export class Client extends EventTarget {
     this.#WebSocket = WebSocket;
     this.#clock = { ...CLOCK, ...clock };
     this.#fetch = given.fetch ?? ((...request) => fetch(...request));
-    this.names.add(name);
+    this.#watchesKey = given.watchKey === true;
+    if (!asksName) this.names.add(name);
     this.#chooseHistory(given);
   }
 
@@ -1067,9 +1123,10 @@ export class Client extends EventTarget {
   }
 
   #opened(link) {
-    link.timers.connect();
     link.opened = link.heard = this.#clock.now();
     const { name, channel, key } = this;
+    if (name === '') return link.socket.send(queryOf(channel, key));
+    link.timers.connect();
     const header = { name, channel, key, live: link.mark, push: this.fitsPush ? this.push : undefined, ...this.#deviceFields };
     const members = link.mayHaveEntries ? this.#entriesMembers(header) : {};
     link.token = members.entries ?? null;
@@ -1079,6 +1136,15 @@ export class Client extends EventTarget {
     link.socket.send(headerOf({ ...header, ...members }));
     if (link === this.#probe) link.timers.answer = this.#clock.after(ANSWER_MS, () => this.#replace());
     else this.#attend(link);
+  }
+
+  /** Takes the reply to the query of a client without a name, and joins. */
+  #takeName(link, frame) {
+    const name = parseDescription(frame)?.name;
+    if (name === undefined) return this.#closed(link, 4000, '', true);
+    [this.name, this.#ownNames] = [name, namesOf(name)];
+    this.names.add(name);
+    this.connect();
   }
 
   #attend(link) {
@@ -1199,6 +1265,7 @@ export class Client extends EventTarget {
     if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
     let { retry, text } = explainClose(code, true, reason);
     text = cause ?? text;
+    if (code === 4000 && this.name === '') text = NO_NAME;
     if (code === 1009 && !omitted) retry = false; // X2.4: the same attempt would fail again
     if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
     if (lacksReceipts && code === 1000) [retry, text] = [this.rights !== 'read', UNCONFIRMED];
@@ -1252,6 +1319,7 @@ export class Client extends EventTarget {
   // Receiving
 
   #receive(link, frame) {
+    if (this.name === '') return this.#takeName(link, frame);
     if (link === this.#probe) this.#replace();
     if (this.#link !== link) return; // a listener has closed it
     link.heard = this.#clock.now();
@@ -1359,6 +1427,7 @@ export class Client extends EventTarget {
     const wanted = this.#historyFields();
     const longest = wanted.start === undefined ? wanted : { ...wanted, start: Number.MAX_SAFE_INTEGER }; // `start` may be raised
     if (roomWith({ ...longest, stored: true }) >= 0) members.stored = true; // V7.1
+    if (this.#watchesKey && this.key !== '' && roomWith({ ...longest, access: true }) >= 0) members.access = true; // A11.1
     const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
     if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
     const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
@@ -1394,18 +1463,20 @@ export class Client extends EventTarget {
 
   /** The second frame says how many messages the server has (E3.2), whether some may be missing (E2.2), and the rights (A5.3). */
   #resume(link, frame) {
-    const [{ accepted, at, gap, rights, stored, ...history }] = splitFrame(frame);
+    const [{ accepted, at, gap, rights, stored, access, ...history }] = splitFrame(frame);
     const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
     this.#outgoing.reports.answered(stored === true, link.counted);
     this.rights = rights === 'read' || rights === 'write' ? rights : 'read+write';
     this.#noteHistory(history);
+    this.access = typeof access === 'string' ? access : undefined;
     this.#awaitLive(link);
     this.#requeue(lost);
     link.awaitsCount = false;
     this.#emitUnstored();
     if (this.#link === link) this.#joined(link);
+    if (this.#link === link && this.access !== undefined) this.#emit('access', {});
     if (this.#link === link && this.#receives && (this.#returning || link.hasStart) && gap === true) this.#emit('gap', {});
     this.#flush();
   }
@@ -1435,9 +1506,17 @@ export class Client extends EventTarget {
     this.#leave();
   }
 
+  /** The key or the session's permissions have changed (A11.2). */
+  #receiveAccess(link, { access, rights, moderate }) {
+    link.frames -= 1; // the event `live` counts entries
+    Object.assign(this, { access, rights: rights === 'read' || rights === 'write' ? rights : 'read+write', moderate: moderate === true });
+    this.#emit('access', {});
+  }
+
   #receiveEntry(link, frame) {
     const [envelope, data] = splitFrame(frame);
     const isNotice = typeof data === 'string' && envelope.at === undefined && envelope.accepted === undefined;
+    if (isNotice && this.access !== undefined && typeof envelope.access === 'string') return this.#receiveAccess(link, envelope);
     if (isNotice && this.keep !== undefined) return this.#receiveNotice(link, envelope);
     const entry = parseEntry(envelope, data);
     if (entry === null) return this.#distrust(link);
@@ -1477,7 +1556,7 @@ export class Client extends EventTarget {
   /** The server has no entries, or was not asked for them (entries.md, "Servers without entries"). */
   #withoutEntries(link) {
     Object.assign(link, { mode: 'plain', awaitsCount: false });
-    Object.assign(this, { hasEntries: false, keep: undefined, moderate: false });
+    Object.assign(this, { hasEntries: false, keep: undefined, moderate: false, access: undefined });
     this.#loseCount(link.sent);
   }
 

@@ -287,6 +287,7 @@ export class PrivateClient extends EventTarget {
     this.#position = options.position ?? undefined;
     const channel = this.#position === undefined ? '-' : parsePosition(this.#position).channel;
     const inner = new Inner(address + rest, { ...options, channel }); // it gets channel and uid before it connects
+    if (inner.name === '') throw new TypeError('The name is missing.'); // the server must not choose the sender (A12.1)
     if (utf8(inner.name).length > NAME_MAX) throw new TypeError('The name or the channel is too long.');
     const isBound = key !== '' && name !== '' && inner.key === key; // D1.7
     [this.#inner, this.name, this.title] = [inner, inner.name, title];
@@ -299,7 +300,7 @@ export class PrivateClient extends EventTarget {
       if (inner.device !== undefined) inner.person ??= keys.person;
       this.#keys = keys;
     });
-    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted']) {
+    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted', 'access']) {
       inner.addEventListener(type, (event) => {
         if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
         const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
@@ -328,6 +329,7 @@ export class PrivateClient extends EventTarget {
   get hasEntries() { return this.#inner.hasEntries; }
   get keep() { return this.#inner.keep; }
   get moderate() { return this.#inner.moderate; }
+  get access() { return this.#inner.access; }
   get position() { return this.#position; }
   get live() { return this.#isLive && this.#inner.live; }
   get status() { return this.#isOpen && !this.#hasStarted ? 'connecting' : this.#inner.status; }
@@ -536,7 +538,7 @@ export class PrivateClient extends EventTarget {
       this.#isLive = true;
       this.#emit(type, { count: event.count });
     } else {
-      this.#emit(type, type === 'gap' ? {} : { message: this.#ownOf(event.message), moved: event.moved, envelope });
+      this.#emit(type, type === 'gap' || type === 'access' ? {} : { message: this.#ownOf(event.message), moved: event.moved, envelope });
     }
   }
 

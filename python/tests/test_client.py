@@ -146,6 +146,21 @@ class Errors(WithServer):
         server.keys.write_text(f"writer {OTHER_KEY} write c\n")
         self.assertRaisesRegex(mles.Refused, "rejected the key", reader.receive, PATIENCE)
 
+    def test_a_bound_key_needs_no_name(self) -> None:
+        server = Server(self, rules=f"pump {KEY} read+write c name=Pump\npublic - read c")
+        self.assertEqual([self.connect(server, key=KEY).name for _ in range(2)], ["Pump", "Pump-2"])
+        mles.publish(server.url, "on", channel="c", key=KEY, ssl=server.tls)
+        self.assertEqual([m["uid"] for m in server.messages("c")], ["Pump-3"])
+
+    def test_a_feed_and_a_private_channel_find_the_name_of_their_key(self) -> None:
+        server = Server(self, rules=f"pump {KEY} read+write * name=Pump")
+        self.connect(server, key=KEY).send("on", PATIENCE)
+        with mles.feed(server.url, "c", key=KEY, ssl=server.tls) as feed:
+            self.assertEqual(feed.receive(PATIENCE).data, "on")
+        mles.publish(server.url, "on", secret="A" * 43, name="inner", key=KEY, ssl=server.tls)
+        with mles.connect(server.url, secret="A" * 43, key=KEY, ssl=server.tls) as client:
+            self.assertEqual(client.receive(PATIENCE).sender, "inner")
+
     def test_an_invitation_link_and_the_debug_log(self) -> None:
         server = Server(self, rules=f"pump {KEY} read+write garden name=Pump")
         link = f"<https://127.0.0.1:{server.port}/mles/#channel=garden&key={KEY}&name=Pump>"

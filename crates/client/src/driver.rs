@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use mles_common::client::chat::Names;
-use mles_common::client::dial::{DialError, DialFailure, connect, wait};
+use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::client::link::Link;
 use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Output, Progress};
 use mles_common::io::address::Address;
@@ -24,8 +24,9 @@ use rustix::event::{PollFd, PollFlags};
 use crate::inbox::{Inbox, Item, Report};
 use crate::mailbox::Mailbox;
 use crate::private::{Private, Sealer};
+use crate::query::{Dial, Dialed};
 use crate::socket::{Socket, Target};
-use crate::{Envelope, Error, Options};
+use crate::{Envelope, Error, Frame, Options};
 
 /// A running client. Dropping it ends the client.
 pub(crate) struct Handle {
@@ -51,6 +52,7 @@ impl Handle {
         let private = sealer.as_ref().map(|it| Arc::clone(&it.shared));
         let (history, reports_deletions) = (options.history()?, options.deletions);
         let device = options.device_fields()?;
+        let query = options.query();
         let options = options.check()?;
         let inbox = Inbox::new(options.config.channel.clone(), history.position.clone());
         let target = Target {
@@ -85,6 +87,7 @@ impl Handle {
             heard: machine.watch_connections(),
             machine,
             sealer,
+            query,
             target: Arc::new(target),
             mailbox: Arc::clone(&mailbox),
             wake_reader,
@@ -115,6 +118,8 @@ struct Driver {
     machine: Machine,
     /// If the channel is private. All messages pass it, in both directions.
     sealer: Option<Sealer>,
+    /// Until a dial has asked for the name of the key.
+    query: Option<Frame>,
     heard: ActivityFlag,
     target: Arc<Target>,
     mailbox: Arc<Mailbox>,
@@ -135,7 +140,7 @@ struct Driver {
 enum Connection {
     None,
     /// The result comes from a thread, because name resolution blocks.
-    Dialing(Receiver<Result<Box<Socket>, DialError>>),
+    Dialing(Receiver<Result<Dialed, DialFailure>>),
     Open(Box<Socket>),
 }
 
@@ -243,9 +248,14 @@ impl Driver {
 
     fn continue_dial(&mut self, is_due: bool) -> Result<(), DialFailure> {
         if let Connection::Dialing(dialed) = &self.connection
-            && let Ok(socket) = dialed.try_recv()
+            && let Ok(result) = dialed.try_recv()
         {
-            self.connection = Connection::Open(socket?);
+            let Dialed { socket, bound_name } = result?;
+            self.query = None;
+            if let Some(name) = bound_name {
+                self.machine.set_uid(name);
+            }
+            self.connection = Connection::Open(socket);
         }
         if let Connection::Open(socket) = &mut self.connection
             && let Some((response, has_entries)) = socket.upgrade(&self.target)?
@@ -359,11 +369,15 @@ impl Driver {
         let deadline = self.machine.next_timeout().unwrap_or_else(Instant::now);
         let (result, dialed) = sync_channel(1);
         let (target, mailbox) = (Arc::clone(&self.target), Arc::clone(&self.mailbox));
+        let query = self.query.clone();
         let spawned = spawn("dial", move || {
-            let stream = connect(&target.address, deadline, &|| mailbox.is_over());
-            let socket = stream.and_then(|stream| Socket::new(stream, &target));
+            let dial = Dial {
+                target: &target,
+                deadline,
+                is_cancelled: &|| mailbox.is_over(),
+            };
             // An error means that the client has ended.
-            let _ = result.send(socket.map(Box::new));
+            let _ = result.send(dial.run(query.as_ref()));
             mailbox.wake_up();
         });
         self.connection = match spawned {

@@ -28,6 +28,7 @@ use mles_common::client::link::Link;
 use mles_common::io::address::Address;
 use mles_common::tls::client_trust::client_config;
 pub use mles_sansio::feed::Cursor;
+use mles_sansio::internal::compose_query;
 
 use crate::blocking::{TimedOut, block_on, block_until};
 use crate::socket::Target;
@@ -94,12 +95,17 @@ impl Feed {
             ));
         }
         let (hints, history, cursor) = (options.hints, options.history.clone(), options.cursor);
+        let asks_name = options.name_from_key && link.bound_name().is_none();
         let options = options.check()?;
         let list = feed_list::parse(&options.config.channel);
         let list =
             list.map_err(|why| Error::Invalid(format!("the list of channels is invalid: {why}")))?;
         let name = link.bound_name().map_or(options.config.uid, Into::into);
         let key = options.config.key.or(link.key);
+        let query = key
+            .as_ref()
+            .filter(|_| asks_name)
+            .map(|key| compose_query("", key));
         let progress = Progress::new((name, key), list, &history, cursor)?;
         let target = Target {
             address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
@@ -111,6 +117,7 @@ impl Feed {
         let connection = Reconnecting::new(
             target,
             progress,
+            query,
             queue.clone(),
             woken,
             options.config.patient,

@@ -170,6 +170,7 @@ mod mailbox;
 mod message;
 mod options;
 mod private;
+mod query;
 mod socket;
 mod stream;
 #[cfg(test)]

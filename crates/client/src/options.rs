@@ -7,8 +7,9 @@ use mles_common::client::Options as Inner;
 use mles_common::client::link::Link;
 use mles_common::client::secret::Secret;
 use mles_common::tls::client_trust::{Trust, TrustHints};
-use mles_sansio::Key;
 use mles_sansio::client::{Device, HistoryOptions, Position};
+use mles_sansio::internal::compose_query;
+use mles_sansio::{Frame, Key};
 
 use crate::Error;
 use crate::feed::Cursor;
@@ -35,6 +36,7 @@ pub struct Options {
     pub(crate) secret: Option<Secret>,
     /// Whether the key is bound to the name, so that the server has to see it (D1.7).
     pub(crate) is_bound: bool,
+    pub(crate) name_from_key: bool,
     pub(crate) history: HistoryOptions,
     pub(crate) cursor: Option<Cursor>,
     pub(crate) deletions: bool,
@@ -51,7 +53,8 @@ impl Options {
     }
 
     /// The channel, key and name of a link, such as `mles invite` prints. The link is also the address to connect to.
-    /// `name` is used if the link has none. A name that came with the key gets a number while another device uses it.
+    /// `name` is used if neither the link nor its key has one.
+    /// A name that came with the key gets a number while another device uses it.
     ///
     /// ```
     /// let link = "https://example.org/mles/#channel=garden&key=p3vu";
@@ -79,6 +82,7 @@ impl Options {
         };
         let is_bound = link.bound_name().is_some();
         let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
+        options.name_from_key = !is_bound;
         options.inner.config.key = link.key;
         Ok(options)
     }
@@ -87,7 +91,9 @@ impl Options {
     /// to 64 names and prefixes, such as `house.*,garden`. In a name, write `%`, `,` and `*` as `%25`, `%2C` and `%2A`.
     #[must_use]
     pub fn feed(channels: &str, last: u64) -> Self {
-        Self::new(crate::feed::DEFAULT_NAME, channels).last(last)
+        Self::new(crate::feed::DEFAULT_NAME, channels)
+            .last(last)
+            .name_from_key(true)
     }
 
     /// Continues a feed after a [cursor](crate::feed::Feed::cursor) of an earlier feed, with all messages since then.
@@ -117,6 +123,17 @@ impl Options {
     #[must_use]
     pub fn key_is_bound(mut self, is_bound: bool) -> Self {
         self.is_bound = is_bound;
+        self
+    }
+
+    /// Whether the client asks the server for the name that its key is bound to, and joins under that name. The
+    /// client's own name applies if the key has none, or if the server is too old to tell. Default: yes for a feed and
+    /// for a link, otherwise no.
+    ///
+    /// On a private channel, the client always asks, and keeps its own name inside the messages.
+    #[must_use]
+    pub fn name_from_key(mut self, asks: bool) -> Self {
+        self.name_from_key = asks;
         self
     }
 
@@ -262,6 +279,14 @@ impl Options {
         self
     }
 
+    /// The query for the key's name, if the client needs it (A12.1).
+    pub(crate) fn query(&self) -> Option<Frame> {
+        let config = &self.inner.config;
+        let asks = !self.is_bound && (self.name_from_key || self.secret.is_some());
+        let key = config.key.as_ref().filter(|_| asks)?;
+        Some(compose_query(&config.channel, key))
+    }
+
     pub(crate) fn history(&self) -> Result<HistoryOptions, Error> {
         let mut history = self.history.clone();
         history.send_only = !self.inner.receive;
@@ -309,6 +334,7 @@ impl From<Inner> for Options {
             resend: true,
             secret: None,
             is_bound: false,
+            name_from_key: false,
             history: HistoryOptions::default(),
             cursor: None,
             deletions: false,

@@ -34,6 +34,12 @@ pub(crate) struct Socket {
     tls: ClientConnection,
     /// Until the server has accepted it.
     upgrade: Option<UpgradeRequest>,
+    /// Known after the upgrade (A10.1).
+    pub(crate) answers_queries: bool,
+    /// A result of [`upgrade`](Self::upgrade) that was put back.
+    pub(crate) unread_upgrade: Option<(UpgradeResponse, bool)>,
+    /// A result of [`next`](Self::next) that was put back.
+    pub(crate) unread: Option<Incoming>,
     pub(crate) reader: Reader,
     /// For encrypted bytes.
     buffer: Vec<u8>,
@@ -69,6 +75,9 @@ impl Socket {
             stream,
             tls,
             upgrade: Some(upgrade),
+            answers_queries: false,
+            unread_upgrade: None,
+            unread: None,
             reader: Reader::of_server(target.max_message).skip_too_big(),
             buffer: vec![0; READ_BUFFER],
             plain: Vec::new(),
@@ -94,7 +103,7 @@ impl Socket {
     ) -> Result<Option<(UpgradeResponse, bool)>, DialFailure> {
         let Target { address, hints, .. } = target;
         let Some(upgrade) = &mut self.upgrade else {
-            return Ok(None);
+            return Ok(self.unread_upgrade.take());
         };
         if self.plain.is_empty() {
             match &self.end {
@@ -115,6 +124,7 @@ impl Socket {
         let Some((response, rest)) = received else {
             return Ok(None);
         };
+        self.answers_queries = upgrade.answers_queries();
         let has_entries = upgrade.has_entries();
         if has_entries {
             let most = target.max_message.saturating_add(ENVELOPE_MAX);
@@ -160,7 +170,7 @@ impl Socket {
 
     /// Whether [`next`](Self::next) has something to parse.
     pub(crate) fn has_input(&self) -> bool {
-        !self.plain.is_empty() || self.end.is_some()
+        !self.plain.is_empty() || self.end.is_some() || self.unread.is_some()
     }
 
     /// The next frame that has arrived.
@@ -168,6 +178,9 @@ impl Socket {
     /// # Errors
     /// The connection is lost, or the server violates the protocol.
     pub(crate) fn next(&mut self) -> io::Result<Option<Incoming>> {
+        if self.unread.is_some() {
+            return Ok(self.unread.take());
+        }
         while self.parsed < self.plain.len() {
             let (used, item) = self.reader.read(&mut self.plain[self.parsed..]);
             self.parsed += used;

@@ -33,7 +33,9 @@ pub(crate) fn run(
     if let Some(warning) = wildcard_warning(patterns.map(text_of)) {
         say(&format!("warning: --feed: {warning}"));
     }
-    let mut options = mles_client::Options::from(options).hints(TrustHints::COMMAND_LINE);
+    let mut options = mles_client::Options::from(options)
+        .hints(TrustHints::COMMAND_LINE)
+        .name_from_key(config.uid.is_none());
     if let Some(last) = config.last.or(wanted.live.then_some(0)) {
         options = options.last(last);
     }

@@ -5,26 +5,23 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::string::FromUtf8Error;
 
-use mles_common::client::private::sealed_size;
 use mles_common::client::{Options, chat};
 use mles_common::io::text::first_line;
 use mles_sansio::alert::Fields;
 use mles_sansio::{Frame, Name};
-use mles_server::config::{Publication, PublishInput};
+use mles_server::config::{CommandConfig, Publication, PublishInput};
 
 use crate::input::unreadable;
 use crate::say;
 
-/// Prepares the options, and returns the message unless each line of stdin is one.
+/// Prepares the options, and returns the content of the message unless each line of stdin is one.
 ///
 /// # Errors
-/// One line: the message can't be read, or is not UTF-8.
+/// One line: the message can't be read.
 pub(crate) fn prepare(
     options: &mut Options,
     source: &PublishInput,
-    form: &MessageFormat,
-    (filename, caption): (Option<&str>, Option<&str>),
-) -> Result<Option<Frame>, String> {
+) -> Result<Option<Vec<u8>>, String> {
     options.receive = false;
     // Confirms messages quickly: a pipe may have any number of lines.
     options.config.checkpoint = true;
@@ -44,7 +41,22 @@ pub(crate) fn prepare(
         }
         PublishInput::Lines => return Ok(None),
     };
-    let sender = Some(&*options.config.uid).filter(|name| chat::is_usable(name));
+    Ok(Some(payload))
+}
+
+/// Makes the message from the content that [`prepare`] has read.
+///
+/// # Errors
+/// One line: the text is not UTF-8, or the file's name is invalid.
+pub(crate) fn compose(
+    config: &CommandConfig,
+    task: &Publication,
+    sender: &Name,
+    payload: Vec<u8>,
+) -> Result<Frame, String> {
+    let form = MessageFormat::new(sender, task, &config.fields);
+    let (filename, caption) = (config.filename.as_deref(), config.caption.as_deref());
+    let sender = Some(&**sender).filter(|name| chat::is_usable(name));
     let has_caption = caption.is_some() || !form.fields.is_empty();
     let full_caption =
         has_caption.then(|| form.fields.compose_caption(caption.unwrap_or_default()));
@@ -60,7 +72,7 @@ pub(crate) fn prepare(
             file(&name, content).map_err(|error| format!("--file: {error}"))
         }
     };
-    let message = match (filename, source) {
+    let message = match (filename, &task.source) {
         (Some(name), _) => file(name, payload).map_err(|error| format!("--filename: {error}"))?,
         (None, PublishInput::File(file)) if caption.is_some() => attachment(&file.path, payload)?,
         // With `--binary`, a file gets no trailer: its receiver may be a program that expects the exact bytes.
@@ -71,10 +83,7 @@ pub(crate) fn prepare(
             |_| "text that is not UTF-8: give --binary to send the bytes, or --filename to send a file",
         )?,
     };
-    // The server decides about the size.
-    let size = sealed_size(message.payload.len()) + 2048;
-    options.config.queue_bytes = options.config.queue_bytes.max(size);
-    Ok(Some(message))
+    Ok(message)
 }
 
 /// The format of messages.
@@ -88,10 +97,10 @@ pub(crate) struct MessageFormat {
 
 impl MessageFormat {
     /// From the command line.
-    pub(crate) fn new(options: &Options, task: &Publication, fields: &Fields) -> Self {
+    pub(crate) fn new(sender: &Name, task: &Publication, fields: &Fields) -> Self {
         Self {
             is_binary: task.binary,
-            name: task.names.then(|| options.config.uid.clone()),
+            name: task.names.then(|| sender.clone()),
             fields: fields.clone(),
         }
     }
@@ -122,7 +131,7 @@ impl MessageFormat {
 /// program.
 #[derive(Debug, Default)]
 pub(crate) struct MessageSource {
-    form: MessageFormat,
+    pub(crate) form: MessageFormat,
     /// Messages passed to the client. It may not have accepted the last one yet.
     pub(crate) given: u64,
     /// Lines read.

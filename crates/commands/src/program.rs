@@ -77,6 +77,7 @@ impl Program {
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
             .key_is_bound(config.uid.is_some() && config.uid.as_deref() == config.link.bound_name())
+            .name_from_key(config.uid.is_none())
             .leave_out_too_big(!is_single)
             .resume(position);
         // A script that uses `pub` or `sub` may rely on 4002 to run only once.

@@ -6,14 +6,15 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
+use mles_common::client::private::sealed_size;
 use mles_common::client::{Event, Options};
 use mles_common::io::thread::lock;
-use mles_sansio::Frame;
 use mles_sansio::client::End;
-use mles_server::config::{CommandConfig, Publication};
+use mles_sansio::{Frame, Name};
+use mles_server::config::{CommandConfig, Publication, PublishInput};
 
 use crate::input::{LONGEST, read_lines};
-use crate::messages::{MessageFormat, MessageSource, prepare};
+use crate::messages::{MessageFormat, MessageSource, compose, prepare};
 use crate::program::{Program, ProgramEvent};
 use crate::{ConnectionStatus, code, say};
 
@@ -23,33 +24,58 @@ pub(crate) fn run(
     mut options: Options,
     task: &Publication,
 ) -> Result<ExitCode, String> {
-    let form = MessageFormat::new(&options, task, &config.fields);
+    let name = options.config.uid.clone();
+    let form = MessageFormat::new(&name, task, &config.fields);
+    // The name of the key is known only with the first connection (A12.1).
+    let contains_name =
+        task.names || config.filename.is_some() || matches!(task.source, PublishInput::File(_));
+    let mut awaits_name = contains_name && config.uid.is_none() && options.config.key.is_some();
+    let compose_as = |name: &Name, content: Option<Vec<u8>>| {
+        content
+            .map(|content| compose(config, task, name, content))
+            .transpose()
+    };
     // Steps that can fail come before the connection.
-    let message = prepare(
-        &mut options,
-        &task.source,
-        &form,
-        (config.filename.as_deref(), config.caption.as_deref()),
-    )?;
+    let content = prepare(&mut options, &task.source)?;
+    let mut kept_content = content.as_ref().filter(|_| awaits_name).cloned();
+    let message = compose_as(&name, content)?;
+    if let Some(message) = &message {
+        // The server decides about the size.
+        let size = sealed_size(message.payload.len()) + 2048;
+        options.config.queue_bytes = options.config.queue_bytes.max(size);
+    }
     // Without this limit, the jobs of a timer would pile up during a block.
     let waits_for_block = message.is_none() || options.config.patient;
     let program = Program::start(config, options)?;
     let client = &program.client;
     let mut publish = Publish::new(&config.url, task.timeout);
+    if awaits_name && message.is_some() {
+        publish.input_ended(Ok(()));
+    }
     let source = MessageSource::new(form, u64::from(message.is_some()));
     let source = Arc::new(Mutex::new(source));
-    let feed = Arc::clone(&source);
-    program.spawn(move |client, events| {
-        // Before the client can end. An error means that the program ends already.
-        let _ = events.send(ProgramEvent::InputEnded(send(client, &feed, message)));
-        client.finish();
-    })?;
+    let start_sending = |message| {
+        let feed = Arc::clone(&source);
+        program.spawn(move |client, events| {
+            // Before the client can end. An error means that the program ends already.
+            let _ = events.send(ProgramEvent::InputEnded(send(client, &feed, message)));
+            client.finish();
+        })
+    };
+    if !awaits_name {
+        start_sending(message)?;
+    }
     loop {
         let event = program.next(publish.deadline());
         let (given, accepted) = (lock(&source).given, program.accepted());
         match event {
             Some(ProgramEvent::Client(event, ..)) => {
                 let mut source = lock(&source);
+                if event == Event::Connected && std::mem::take(&mut awaits_name) {
+                    let name = client.name();
+                    source.form = MessageFormat::new(&name, task, &config.fields);
+                    start_sending(compose_as(&name, kept_content.take())?)?;
+                }
                 source.left_out(&client.take_left_out());
                 if let Event::Ended { end, why } = event {
                     return publish.ended(end, &why, source.outcome());

@@ -22,7 +22,8 @@ use crate::{ConnectionStatus, Step, after_write, code, say, show};
 /// Runs `talk` without a terminal.
 pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, String> {
     let terminal = io::stdout().is_terminal();
-    let mut talk = Talk::new(&config.url, &options, io::stdout(), terminal);
+    let mut talk = Talk::new(&config.url, io::stdout(), terminal);
+    let channel = options.config.channel.clone();
     let mut missing_secret = MissingSecret::new(config, &options);
     let program = Program::start(config, options)?;
     let given = Arc::new(AtomicU64::new(0));
@@ -38,6 +39,11 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
             Some(ProgramEvent::Client(event, ..)) => {
                 missing_secret.check(&event)?;
                 program.say_notes();
+                if event == Event::Connected && !talk.state.met {
+                    let (url, name) = (&talk.state.url, program.client.name());
+                    talk.state.greeting =
+                        Some(format!("mles: connected to {url}, {name} on {channel}"));
+                }
                 if matches!(event, Event::CaughtUp { .. }) && !program.client.rights().may_read() {
                     say(&format!("mles: {}", Denial::WriteOnly.reason()));
                 }
@@ -111,13 +117,9 @@ struct Talk<W> {
 
 impl<W: Write> Talk<W> {
     /// Prints to `out`; `terminal` tells whether that is one.
-    fn new(url: &str, options: &Options, out: W, terminal: bool) -> Self {
-        let (uid, channel) = (&options.config.uid, &options.config.channel);
-        let mut state = ConnectionStatus::new(url);
-        let url = &state.url;
-        state.greeting = Some(format!("mles: connected to {url}, {uid} on {channel}"));
+    fn new(url: &str, out: W, terminal: bool) -> Self {
         Self {
-            state,
+            state: ConnectionStatus::new(url),
             out,
             terminal,
             history: false,
@@ -193,7 +195,7 @@ mod tests {
     /// A line that was not sent replaces only a success.
     #[test]
     fn exit_codes() {
-        let mut talk = Talk::new("wss://h", &Options::new("u", "c"), io::sink(), false);
+        let mut talk = Talk::new("wss://h", io::sink(), false);
         let mut ended = |end, is_incomplete| {
             talk.is_incomplete = is_incomplete;
             let why = String::new();
@@ -207,13 +209,12 @@ mod tests {
 
     #[test]
     fn terminal_output_marks_history() {
-        let options = Options::new("u", "c");
         for (terminal, expected) in [
             (true, "* v has joined (history)\n~ a\n  b\n< (1 bytes)\n"),
             (false, "a\nb\n\u{1}\n"),
         ] {
             let mut out = Vec::new();
-            let mut talk = Talk::new("wss://h", &options, &mut out, terminal);
+            let mut talk = Talk::new("wss://h", &mut out, terminal);
             for (frame, age, joined) in [
                 (Frame::text("{}"), Age::History, Some("v".into())),
                 (Frame::text("a\nb"), Age::History, None),

@@ -90,9 +90,20 @@ impl UpgradeRequest {
     /// Whether the server has entries, once its response is received (E1.2).
     #[must_use]
     pub fn has_entries(&self) -> bool {
+        self.announces(ENTRIES)
+    }
+
+    /// Whether the server answers queries, once its response is received (A10.1).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn answers_queries(&self) -> bool {
+        self.announces("Mles-Query")
+    }
+
+    fn announces(&self, feature: &str) -> bool {
         let mut fields = [EMPTY_HEADER; HEADERS_MAX];
         let mut response = Response::new(&mut fields);
-        response.parse(&self.received).is_ok() && single(response.headers, ENTRIES) == Some(b"1")
+        response.parse(&self.received).is_ok() && single(response.headers, feature) == Some(b"1")
     }
 
     /// Parses the response at the start of `buf`; `None` if it is incomplete. Call it again with more bytes.

@@ -243,10 +243,10 @@ class Driver:
     async def _run(self) -> None:
         try:
             while True:
-                uid = self.protocol.uid
+                suffix = self.protocol.name_suffix
                 self._set_status(Status("connecting"))
                 delay = await self._attempt()
-                if self.protocol.uid == uid and self.protocol.name_refusal is None:
+                if self.protocol.name_suffix == suffix and self.protocol.name_refusal is None:
                     if not self.protocol.has_joined and not self._retry:
                         return self._stop(self._cannot_connect())
                     self._set_status(Status("waiting", self._problem, delay))
@@ -291,8 +291,9 @@ class Driver:
                 self._stop(ConnectionError(text))
             raise
         self._problem = "the connection was lost"
+        query = self.protocol.query() if socket.supports("Mles-Query") else None
         try:
-            await self._exchange(socket)
+            await (self._exchange(socket) if query is None else self._ask(socket, query))
         except Violation as violation:
             self._problem = f"the server has violated the protocol: {violation}"
         finally:
@@ -301,12 +302,22 @@ class Driver:
             # A close frame of the server that follows ours is only an answer.
             close = socket.protocol.close_rcvd if socket.protocol.close_rcvd_then_sent else None
             await self._hang_up(socket)
+        if query is not None and self.protocol.query() is None:
+            return await self._attempt()
         if close is not None:
             self._problem = describe_close(close.code)
             return self.protocol.closed(close.code, close.reason)
         if socket.protocol.close_sent is not None and socket.protocol.close_sent.code == 1009:
             raise Refused("the channel contains a message above 16 MiB, which this client cannot receive")
         return self.protocol.closed(_NORMAL_CLOSURE if socket.protocol.close_rcvd else None, "", socket.last_heard)
+
+    async def _ask(self, socket: Socket, query: str) -> None:
+        try:
+            with contextlib.suppress(ConnectionClosed):
+                await socket.send(query)
+                self.protocol.described(await asyncio.wait_for(socket.recv(), _JOIN_SECONDS))
+        except asyncio.TimeoutError:
+            self._problem = "the server did not respond in time"
 
     async def _exchange(self, socket: Socket) -> None:
         """Returns when the connection has ended, or should end."""

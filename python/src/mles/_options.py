@@ -27,6 +27,8 @@ class Options:
     cipher: Cipher | None = field(default=None, repr=False)
     may_rename: bool = False
     """Whether the client appends -2, -3 and so on to a uid that is in use."""
+    asks_name: bool = False
+    """Whether the name that the key is bound to replaces the uid (A12.1)."""
     waits_for_name: bool = False
     """Whether the client tries again while its name is in use, because another sender is about to leave."""
     is_feed: bool = False
@@ -74,6 +76,7 @@ def channel_options(
         key=_key(key, parts),
         cipher=cipher,
         may_rename=name is None or cipher is not None,
+        asks_name=(name is None and not parts.name) or uid != own_name,
         last=_last(last, live),
         start=None if since is None else start_of(since),
         position=position,
@@ -104,6 +107,7 @@ def feed_options(
         name=own_name,
         uid=own_name,
         key=_key(key, parts),
+        asks_name=name is None and not parts.name,
         is_feed=True,
         last=_last(last, live),
         position=cursor,

@@ -1,5 +1,6 @@
 """The client's side of the protocol, without I/O: headers, entries, feeds and reconnecting."""
 
+import json
 import math
 import re
 import secrets
@@ -110,7 +111,7 @@ class Protocol:
         self._compares_payloads = False
         self._avoids_entries = False
         self._has_gap = False
-        self._name_suffix = 1
+        self.name_suffix = 1
         self._name_deadline = math.inf
         self._tries_against_own_session = 0
         if self._header({}) is None or (self._feed and self._entries_header("0" * 32) is None):
@@ -132,6 +133,25 @@ class Protocol:
         if self._has_gap or self._compares_payloads:  # A later client must find a gap that no message has reported.
             return None
         return self._feed.cursor if self._feed else self._position.to_text(self.options.channel)
+
+    def query(self) -> str | None:
+        """The frame that asks for the key's name, while the client needs that name (A10.2)."""
+        options = self.options
+        if not options.asks_name or options.key is None or self.has_joined:
+            return None
+        channel = "" if options.is_feed else options.channel
+        return to_json({"query": channel, "auth": auth("\0", channel, options.key)})
+
+    def described(self, frame: str | bytes) -> None:
+        """Handles the reply to the query. The name inside private messages stays as it is (A12.1)."""
+        try:
+            uid = json.loads(frame).get("name", self.options.uid)
+        except (ValueError, AttributeError, RecursionError):
+            uid = None
+        if not isinstance(uid, str) or not uid:
+            raise Violation("the description of the key is malformed")
+        self.uid = uid
+        self.options = replace(self.options, uid=uid, asks_name=False)
 
     def opened(self, *, has_entries: bool, has_live: bool) -> str:
         """Starts a connection, and returns its header. The arguments come from the upgrade response."""
@@ -228,8 +248,8 @@ class Protocol:
         if code == _NAME_IN_USE and self._tries_against_own_session > 0:
             self._tries_against_own_session -= 1  # A proxy may still hold the lost connection open.
         elif code == _NAME_IN_USE and self._may_rename:
-            self._name_suffix += 1
-            self.uid = f"{self.options.uid}-{self._name_suffix}"
+            self.name_suffix += 1
+            self.uid = f"{self.options.uid}-{self.name_suffix}"
             self._backoff.reset()
         elif code == _NAME_IN_USE and self.options.waits_for_name and now < self._name_deadline:
             self._name_deadline = min(self._name_deadline, now + _NAME_WAIT_SECONDS)
@@ -246,7 +266,7 @@ class Protocol:
     @property
     def _may_rename(self) -> bool:
         # Resending relies on the same uid (P10), so the name is fixed after the first join.
-        return self.options.may_rename and not self.has_joined and self._name_suffix < _MAX_NAME_SUFFIX
+        return self.options.may_rename and not self.has_joined and self.name_suffix < _MAX_NAME_SUFFIX
 
     def _refusal(self, code: int, reason: str) -> str:
         text = _REFUSALS[code]

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use black_box::{Binary, Ended, Launch, Server, Signal, TempDir, Terminal, Tool, header, suite};
 use mles_client::{Error, Event, Options, Rights, Trust, blocking};
 
+mod introspection;
 mod many;
 
 suite! {

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::{DialError, DialFailure, connect, wait};
+use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::io::random;
 use mles_common::websocket::Incoming;
 use mles_sansio::access::Denial;
@@ -14,8 +14,9 @@ use rustix::event::{PollFd, PollFlags};
 use super::Update;
 use super::progress::{NoFeeds, Progress};
 use super::queue::Queue;
+use crate::query::{Dial, Dialed};
 use crate::socket::{Socket, Target};
-use crate::{Error, Event};
+use crate::{Error, Event, Frame};
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -43,6 +44,8 @@ enum Stop {
 pub(super) struct Reconnecting {
     target: Target,
     progress: Progress,
+    /// Until a dial has asked for the name of the key.
+    query: Option<Frame>,
     queue: Arc<Queue>,
     woken: UnixStream,
     retries_first: bool,
@@ -60,6 +63,7 @@ impl Reconnecting {
     pub(super) fn new(
         target: Target,
         progress: Progress,
+        query: Option<Frame>,
         queue: Arc<Queue>,
         woken: UnixStream,
         retries_first: bool,
@@ -67,6 +71,7 @@ impl Reconnecting {
         Self {
             target,
             progress,
+            query,
             queue,
             woken,
             retries_first,
@@ -112,11 +117,21 @@ impl Reconnecting {
     }
 
     fn dial(&mut self) -> Result<Box<Socket>, DialFailure> {
-        let (deadline, header) = (Instant::now() + DIAL_TIMEOUT, self.progress.begin());
-        let stream = connect(&self.target.address, deadline, &|| {
-            self.queue.is_abandoned()
-        })?;
-        let mut socket = Box::new(Socket::new(stream, &self.target)?);
+        let (deadline, mut header) = (Instant::now() + DIAL_TIMEOUT, self.progress.begin());
+        let dial = Dial {
+            target: &self.target,
+            deadline,
+            is_cancelled: &|| self.queue.is_abandoned(),
+        };
+        let Dialed {
+            mut socket,
+            bound_name,
+        } = dial.run(self.query.as_ref())?;
+        self.query = None;
+        if let Some(name) = bound_name {
+            self.progress.name = name;
+            header = self.progress.begin();
+        }
         while socket.upgrade(&self.target)?.is_none() {
             if deadline <= Instant::now() || self.queue.is_abandoned() {
                 let error = ErrorKind::TimedOut.into();

@@ -30,7 +30,7 @@ enum Stage {
 pub(super) struct NoFeeds;
 
 pub(super) struct Progress {
-    name: Name,
+    pub(super) name: Name,
     key: Option<Key>,
     list: List,
     last: Option<u64>,

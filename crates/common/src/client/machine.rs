@@ -12,7 +12,7 @@ use mles_sansio::client::{
 };
 use mles_sansio::envelope::Envelope;
 use mles_sansio::history::IdRange;
-use mles_sansio::{ConnId, Frame, Seed};
+use mles_sansio::{ConnId, Frame, Name, Seed};
 
 use super::{Event, Progress};
 use crate::client::dial::DialFailure;
@@ -142,6 +142,13 @@ impl Machine {
     /// Shares the name with the user's other devices. Call it before the first connection opens.
     pub fn set_device(&mut self, device: Device) {
         self.step(ClientInput::SetDevice(device));
+    }
+
+    /// See [`ClientInput::SetUid`].
+    #[doc(hidden)]
+    pub fn set_uid(&mut self, uid: Name) {
+        self.step(ClientInput::SetUid(uid));
+        *lock(&self.progress.name) = self.machine.config().uid.clone();
     }
 
     /// See [`Client::is_catching_up`].

@@ -4,10 +4,12 @@
 
 import { EXPOSED, FOLDER, fragmentIn, isHere, secrets } from './address.js';
 import { Channel, channels, invitations, removeUnwantedCopies, save, saveSoon, saved } from './channel.js';
+import { left } from './channel-store.js';
 import { edit, goOnWriting } from './composer.js';
 import { $, isTouch, isWebKit, make, on, setText, showStrings } from './dom.js';
 import { closeForm, showBlank, showFields, showLink, showRefusal } from './form.js';
 import { showHeader, showStatus } from './header.js';
+import { followKeys, tidyLeftChannels } from './keys.js';
 import { isPrivateLink, repairLink } from './mles.js';
 import { countText } from './model/channel-list.js';
 import { storedMark } from './model/reading.js';
@@ -20,6 +22,7 @@ import { hashOf, moreOf, parseHash, shortName } from './text.js';
 import { watchVersion } from './version.js';
 import { focusList, showList } from './views/channel-list-view.js';
 import { showConversation } from './views/conversation-view.js';
+import './views/lost-device-view.js';
 import './views/search-view.js';
 import { isRecording, showRecorder } from './views/voice-view.js';
 
@@ -141,8 +144,10 @@ function openList(channel = current ?? lastShown()) {
 function route(isStart) {
   if (isPrivateLink(location.hash)) return routePrivate();
   const link = parseHash(location.hash);
-  const known = channels.get(link.channel);
   const more = link.key === '' ? [] : moreOf(location.hash);
+  // The link of a new key also names the channels that the user has left.
+  if (left.names.includes(link.channel)) link.channel = more.find((name) => channels.has(name)) ?? link.channel;
+  const known = channels.get(link.channel);
   if (known !== undefined && (link.key === '' || link.key === known.client.key)) {
     known.openMore(more);
     return open(known);
@@ -200,6 +205,7 @@ function followStorage() {
     if (record === undefined && channel.isKept) remove(channel);
     const { status } = channel.state;
     if (record !== undefined && (status === 'elsewhere' || status === 'idle')) {
+      channel.isKept ||= channel.isLasting; // each window adds a granted channel, but only one stores it
       Object.assign(channel, { bell: record.bell, onlyMentions: record.onlyMentions === true });
       if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
       channel.model.conversation.reading.adopt(storedMark(record, Date.now()));
@@ -226,10 +232,12 @@ function seen() {
 on('open', open);
 on('link', (_, hash) => follow(hash));
 on('blank', () => openBlank());
-on('leave', (channel) => {
+on('leave', (channel, { forgetsKey = false } = {}) => {
+  if (!forgetsKey && channel.private === null) left.add(channel.name, channel.isLasting);
   if (channel.invitation !== null) invitations.leave(channel.invitation, channel.name);
   saved.remove(channel.name);
   remove(channel);
+  tidyLeftChannels();
 });
 on('status', (channel) => {
   if (isAwaitingChannels && channel.state.status === 'joined') {
@@ -268,6 +276,7 @@ $('add-device').addEventListener('click', async () => {
   $('people').close();
   (await loadPairingView()).addDevice(channel);
 });
+$('replaced-unpair').addEventListener('click', async () => (await loadPairingView()).unpairOthers());
 $('change').addEventListener('click', () => openRefusal(current));
 addEventListener('click', (event) => { // links to channels of this server stay in this window
   const link = event.target.closest?.('a');
@@ -345,6 +354,7 @@ $('unstarted').remove();
 if (!isWebKit()) document.querySelector('meta[name=viewport]').content += ', interactive-widget=resizes-content'; // WebKit would warn
 server.ask().then(showFields).then(() => visible?.model.conversation.changed());
 const restored = restore();
+followKeys();
 route(true);
 removeUnwantedCopies();
 for (const channel of restored) channel.connect(claims(channel));

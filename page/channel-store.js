@@ -2,7 +2,12 @@
 //
 // The channels of this window, and where the browser stores them.
 
-import { PATH } from './address.js';
+import { HERE, PATH } from './address.js';
+import { emit } from './dom.js';
+import { KeyDescriptions } from './key-descriptions.js';
+import { LeftChannels } from './left-channels.js';
+import { describeKey } from './mles.js';
+import { grantOf } from './model/access.js';
 import { ChannelList } from './model/channel-list.js';
 import { Device } from './model/device-copy.js';
 import { Owners } from './model/owners.js';
@@ -13,7 +18,19 @@ const SAVE_MS = 1000;
 /** In localStorage: this browser has kept a copy, so its database exists. */
 const COPIES = 'mles.copies';
 
-export const invitations = new Invitations(PATH);
+export const descriptions = new KeyDescriptions(
+  (key) => describeKey(HERE.href.replace(/^http/, 'ws'), { key }),
+  (key) => {
+    if (descriptions.statusOf(key) === 'rejected') invitations.setRejected(key, true);
+    if (descriptions.statusOf(key) === 'described') invitations.setRejected(key, false);
+    emit('described', null, key);
+  },
+);
+export const invitations = new Invitations(PATH, ({ key, name }, channel) => {
+  const description = descriptions.get(key);
+  return description && grantOf(description, channel, name);
+});
+export const left = new LeftChannels(PATH);
 export const saved = new Saved(PATH);
 export const owners = new Owners();
 /**

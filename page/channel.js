@@ -6,7 +6,7 @@ import { HERE, PATH, secrets } from './address.js';
 import { readReaction, writeReaction } from './alerts.js';
 import { isDerivedName, looksSealed } from './binary-message.js';
 import { emitSoon } from './changes.js';
-import { channels, deleteCopy, invitations, openCopy, owners, save, saveSoon, saved } from './channel-store.js';
+import { channels, deleteCopy, descriptions, invitations, left, openCopy, owners, save, saveSoon, saved } from './channel-store.js';
 import { readReference, readText, writeReference, writeText } from './chat.js';
 import { Connection, WindowLock } from './connection.js';
 import { belongsTo, deleteOnServer } from './deletion.js';
@@ -17,12 +17,12 @@ import { ChatModel } from './model/chat-model.js';
 import { isAmendment, isReaction } from './model/entry.js';
 import { stateOf, storedItems } from './model/outbox.js';
 import { DEVICE, loadPairing } from './person.js';
-import { closeProblem } from './problems.js';
 import { fetchWithKey } from './proxy-login.js';
-import { explainKey, explainRefusal, missingText, server } from './server.js';
+import { advise, noteRefusal } from './refusals.js';
+import { explainRefusal, missingText, server } from './server.js';
 import { CHANNELS_MAX, fragmentOf, load } from './storage.js';
 import { t } from './strings.js';
-import { People, hashOf, shortName } from './text.js';
+import { People, hashOf } from './text.js';
 
 const RETRY_PAUSE_MS = 10 * 60_000; // between two reloads that try a refused invitation: the operator may ban repeated tries
 const IS_RELOAD = performance.getEntriesByType('navigation')[0]?.type === 'reload';
@@ -39,6 +39,8 @@ export class Channel {
   state = { status: 'idle' };
   hasHistory = false; // the client has received one
   isKept = false; // localStorage has a record
+  isGranted = false; // a key has added the channel, without the user's request
+  isChosen = false; // the user has chosen name and key, and the server has not accepted them yet
   needsKey = false; // as far as is known
   remembersKey = false;
   refusal = null; // the close reason, while the server does not know the key. Only the user starts another try.
@@ -51,7 +53,8 @@ export class Channel {
   people = new People();
   #lock = null;
   #makeClient = null;
-  #isChosen = false; // the user has chosen name and key, and they are not stored yet
+  #isChanged = false; // the name and the key are not stored yet
+  #former = null; // { key, invitation, isRevoked } from before that change
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
   #latestAt = Date.now(); // until a message tells
 
@@ -76,7 +79,7 @@ export class Channel {
     try {
       const channel = record.private ? new secrets.page.PrivateChannel(record.channel, record) : new Channel(record.channel);
       const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
-      Object.assign(channel, { isKept, needsKey, remembersKey, bell, onlyMentions: record.onlyMentions === true, shownAt, draft: String(draft) });
+      Object.assign(channel, { isKept, needsKey, remembersKey, bell, onlyMentions: record.onlyMentions === true, isGranted: record.isGranted === true, shownAt, draft: String(draft) });
       channel.context = typeof record.context?.summary === 'string' ? record.context : null;
       channel.#latestAt = Number(record.latestAt) || 0;
       // A device that had to be `Bob-2` tries `Bob` again, unless its waiting texts begin with the old name.
@@ -179,11 +182,11 @@ export class Channel {
   /** Updates the record in localStorage, unless another window has the channel. */
   keep(members = {}) {
     if (!this.isKept || this.state.status === 'elsewhere') return;
-    const { needsKey, bell, onlyMentions, latestAt, shownAt, draft, context, refusal } = this;
+    const { needsKey, isGranted, bell, onlyMentions, latestAt, shownAt, draft, context, refusal } = this;
     const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
     const people = this.hasHistory && { people: this.keepsCopy ? this.people : undefined };
-    saved.keep(this.name, { key, ...people, ...this.model.storedNotes, needsKey, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    saved.keep(this.name, { key, ...people, ...this.model.storedNotes, needsKey, isGranted, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
   }
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */
@@ -197,25 +200,47 @@ export class Channel {
     deleteCopy(this.name);
   }
 
-  /** Joins as the user has asked. Under the same name, the conversation goes on. */
-  join({ name, key, invitation, remembersKey }) {
+  /** Joins as the user has asked. */
+  join(credentials) {
+    this.isChosen ||= credentials.key !== this.client?.key || credentials.name !== this.client.name;
+    this.#change(credentials);
+    this.retry();
+  }
+
+  /** Joins again because a key has changed. */
+  follow(credentials) {
+    const { hasHistory } = this;
+    this.#change(credentials, true);
+    Object.assign(this, { hasHistory, refusal: null, needsKey: true });
+    this.connect(false);
+  }
+
+  /** Under the same name, the conversation goes on. */
+  #change({ name, key, invitation, remembersKey }, retryFirst = false) {
+    if (this.isKept && ![key, ''].includes(this.client.key)) this.#former ??= { key: this.client.key, invitation: this.invitation, isRevoked: this.#isRevoked };
     const bound = invitation?.name ?? '';
     Object.assign(this, { remembersKey, needsKey: false });
-    this.#isChosen = true;
+    this.#isChanged = true;
     if (this.client !== null && (this.invitation?.name ?? '') === bound && (bound !== '' || this.client.name === name)) {
       this.client.key = key;
       this.invitation = invitation;
     } else {
       if (this.client !== null) this.#takeBackUnsent();
-      this.#begin({ name, key, invitation }, false);
+      this.#begin({ name, key, invitation }, retryFirst);
     }
-    this.retry();
+  }
+
+  /** `mles revoke` lets a key expire. */
+  get #isRevoked() {
+    return this.refusal !== null || this.state.isExpired === true;
   }
 
   /** Opens the further channels of an invitation (Y4.1). */
   openMore(names) {
     const { client: { name, key }, invitation, isLasting } = this;
-    for (const channel of names) Channel.add({ channel, name, key, invitation: invitation && { ...invitation, channel }, isLasting });
+    for (const channel of names.filter((named) => !left.names.includes(named))) {
+      Channel.add({ channel, name, key, invitation: invitation && { ...invitation, channel }, isLasting, isGranted: true });
+    }
   }
 
   /** Connects because the user asks for it, even with a key that the server has refused. */
@@ -317,7 +342,7 @@ export class Channel {
   /** Until #dial() has the position from the device's copy, the client only holds the name and the key. */
   #begin({ name, key, invitation = null }, retryFirst) {
     const link = HERE.href.replace(/^http/, 'ws') + (invitation === null ? '#' : fragmentOf(invitation));
-    this.#makeClient = (options) => this.newClient(link, { marked: true, retryFirst, device: DEVICE, fetch: fetchWithKey, ...options });
+    this.#makeClient = (options) => this.newClient(link, { marked: true, watchKey: true, retryFirst, device: DEVICE, fetch: fetchWithKey, ...options });
     const client = this.#makeClient({ name, key });
     this.disconnect();
     this.model.release(true);
@@ -335,6 +360,10 @@ export class Channel {
     this.model.use(client, this.name);
     const on = (type, run) => client.addEventListener(type, (event) => { if (this.client === client) run(event); });
     on('status', (event) => this.#setState(event));
+    on('access', () => {
+      descriptions.refresh(client.key, client.access);
+      emit('status', this);
+    });
     on('live', () => {
       this.hasHistory = true;
       this.#remember();
@@ -359,9 +388,13 @@ export class Channel {
     const { more = [], ...rest } = this.invitation ?? {};
     if (more.length > 0) this.invitation = rest; // a channel that the user leaves later must not return
     const { client, invitation } = this;
-    const isNew = this.#isChosen || !this.isKept;
+    const isNew = this.#isChanged || !this.isKept;
     if (isNew && invitation !== null && this.private === null && this.isLasting) invitations.keep(invitation, client);
-    this.#isChosen = false;
+    if (client.key !== '' && this.isLasting) left.begin();
+    if (this.isChosen && this.#former !== null && invitation !== null) left.takeOlder([this.name]);
+    if (isNew) left.delete(this.name);
+    this.#retireFormerKey();
+    this.isChosen = this.#isChanged = false;
     if (this.isKept && !this.isLasting) saved.remove(this.name);
     this.isKept = this.isLasting;
     this.needsKey = client.key !== '';
@@ -377,16 +410,26 @@ export class Channel {
       if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
         other.client.key = client.key;
         Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
-      } else if (isRefused && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
-        // The operator has revoked the person's key, and has sent a new invitation.
-        other.#begin({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name } }, true);
-        other.#isChosen = true;
+      } else if (client.access === undefined && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
+        // The server does not describe keys, so only the name shows that this invitation replaces the revoked one.
+        other.#change({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name }, remembersKey: false }, true);
       } else if (!isRefused || other.client.key !== client.key) {
         continue;
       }
       other.refusal = null;
       other.connect(false);
     }
+  }
+
+  /** After a join with another key, the former key stays stored. */
+  #retireFormerKey() {
+    const former = this.#former;
+    this.#former = null;
+    if (former === null || former.key === this.client.key) return;
+    if (former.invitation !== null && this.isLasting) invitations.retain(former.invitation);
+    if (!former.isRevoked) return;
+    invitations.setRejected(former.key, true);
+    emit('replaced', this, former.key);
   }
 
   /** A reload counts as the user's request to try a refused invitation again, because a wall display may have no other input. */
@@ -432,10 +475,10 @@ export class Channel {
   }
 
   #setState({ status, code, reason = '', text = '', opened, retryIn }) {
-    const state = { status, code, reason, retryAt: performance.now() + retryIn, ...this.#advise({ status, code, reason, text, opened }) };
+    const state = { status, code, reason, retryAt: performance.now() + retryIn, ...advise(this, { status, code, reason, text, opened }) };
     this.state = state;
     if (status === 'joined') channels.set(this.name, this);
-    if (code === 4001) this.#noteRefusal(state);
+    if (code === 4001) noteRefusal(this);
     if (code === 1006 && opened === false) {
       explainRefusal().then((cause) => {
         if (cause === null || this.state !== state) return;
@@ -444,32 +487,5 @@ export class Channel {
       });
     }
     emit('status', this);
-  }
-
-  /** What a close means for the user: { text, field, isUnknown }, as in server.js. `said` is the sentence of mles.js. */
-  #advise({ status, code, reason, text: said, opened }) {
-    const { client: { key, name }, invitation } = this;
-    if (code === undefined) return { text: said };
-    if (code === 4000) return { text: t('nameRefused'), field: 'name' };
-    if (code === 4001) return explainKey({ reason, said, key, isInvited: invitation !== null, hasKeys: server.hasKeys });
-    if (code !== 4002 || invitation?.name) return { text: t(closeProblem({ status, code, reason, opened })) };
-    return { text: t('nameTaken', shortName(name)), field: 'name' };
-  }
-
-  /** After 4001: the next try does not repeat the mistake, on this channel or another one. The key stays stored. */
-  #noteRefusal(state) {
-    const { invitation, client: { key } } = this;
-    if (invitation !== null) {
-      if (state.isUnknown) invitations.suspend(key);
-      else if (state.field !== 'name') invitations.refuse(invitation, this.name);
-      else if (invitation.name !== '') invitations.offer({ ...invitation, name: '' }); // the user may type the name
-    }
-    if (!state.isUnknown) return;
-    server.needsKey ||= !server.hasKeys;
-    const others = [...channels.values()].filter((other) => other !== this && key !== '' && other.client.key === key);
-    for (const channel of [this, ...others]) Object.assign(channel, { refusal: key === '' ? null : state.reason, needsKey: true, state });
-    for (const other of others) other.disconnect();
-    for (const other of others) emit('status', other);
-    save(); // the next page must know of the refusal
   }
 }

@@ -4,9 +4,12 @@
 
 import { EXPOSED, fragmentIn, isHere, pageOf } from './address.js';
 import { Channel, channels, invitations } from './channel.js';
+import { descriptions } from './channel-store.js';
 import { confirmStep } from './confirm.js';
-import { $, emit, isWebKit, make, nameElement, on, onSubmit } from './dom.js';
+import { $, button, emit, isWebKit, make, nameElement, on, onSubmit } from './dom.js';
+import { otherChannels, tidyLeftChannels } from './keys.js';
 import { isPrivateLink, repairLink } from './mles.js';
+import { grantOf, namedChannels } from './model/access.js';
 import { loadPairing } from './person.js';
 import { joinProblem } from './problems.js';
 import { server } from './server.js';
@@ -19,6 +22,7 @@ const NAME = 'mles.name'; // in localStorage
 
 const fields = { name: $('name'), channel: $('channel'), key: $('key') };
 let target = null; // the Channel that is being joined, or was refused
+let refusedName = ''; // what the name field contained after that refusal
 
 const chosenChannel = () => tidy(fields.channel.value) || LOBBY;
 const lastName = () => load('localStorage', NAME) || '';
@@ -48,6 +52,19 @@ export function showFields() {
   if (server.needsKey && invited === null && document.activeElement === $('enter')) fields.key.focus();
 }
 
+/** Offers the channels that a stored key or the refused one names, and that are not in the list. */
+function showSuggestions() {
+  const named = new Set([...otherChannels(), ...namedChannels(descriptions.get(target?.client?.key))]);
+  const names = [...named].filter((name) => !channels.has(name)).slice(0, CHANNELS_MAX);
+  const choose = (name) => {
+    fields.channel.value = name;
+    showFields();
+    join();
+  };
+  $('suggestions').replaceChildren(...names.map((name) => button('quiet', () => choose(name), nameElement(name))));
+  $('suggestions').parentNode.hidden = names.length === 0 || $('channel-field').hidden;
+}
+
 function show(fault, field, asksChannel = !$('channel-field').hidden) {
   $('join-hint').textContent = fault;
   $('channel-field').hidden = !asksChannel;
@@ -55,6 +72,7 @@ function show(fault, field, asksChannel = !$('channel-field').hidden) {
   $('other-name').hidden = true;
   $('new-private').hidden = !asksChannel;
   $('join-title').replaceChildren(...parts(asksChannel ? 'joinAny' : 'joinNamed', nameElement(fields.channel.value)));
+  showSuggestions();
   showFields();
   field.focus();
 }
@@ -92,6 +110,7 @@ export function showRefusal(channel) {
   show(text, wrong, wrong === fields.channel || !$('channel-field').hidden);
   $('other-name').hidden = code !== 4002 || wrong !== fields.name;
   $('other-name').replaceChildren(...parts('joinAs', nameElement(nextName(client.name))));
+  refusedName = fields.name.value;
   wrong.select?.();
 }
 
@@ -140,6 +159,12 @@ on('status', (channel) => {
   else if (channel.hasEnded) showRefusal(channel);
   else if (channel.state.status !== 'connecting') $('join-hint').textContent = channel.state.text;
 });
+on('described', (_, key) => {
+  if (!$('suggestions').contains(document.activeElement)) showSuggestions();
+  if (target?.client.key !== key || target.state.field !== 'name' || fields.name.value !== refusedName) return;
+  const name = grantOf(descriptions.get(key), target.name)?.name;
+  if (name) [fields.name.value, $('join-hint').textContent] = [name, t('keyRenamed')];
+});
 onSubmit($('join-form'), join);
 for (const field of [fields.channel, fields.key]) field.addEventListener('input', showFields);
 fields.channel.addEventListener('paste', (event) => {
@@ -160,7 +185,8 @@ $('forget').addEventListener('click', () => {
   confirmStep({ title: t('forgetQuestion'), warnings, links, action: t('forget') }, () => {
     invitations.forget(invited);
     if (loadPairing()?.invitation?.key === invited.key) emit('unpair', null); // the other devices keep their channels
-    for (const channel of opened) emit('leave', channel);
+    for (const channel of opened) emit('leave', channel, { forgetsKey: true });
+    tidyLeftChannels();
     show('', fields.name);
   });
 });

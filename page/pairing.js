@@ -7,8 +7,10 @@
 
 import { PATH } from './address.js';
 import { Channel, channels, invitations, save } from './channel.js';
+import { descriptions, left } from './channel-store.js';
 import { WindowLock } from './connection.js';
 import { emit, on, toast } from './dom.js';
+import { grantOf } from './model/access.js';
 import { Sharing, adoptRead, firstMark, settingOf } from './model/sharing.js';
 import { EMPTY, keyOf, merge } from './model/snapshot.js';
 import { PAIRING_ITEM, loadPairing, storePairing } from './person.js';
@@ -30,8 +32,9 @@ import { shortName } from './text.js';
 const SYNC_MS = 300;
 /** The least time between a refusal of the personal channel and the next attempt. */
 const RETRY_MS = 60_000;
+const ANY_PERSONAL_CHANNEL = `~${'A'.repeat(22)}`;
 
-/** @type {{ connection: PersonalChannel, secret: string, refusedAt?: number } | null} */
+/** @type {{ connection: PersonalChannel, secret: string, refusedAt?: number, description?: object } | null} */
 let current = null;
 /** Why the devices cannot exchange their state at present, or ''. */
 let problem = '';
@@ -120,6 +123,7 @@ export async function pair(record, check = () => {}, first = EMPTY) {
   if (!storePairing({ ...record, person, sharing })) throw new Error(t('pairingNotStored'));
   if (record.invitation !== null && channels.size === 0) invitations.offer(record.invitation);
   adding.clear();
+  emit('described', null, record.invitation?.key); // the key of the link now counts as stored
   lock.take(true);
 }
 
@@ -133,6 +137,7 @@ export function pairWithNewSecret(record) {
   const sharing = new Sharing(record.sharing);
   // A device that is paired already has its channels in the state, and `sync()` applies the changes.
   if (sharing.state === EMPTY) sharing.reconcile(allChannels().map(localOf));
+  sharing.noteLeft(left.names);
   const renewed = { ...record, secret: newSecret(), sharing: sharing.toJSON() };
   return pair(renewed, undefined, sharing.state);
 }
@@ -154,8 +159,14 @@ function connect(record) {
   const credentials = credentialsOf(record);
   // A key that the user has typed is gone after the last channel, but that leave must be shared.
   credentials.key ||= current?.connection.key ?? '';
-  const mayRetry = performance.now() - (current?.refusedAt ?? Infinity) > RETRY_MS;
-  if (current?.secret === secret && current.connection.key === credentials.key && !mayRetry) return;
+  const description = descriptions.get(credentials.key);
+  const hasChanged =
+    description !== current?.description && grantOf(description, ANY_PERSONAL_CHANNEL) !== null;
+  const mayRetry =
+    performance.now() - (current?.refusedAt ?? Infinity) > (hasChanged ? 0 : RETRY_MS);
+  const isSame =
+    current?.connection.key === credentials.key && current.connection.name === credentials.name;
+  if (current?.secret === secret && isSame && !mayRetry) return;
   // The channels try a key first, because the server may ban an address that repeats a wrong one.
   const isTried =
     channels.size === 0 || allChannels().some(({ state }) => state.status === 'joined');
@@ -183,11 +194,13 @@ function connect(record) {
         const recovers = event.status === 'waiting' && event.code !== 1009;
         if (recovers || current === null) return;
         current.refusedAt = performance.now();
-        if (isNews) toast(t('pairingFailed', problem));
+        if (event.reason.startsWith('this key is ')) descriptions.refresh(credentials.key);
+        if (isNews && !event.reason.startsWith('this key is for another name'))
+          toast(t('pairingFailed', problem));
       },
     },
   );
-  current = { connection, secret };
+  current = { connection, secret, description };
 }
 
 /**
@@ -228,6 +241,7 @@ function sync() {
   if (!lock.isHeld) return;
   const sharing = new Sharing(record.sharing);
   const { removed, unshared, kept, added } = sharing.reconcile(allChannels().map(localOf));
+  if (current?.connection.isLive) sharing.noteLeft(left.names);
   if (!store(record, sharing)) return;
   for (const { owner } of removed) emit('leave', owner);
   for (const { owner } of unshared) toast(t('leftElsewhere', shortName(owner.title)));
@@ -249,6 +263,7 @@ function localOf(channel) {
       ...(channel.private && { title: channel.private.title }),
     },
     mayShare: channel.isKept,
+    isGranted: channel.isGranted && channel.shownAt === 0,
     hasUnsent: channel.hasUnsent,
     readId: channel.model.conversation.reading.mark?.id,
   };
@@ -317,6 +332,33 @@ async function add(join, record) {
   });
 }
 
+/**
+ * Follows a change of the key for the personal channel.
+ *
+ * @param {string} oldKey
+ * @param {{ key: string, name: string }} credentials
+ */
+function updateInvitation(oldKey, { key, name }) {
+  const record = loadPairing();
+  if (record?.invitation?.key !== oldKey || (key === oldKey && name === record.invitation.name))
+    return;
+  storePairing({ ...record, invitation: { ...record.invitation, key, name } });
+  syncSoon();
+}
+
+on('replaced', (/** @type {AnyChannel} */ { invitation, client }, /** @type {string} */ oldKey) => {
+  if (invitation !== null && client.rights === 'read+write') updateInvitation(oldKey, invitation);
+});
+on('described', (/** @type {null} */ _, /** @type {string} */ key) => {
+  const grant = grantOf(
+    descriptions.get(key),
+    ANY_PERSONAL_CHANNEL,
+    loadPairing()?.invitation?.name,
+  );
+  if (grant === null) return;
+  updateInvitation(key, { key, name: grant.name });
+  syncSoon();
+});
 on('leave', (/** @type {AnyChannel} */ channel) =>
   change((sharing) => sharing.leave(identityOf(channel))),
 );

@@ -3,6 +3,7 @@
 // The connection on which a person's devices exchange snapshots (spec/devices.md, Y5).
 
 import { HERE } from './address.js';
+import { descriptions } from './channel-store.js';
 import { Connection } from './connection.js';
 import { EMPTY, merge, newsOf, parseSnapshot } from './model/snapshot.js';
 import { DEVICE } from './person.js';
@@ -26,6 +27,8 @@ const MARKS_BURST = 5;
 export class PersonalChannel {
   /** @type {string} */
   key;
+  /** @type {string} */
+  name;
   /** @type {PrivateClient} */
   #client;
   /** What the channel's history contains. */
@@ -49,9 +52,11 @@ export class PersonalChannel {
       device: DEVICE,
       isPersonal: true,
       marked: true,
+      watchKey: true,
       Client,
     });
-    [this.key, this.#client] = [key, client];
+    [this.key, this.name, this.#client] = [key, name, client];
+    client.addEventListener('access', () => descriptions.refresh(key, client.access));
     client.addEventListener('message', ({ data }) => {
       const snapshot = parseSnapshot(data);
       if (snapshot === null) return listener.ignored();

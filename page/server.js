@@ -73,7 +73,7 @@ const REFUSALS = {
   'this key is for another name': { text: 'keyName', field: 'name' },
   'this key is not for this channel': { text: 'keyChannel', field: 'channel' },
   'this key has too many private channels': { text: 'tooManyPrivate' },
-  'this key has expired': { text: 'keyExpired' },
+  'this key has expired': { text: 'keyExpired', isExpired: true },
   'this key was withdrawn': { text: 'keyWithdrawn', isUnknown: true },
   'this key may only read': { text: 'keyReads' },
   'this key may only write': { text: 'keyWrites' },

@@ -43,7 +43,7 @@ function keysOf(storage) {
 // --- Channels ---
 //
 // localStorage has an item for each channel, so that windows do not overwrite each other's channels:
-//   { channel, name, key, people, needsKey, bell, onlyMentions, readMark, latestAt, shownAt, draft, context, refusal, retriedAt }
+//   { channel, name, key, people, needsKey, isGranted, bell, onlyMentions, readMark, latestAt, shownAt, draft, context, refusal, retriedAt }
 // sessionStorage has a list of records for this tab, which wins after a reload:
 //   { channel, name, key, needsKey, isLasting, wasKept, invitation, readMark, place, draft, context, outbox, refusal, retriedAt }
 // Release 0.1.0 stored `readUntil`, `unsent` and `unsure`, which model/reading.js and model/outbox.js convert.
@@ -104,9 +104,7 @@ export class Saved {
 // --- Invitations (spec/access.md) ---
 //
 // An invitation is { channel, key, name, isReadOnly, joinedAs }. `channel` is '' if the key is for many channels, `name` is ''
-// unless the key is bound to one, and `joinedAs` is the name of the last join.
-
-const KEPT_MAX = 100;
+// unless the key is bound to one, and `joinedAs` is the name of the last join. `isRejected` is set while the server rejects the key.
 
 const isInvitation = (value) => ['channel', 'key', 'name'].every((member) => typeof value?.[member] === 'string');
 
@@ -119,9 +117,15 @@ export class Invitations {
   #offered; // that one, or the one whose channel the user has just left; or null
   #refused = new Set(); // channels and keys that the server has refused together
   #suspended = new Set(); // keys that the server does not know at present
+  #grantOf;
 
-  /** `path`: of the server, because a proxy may have several below one origin. */
-  constructor(path) {
+  /**
+   * @param {string} path Of the server, because a proxy may have several below one origin.
+   * @param {(invitation: { key: string, name: string }, channel: string) => { name: string } | null | undefined} grantOf What a
+   *   key allows on a channel: null for nothing, undefined if the server has not told.
+   */
+  constructor(path, grantOf = () => undefined) {
+    this.#grantOf = grantOf;
     this.#item = `mles.invitations${path}`;
     for (const storage of ['localStorage', 'sessionStorage']) mergeOld(storage, this.#item);
     this.#offered = loadList('sessionStorage', this.#item).find(isInvitation) ?? null;
@@ -129,16 +133,16 @@ export class Invitations {
 
   /** The channel of the latest invitation, or ''. */
   get channel() {
-    return (this.#offered ?? this.#kept[0])?.channel ?? '';
+    return (this.#offered ?? this.kept[0])?.channel ?? '';
   }
 
   /** The invitations with which a channel was joined, the latest first. */
   get joined() {
-    return this.#kept.filter(({ channel }) => channel !== '');
+    return this.kept.filter(({ channel }) => channel !== '');
   }
 
   /** Other tabs change the list, too. */
-  get #kept() {
+  get kept() {
     return loadList('localStorage', this.#item).filter(isInvitation);
   }
 
@@ -150,7 +154,7 @@ export class Invitations {
 
   /** The best invitation for a channel, or null. One for another channel may do: a link names only the first of its key. */
   find(channel) {
-    const kept = this.#kept;
+    const kept = this.kept;
     const offered = this.#offered === null ? [] : [this.#offered];
     const ranked = [
       ...offered.filter((it) => it.channel === channel || it.channel === ''),
@@ -158,19 +162,40 @@ export class Invitations {
       ...kept.filter((it) => it.channel === ''),
       ...[...offered, ...kept].filter(({ key }) => !this.isSuspended(key)),
     ];
-    return ranked.find(({ key }) => !this.#refused.has(`${channel}\n${key}`) && !this.isSuspended(key)) ?? ranked[0] ?? null;
+    const isUntried = ({ key, isRejected }) => !this.#refused.has(`${channel}\n${key}`) && !this.isSuspended(key) && !isRejected;
+    const mayOpen = (invitation) => {
+      const grant = this.#grantOf(invitation, channel);
+      return grant === undefined ? isUntried(invitation) : grant !== null;
+    };
+    const best = ranked.find(mayOpen) ?? ranked.find(isUntried) ?? ranked.find(({ channel: own, isRejected }) => !isRejected || own === channel) ?? ranked[0];
+    if (best === undefined) return null;
+    return best === this.#offered ? best : { ...best, name: this.#grantOf(best, channel)?.name ?? best.name };
   }
 
   /** The server has let a client in with this invitation. */
   keep(invitation, { channel, name, rights }) {
     const { key } = invitation;
-    const joined = { ...invitation, channel, isReadOnly: rights === 'read', joinedAs: name };
+    const joined = { ...invitation, channel, isReadOnly: rights === 'read', joinedAs: name, isRejected: undefined };
     const isForMany = invitation.channel === '';
-    const others = this.#kept.filter((it) => it.channel !== channel && !(isForMany && it.channel === '' && it.key === key));
+    const others = this.kept.filter((it) => it.channel !== channel && !(isForMany && it.channel === '' && it.key === key));
     const kept = [joined, ...(isForMany ? [{ ...joined, channel: '' }] : []), ...others];
-    const isStored = store('localStorage', this.#item, kept.slice(0, KEPT_MAX));
+    const replaced = this.kept.find((other) => other.channel === channel);
+    const isStored = store('localStorage', this.#item, kept);
+    if (replaced !== undefined) this.retain(replaced);
     this.#refused.delete(`${channel}\n${key}`);
     if (isStored && this.#offered?.key === key) this.offer(null);
+  }
+
+  /** Keeps a key whose channel has changed to another key, because it may open further channels. */
+  retain(invitation) {
+    const kept = this.kept;
+    if (!kept.some(({ key }) => key === invitation.key)) store('localStorage', this.#item, [...kept, { ...invitation, channel: '' }]);
+  }
+
+  setRejected(key, isRejected) {
+    const changes = (invitation) => invitation.key === key && Boolean(invitation.isRejected) !== isRejected;
+    const kept = this.kept;
+    if (kept.some(changes)) store('localStorage', this.#item, kept.map((invitation) => (changes(invitation) ? { ...invitation, isRejected } : invitation)));
   }
 
   /** The user leaves a channel. Until a reload, the invitation can open another one. One for many channels stays. */
@@ -200,7 +225,7 @@ export class Invitations {
 
   /** Whether the key of an invitation stays stored if the user leaves a channel. */
   outlasts({ key }, channel) {
-    return this.#kept.some((it) => it.key === key && it.channel !== channel);
+    return this.kept.some((it) => it.key === key && it.channel !== channel);
   }
 
   forget({ key }) {
@@ -209,7 +234,7 @@ export class Invitations {
   }
 
   #remove(isGone) {
-    const kept = this.#kept.filter((it) => !isGone(it));
+    const kept = this.kept.filter((it) => !isGone(it));
     store('localStorage', this.#item, kept.length === 0 ? null : kept);
   }
 }

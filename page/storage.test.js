@@ -59,6 +59,19 @@ test('each channel has its own key, which a link replaces only when the server a
   assert.equal(newTab().find('garden').key, 'new');
 });
 
+test('a key stays stored when another key takes its only channel, and is used where it is allowed', () => {
+  const invitations = newBrowser();
+  join(invitations, 'garden', 'old');
+  join(invitations, 'garden', 'new');
+  const described = new Invitations('', ({ key }, channel) => (channel === `for ${key}` ? { name: 'Bob' } : null));
+  for (const key of ['old', 'new']) {
+    const found = described.find(`for ${key}`);
+    assert.deepEqual([found.key, found.name], [key, 'Bob']);
+  }
+  invitations.setRejected('old', true);
+  assert.equal(newTab().find('shed').key, 'new');
+});
+
 test('a key for many channels stays until it is forgotten', () => {
   const invitations = newBrowser();
   invitations.offer(invitation('', 'owner'));

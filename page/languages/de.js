@@ -10,6 +10,7 @@ export default {
   joinNamed: '{0} beitreten',
   leadAny: 'Schreib mit allen, die denselben Kanalnamen haben.',
   leadInvited: 'Du bist eingeladen. Wähle einen Kanal.',
+  suggestions: 'Deine Einladung gilt auch für:',
   leadBound: 'Deine Einladung gilt für diesen Namen.',
   leadName: 'Wähle den Namen, den andere sehen.',
   yourName: 'Dein Name',
@@ -38,6 +39,10 @@ export default {
   nameOwned: 'Dieser Name gehört jemand anderem. Wähle einen anderen Namen.',
   keyName: '{0} gilt für einen anderen Namen. Gib diesen Namen ein.',
   keyChannel: '{0} gilt nicht für diesen Kanal. Prüfe seinen Namen oder bitte um eine Einladung.',
+  keyRenamed:
+    'Dieser Schlüssel gilt für einen anderen Namen, der jetzt eingetragen ist. Tritt erneut bei, um ihn zu verwenden.',
+  channelRemoved:
+    'Dein Zugang zu diesem Kanal wurde entfernt. Frage den Betreiber des Servers, wenn du ihn noch brauchst.',
   keyExpired: '{0} ist abgelaufen. {1}',
   keyWithdrawn: '{0} wurde zurückgezogen. {1}',
   keyUnknown: '{0} wurde zurückgezogen, oder der Link ist unvollständig. {1}',
@@ -354,6 +359,12 @@ export default {
   snapshotIgnored:
     'Eine Aktualisierung für deine Geräte war beschädigt oder kam von Fremden. Die Seite hat sie ignoriert.',
   leavesEverywhere: 'Du verlässt diesen Kanal auf allen deinen gekoppelten Geräten.',
+  keyReplaced: 'Dein Schlüssel wurde ersetzt.',
+  lostPairing: 'Wenn du ein gekoppeltes Gerät verloren hast, entkopple es.',
+  lostPrivate:
+    'Ein verlorenes Gerät hat weiterhin die Geheimnisse deiner privaten Kanäle. Ersetze diese Kanäle deshalb durch neue.',
+  lostKey:
+    'Das Entkoppeln widerruft keinen Schlüssel. Wenn ein verlorenes Gerät deinen aktuellen Schlüssel hat, bitte zuerst den Betreiber des Servers, ihn zu ersetzen.',
   unpair: 'Entkoppeln',
   unpairOthers: 'Andere Geräte entkoppeln',
   unpairOthersWarning:

@@ -10,6 +10,7 @@ export default {
   joinNamed: 'Join {0}',
   leadAny: 'Chat with everyone who joins the same channel.',
   leadInvited: 'You are invited. Choose a channel.',
+  suggestions: 'Your invitation also includes:',
   leadBound: 'Your invitation is for this name.',
   leadName: 'Choose the name that others see.',
   yourName: 'Your name',
@@ -39,6 +40,9 @@ export default {
   keyName: '{0} is for another name. Type the name that it was made for.',
   keyChannel:
     '{0} is not for this channel. Check the channel’s name, or ask for an invitation to it.',
+  keyRenamed: 'This key is for another name, which is now filled in. Join again to use it.',
+  channelRemoved:
+    'Your access to this channel was removed. Ask the server’s operator if you still need it.',
   keyExpired: '{0} has expired. {1}',
   keyWithdrawn: '{0} was revoked. {1}',
   keyUnknown: '{0} was revoked, or its link is incomplete. {1}',
@@ -345,6 +349,12 @@ export default {
   snapshotIgnored:
     'An update for your devices was damaged or came from a stranger. The page has ignored it.',
   leavesEverywhere: 'You will leave this channel on all your paired devices.',
+  keyReplaced: 'Your key was replaced.',
+  lostPairing: 'If you have lost a paired device, unpair it.',
+  lostPrivate:
+    'A lost device still has the secrets of your private channels, so replace those channels with new ones.',
+  lostKey:
+    'Unpairing does not revoke a key. If a lost device has your current key, first ask the server’s operator to replace it.',
   unpair: 'Unpair',
   unpairOthers: 'Unpair other devices',
   unpairOthersWarning:

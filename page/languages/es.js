@@ -10,6 +10,7 @@ export default {
   joinNamed: 'Unirse a {0}',
   leadAny: 'Chatea con todas las personas que se unan al mismo canal.',
   leadInvited: 'Tienes una invitación. Elige un canal.',
+  suggestions: 'Tu invitación también incluye:',
   leadBound: 'Tu invitación es para este nombre.',
   leadName: 'Elige el nombre que verán los demás.',
   yourName: 'Tu nombre',
@@ -38,6 +39,10 @@ export default {
   nameOwned: 'Este nombre pertenece a otra persona. Elige otro nombre.',
   keyName: '{0} es para otro nombre. Escribe el nombre para el que se creó.',
   keyChannel: '{0} no es para este canal. Comprueba el nombre del canal o pide una invitación.',
+  keyRenamed:
+    'Esta clave es para otro nombre, que ya aparece en el campo. Vuelve a unirte para usarlo.',
+  channelRemoved:
+    'Se ha retirado tu acceso a este canal. Habla con el administrador del servidor si aún lo necesitas.',
   keyExpired: '{0} ha caducado. {1}',
   keyWithdrawn: '{0} ha sido revocada. {1}',
   keyUnknown: '{0} ha sido revocada, o su enlace está incompleto. {1}',
@@ -349,6 +354,12 @@ export default {
   snapshotIgnored:
     'Una actualización para tus dispositivos estaba dañada o venía de un desconocido. La página la ha ignorado.',
   leavesEverywhere: 'Saldrás de este canal en todos tus dispositivos vinculados.',
+  keyReplaced: 'Tu clave se ha sustituido.',
+  lostPairing: 'Si has perdido un dispositivo vinculado, desvincúlalo.',
+  lostPrivate:
+    'Un dispositivo perdido conserva los secretos de tus canales privados, así que sustituye esos canales por otros nuevos.',
+  lostKey:
+    'Desvincular no revoca una clave. Si un dispositivo perdido tiene tu clave actual, pide primero al administrador del servidor que la sustituya.',
   unpair: 'Desvincular',
   unpairOthers: 'Desvincular otros dispositivos',
   unpairOthersWarning:

@@ -10,6 +10,7 @@ export default {
   joinNamed: 'Rejoindre {0}',
   leadAny: 'Discutez avec toutes les personnes qui rejoignent le même canal.',
   leadInvited: 'Vous avez une invitation. Choisissez un canal.',
+  suggestions: 'Votre invitation comprend aussi :',
   leadBound: 'Votre invitation est valable pour ce nom.',
   leadName: 'Choisissez le nom que les autres verront.',
   yourName: 'Votre nom',
@@ -39,6 +40,10 @@ export default {
   keyName: '{0} est destinée à un autre nom. Saisissez le nom pour lequel elle a été créée.',
   keyChannel:
     '{0} n’est pas valable pour ce canal. Vérifiez le nom du canal, ou demandez une invitation.',
+  keyRenamed:
+    'Cette clé correspond à un autre nom, qui est maintenant saisi. Rejoignez à nouveau pour l’utiliser.',
+  channelRemoved:
+    'Votre accès à ce canal a été retiré. Contactez l’administrateur du serveur si vous en avez encore besoin.',
   keyExpired: '{0} a expiré. {1}',
   keyWithdrawn: '{0} a été révoquée. {1}',
   keyUnknown: '{0} a été révoquée, ou son lien est incomplet. {1}',
@@ -358,6 +363,12 @@ export default {
   snapshotIgnored:
     'Une mise à jour pour vos appareils était endommagée ou venait d’un inconnu. La page l’a ignorée.',
   leavesEverywhere: 'Vous quitterez ce canal sur tous vos appareils associés.',
+  keyReplaced: 'Votre clé a été remplacée.',
+  lostPairing: 'Si vous avez perdu un appareil associé, dissociez-le.',
+  lostPrivate:
+    'Un appareil perdu conserve les secrets de vos canaux privés. Remplacez donc ces canaux par de nouveaux.',
+  lostKey:
+    'Dissocier ne révoque pas une clé. Si un appareil perdu possède votre clé actuelle, demandez d’abord à l’administrateur du serveur de la remplacer.',
   unpair: 'Dissocier',
   unpairOthers: 'Dissocier les autres appareils',
   unpairOthersWarning:

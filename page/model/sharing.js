@@ -15,11 +15,16 @@ import { EMPTY, keyOf, merge, mergeJoins, nextCounter, parseSnapshot } from './s
  * @property {string} [secret] The secret of a private channel.
  * @property {Settings} settings
  * @property {boolean} mayShare The device may add the channel to the state.
+ * @property {boolean} [isGranted] A key has added the channel, and the user has not opened it.
  * @property {boolean} [hasUnsent] A leave on another device must not delete the channel here.
  * @property {string} [readId] The server's ID of the last entry that the user has read.
  */
 
+const NOTED_MAX = 250;
 const SETTINGS = /** @type {const} */ (['name', 'title']);
+
+/** The id of a channel that a key has added, which is equal on all devices (A12.3). */
+const grantedId = (/** @type {string | undefined} */ channel) => `#${channel}`;
 
 const newId = () => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(9))));
 
@@ -76,6 +81,25 @@ export class Sharing {
   }
 
   /**
+   * Keeps the keys of other devices from adding channels that the user has left (A12.3).
+   *
+   * @param {string[]} names
+   */
+  noteLeft(names) {
+    const [channels, counter] = [this.#channels(), nextCounter(this.state)];
+    const ids = names
+      .filter((channel) => !channels.has(keyOf({ channel })))
+      .map(grantedId)
+      .filter((id) => !(id in this.state.left));
+    // Without a limit, these ids could displace each other from `left` without end.
+    const room = NOTED_MAX - Object.keys(this.state.left).filter((id) => id.startsWith('#')).length;
+    this.merge({
+      joins: {},
+      left: Object.fromEntries(ids.slice(0, Math.max(0, room)).map((id) => [id, counter])),
+    });
+  }
+
+  /**
    * Adds this device's changes to the state, and returns what the device has to change.
    *
    * @template {Local} L
@@ -89,7 +113,9 @@ export class Sharing {
       const key = keyOf(local);
       const shared = channels.get(key);
       channels.delete(key);
-      if (shared === undefined && this.#synced.delete(key)) {
+      const wasLeft =
+        local.isGranted && grantedId(local.channel) in this.state.left && !this.#withheld.has(key);
+      if (shared === undefined && (this.#synced.delete(key) || wasLeft)) {
         if (local.hasUnsent) this.#withheld.add(key);
         result[local.hasUnsent ? 'unshared' : 'removed'].push(local);
       } else if (shared !== undefined || (local.mayShare && !this.#withheld.has(key))) {
@@ -98,7 +124,7 @@ export class Sharing {
         const {
           ids: [id],
           join,
-        } = shared ?? { ids: [newId()], join: bare };
+        } = shared ?? { ids: [local.isGranted ? grantedId(local.channel) : newId()], join: bare };
         const changes = this.#changesOf(local, join);
         if (shared === undefined || changes !== null)
           this.merge({ joins: { [id]: { ...bare, ...changes } }, left: {} });

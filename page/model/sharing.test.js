@@ -174,3 +174,26 @@ test('a newly paired device has read nothing if the mark is missing or has left 
     assert.equal(page.unread, '120');
   }
 });
+
+test('A12.3: a key does not bring back a channel that was left on another device, but the user can', () => {
+  for (const hearsFirst of [true, false]) {
+    const [laptop, phone] = [new Device(), new Device()];
+    laptop.join('club');
+    laptop.leave('club');
+    laptop.sync((sharing) => sharing.noteLeft(['club']));
+    if (hearsFirst) phone.receive(laptop);
+    phone.channels.set('club', {
+      channel: 'club',
+      settings: { name: 'Kim' },
+      mayShare: true,
+      isGranted: true,
+    });
+    phone.sync();
+    laptop.receive(phone);
+    phone.receive(laptop);
+    assert.deepEqual([laptop.list, phone.list], [[], []]);
+    phone.join('club');
+    laptop.receive(phone);
+    assert.deepEqual(laptop.list, ['Kim@club']);
+  }
+});

@@ -107,11 +107,11 @@ function showLink() {
       () => t('copyRefused'),
     );
   };
-  /** @type {(id: string, warnings: string[], run: () => void) => HTMLElement} */
-  const step = (id, warnings, run) => {
+  /** @type {(id: string, confirm: () => void) => HTMLElement} */
+  const step = (id, confirm) => {
     const ask = () => {
       dialog.close();
-      confirmStep({ title: t(id), warnings, action: t('unpair') }, run);
+      confirm();
     };
     return Object.assign(button('quiet danger', ask, t(id)), { id });
   };
@@ -124,11 +124,28 @@ function showLink() {
     button('', copy, t('copyLink')),
     said,
     element('small', '', t('pairingSave')),
-    step('unpairOthers', [t('unpairOthersWarning'), t('unpairFreeNames')], () =>
-      startAnew(loadPairing() ?? record),
+    step('unpairOthers', unpairOthers),
+    step('unpairThis', () =>
+      confirmStep(
+        { title: t('unpairThis'), warnings: [t('unpairThisWarning')], action: t('unpair') },
+        unpair,
+      ),
     ),
-    step('unpairThis', [t('unpairThisWarning')], unpair),
   );
+}
+
+/** Asks, and then moves this device to a new personal secret. */
+export function unpairOthers() {
+  const warnings = [
+    t('unpairOthersWarning'),
+    ...(server.hasKeys ? [t('lostKey')] : []),
+    t('lostPrivate'),
+    t('unpairFreeNames'),
+  ];
+  confirmStep({ title: t('unpairOthers'), warnings, action: t('unpair') }, () => {
+    const record = loadPairing();
+    if (record !== null) startAnew(record);
+  });
 }
 
 /**
@@ -167,7 +184,9 @@ export async function offerPairing(hash, paired) {
   const { secret, key, name } = link;
   /** @type {AnyChannel[]} */
   const own = [...channels.values()];
-  if (loadPairing()?.secret === secret) return toast(t('alreadyPaired'));
+  const bringsKey =
+    key !== '' && own.some(({ state, client }) => state.code === 4001 && client.key !== key);
+  if (loadPairing()?.secret === secret && !bringsKey) return toast(t('alreadyPaired'));
   if (key !== '' && own.some(({ boundName }) => boundName !== '' && boundName !== name))
     return refuse(t('pairOtherName'));
   await server.asked;

@@ -12,6 +12,7 @@ mod devices;
 mod images;
 mod invitations;
 mod joining;
+mod key_changes;
 mod media;
 mod offline_start;
 mod outages;
@@ -27,8 +28,9 @@ mod user;
 
 use self::{
     alerts::*, archive::*, channels::*, conversation::*, dashboard::*, deletion::*, device_copy::*,
-    devices::*, images::*, invitations::*, joining::*, media::*, offline_start::*, outages::*,
-    phone::*, pictures::*, private::*, reading::*, released::*, replies::*, storage_reports::*,
+    devices::*, images::*, invitations::*, joining::*, key_changes::*, media::*, offline_start::*,
+    outages::*, phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
+    storage_reports::*,
 };
 
 black_box::suite! {
@@ -63,6 +65,12 @@ black_box::suite! {
     a_pairing_link_works_at_once,
     a_second_name_becomes_the_first,
     a_lost_phone,
+    a_grant_reaches_paired_devices,
+    a_left_channel_stays_left,
+    a_replaced_key_opens_all_channels,
+    the_page_follows_a_name_and_permissions,
+    a_key_without_a_session_is_followed,
+    two_keys_of_66c5ef0b_are_followed,
     pairing_that_is_refused,
     a_snapshot_that_fails_has_a_reason,
     a_private_channel_without_its_secret,

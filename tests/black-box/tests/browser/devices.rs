@@ -14,7 +14,7 @@ const KEYS: &str = "bob bobbobbobbobbobbobbobbobbo read+write family,club name=B
     eva evaevaevaevaevaevaevaevaev read+write family,club name=Eva\n\
     guest guestguestguestguestguestg read+write family,club\n";
 
-const TITLES: &str =
+pub(super) const TITLES: &str =
     "[...document.querySelectorAll('#list .title')].map((it) => it.textContent).sort().join()";
 
 fn start(binary: &Binary, folder: &TempDir, options: &str) -> Server {
@@ -43,7 +43,7 @@ fn open_pairing_dialog(tab: &Tab) {
     tab.click("#add-device");
 }
 
-fn pairing_link(tab: &Tab) -> String {
+pub(super) fn pairing_link(tab: &Tab) -> String {
     open_pairing_dialog(tab);
     tab.wait_for("document.querySelector('#pairing canvas')");
     shoot_state(tab, "pairing");
@@ -52,7 +52,7 @@ fn pairing_link(tab: &Tab) -> String {
     link.as_str().unwrap().to_owned()
 }
 
-fn pair(tab: &Tab, link: &str) {
+pub(super) fn pair(tab: &Tab, link: &str) {
     tab.go(link);
     tab.wait_for("document.getElementById('pair') && !location.href.includes('secret')");
     tab.click("#pair");

@@ -68,7 +68,7 @@ fn fill(tab: &Tab, id: &str, text: &str) {
     tab.type_into(&format!("#{id}"), text);
 }
 
-fn says(id: &str, text: &str) -> String {
+pub(super) fn says(id: &str, text: &str) -> String {
     let has_text = format!("document.getElementById('{id}').textContent.includes({text:?})");
     format!("{has_text} && {}", is_shown(id))
 }
@@ -103,8 +103,7 @@ pub(super) fn an_invited_friend(binary: &Binary) {
     tab.wait_for(&format!("{JOINED} && {}", has("bob", "one")));
     // The key has a second channel.
     leave(&tab);
-    fill(&tab, "channel", "shed\u{e007}");
-    tab.wait_for(JOINED);
+    tab.wait_for(&format!("{JOINED} && location.hash === '#channel=shed'"));
     leave(&tab);
     tab.expect(
         "JSON.stringify([localStorage, sessionStorage]).includes('guestguest')",
@@ -276,7 +275,8 @@ pub(super) fn invitations_that_are_refused(binary: &Binary) {
         tab.wait_for(&says("join-hint", text));
         tab.expect("document.activeElement.id", focus);
     }
-    join_as(&tab, "Alice M");
+    tab.expect("document.getElementById('name').value", "Alice M");
+    join_as(&tab, "");
     tab.wait_for(JOINED);
     assert_clean(&tab, &[]);
 }

@@ -13,7 +13,7 @@ const STORAGE_0_2: &str = include_str!("../../../released/66c5ef0b/page/storage.
 const KEYS_0_2: &str = include_str!("../../../released/66c5ef0b/page/keys.txt");
 
 /// Fills the storage of the tab's origin with a sample.
-fn store_sample(tab: &Tab, sample: &str) {
+pub(super) fn store_sample(tab: &Tab, sample: &str) {
     let script = include_str!("../../../browsers/store-sample.js");
     tab.run(&format!("{script}\nreturn storeSample({})", json!(sample)));
 }

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: MPL-2.0
+//
+// After a key was replaced, says which secrets a lost device still has.
+
+import { PATH } from '../address.js';
+import { channels } from '../channel-store.js';
+import { on, setText } from '../dom.js';
+import { loadPairing } from '../person.js';
+import { server } from '../server.js';
+import { load, store } from '../storage.js';
+import { t } from '../strings.js';
+
+/** In localStorage, until the user has dismissed the advice. */
+const ITEM = `mles.replaced${PATH}`;
+
+const byId = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+function show() {
+  const isDue = load('localStorage', ITEM) === true;
+  const isPaired = isDue && loadPairing() !== null;
+  const hasPrivate = isDue && [...channels.values()].some((channel) => channel.private !== null);
+  const sentences = [
+    t('keyReplaced'),
+    isPaired && t('lostPairing'),
+    hasPrivate && t('lostPrivate'),
+  ];
+  setText(byId('replaced-text'), sentences.filter(Boolean).join(' '));
+  byId('replaced-unpair').hidden = !isPaired;
+  byId('replaced').hidden = !isPaired && !hasPrivate;
+}
+
+on('replaced', () => {
+  if (!server.hasKeys) return;
+  store('localStorage', ITEM, true);
+  show();
+  if (byId('replaced').hidden) store('localStorage', ITEM, null);
+});
+on('status', show);
+byId('replaced-close').addEventListener('click', () => {
+  store('localStorage', ITEM, null);
+  show();
+});

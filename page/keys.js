@@ -8,6 +8,7 @@ import { on } from './dom.js';
 import { bestKey, namedChannels } from './model/access.js';
 import { loadPairing } from './person.js';
 import { server } from './server.js';
+import { CHANNELS_MAX } from './storage.js';
 import { t } from './strings.js';
 
 /**
@@ -89,12 +90,14 @@ function addGranted(keys) {
   const shared = Object.values(state?.joins ?? {}).map(({ channel }) => channel);
   const unwanted = new Set([...left.names, ...shared]);
   for (const channel of keys.flatMap(({ description }) => missingFrom(description))) {
+    if (channels.size >= CHANNELS_MAX) return;
     if (unwanted.has(channel)) continue;
     if (state?.left?.[`#${channel}`] !== undefined) {
       left.add(channel); // A12.3
       continue;
     }
-    const choice = bestKey(keys, { channel });
+    const naming = keys.filter(({ description }) => namedChannels(description).includes(channel));
+    const choice = bestKey(naming, { channel });
     if (choice === undefined) continue;
     const { isLasting, freeName } = choice;
     Channel.add({

@@ -94,7 +94,7 @@ fn run(binary: &Binary, line: &str) -> Ended {
     Tool::start(binary, &line.split(' ').collect::<Vec<_>>(), &[]).wait()
 }
 
-fn key_of(link: &str) -> &str {
+pub(crate) fn key_of(link: &str) -> &str {
     link.split("key=")
         .nth(1)
         .unwrap()

@@ -84,10 +84,12 @@ function show(channel, opensList = false) {
 
 const setHash = (hash) => history.replaceState(hash ? history.state : null, '', hash || location.pathname + location.search);
 
-/** A channel that has ended before its first history has nothing to show but the form. */
+/** A channel that has ended before its first history has nothing to show but the form, unless the user can only read its copy and leave it. */
+const needsForm = ({ hasEnded, hasHistory, state }) => hasEnded && !hasHistory && !state.isRemoved;
+
 function open(channel) {
   setHash(channel.hash);
-  if (channel.hasEnded && !channel.hasHistory) return openRefusal(channel);
+  if (needsForm(channel)) return openRefusal(channel);
   channel.shownAt = Date.now();
   show(channel);
   if (channel.state.status === 'elsewhere') channel.connect(true);
@@ -244,7 +246,7 @@ on('status', (channel) => {
     isAwaitingChannels = false;
     if (current === null) route(true);
   }
-  if (channel === visible && channel.hasEnded && !channel.hasHistory) return openRefusal(channel);
+  if (channel === visible && needsForm(channel)) return openRefusal(channel);
   refresh();
   if (channel !== current) return;
   showStatus(false);

@@ -30,7 +30,7 @@ export function advise(channel, { status, code, reason, text: said, opened }) {
     !channel.isChosen &&
     reason.startsWith('this key is not for this channel')
   )
-    return { text: t('channelRemoved') };
+    return { text: t('channelRemoved'), isRemoved: true };
   if (code === 4001)
     return explainKey({
       reason,

@@ -16,7 +16,8 @@ struct Operator {
     binary: Binary,
     server: Server,
     folder: TempDir,
-    keys: String,
+    /// The options for the key file and the control socket.
+    paths: String,
 }
 
 impl Operator {
@@ -24,12 +25,13 @@ impl Operator {
     fn start(binary: &Binary, rule: &str) -> Self {
         let folder = TempDir::new();
         let keys = folder.file("keys", format!("bob {KEY} {rule}\n"));
-        let options = format!("RUST_LOG=info --keys {keys} --private-channels 5");
+        let paths = format!("--keys {keys} --control {keys}.sock");
+        let options = format!("RUST_LOG=info {paths} --private-channels 5");
         Self {
             binary: *binary,
             server: Server::start(binary, &options),
             folder,
-            keys,
+            paths,
         }
     }
 
@@ -40,7 +42,7 @@ impl Operator {
     /// Returns the output of a command that changes the keys.
     fn run(&self, command: &str) -> String {
         let reloads = self.server.log().count("keys reloaded");
-        let args: Vec<_> = command.split(' ').chain(["--keys", &self.keys]).collect();
+        let args: Vec<_> = command.split(' ').chain(self.paths.split(' ')).collect();
         let ended = Tool::start(&self.binary, &args, &[]).wait();
         ended.assert_code(0);
         self.server
@@ -101,6 +103,12 @@ pub(super) fn a_grant_reaches_paired_devices(binary: &Binary) {
 
     operator.run("grant bob --channel xmas --remove");
     laptop.wait_for(&says("why", "was removed"));
+    laptop.reload();
+    laptop.wait_for(&format!(
+        "{} && {}",
+        says("why", "was removed"),
+        has("Bob", "a sledge")
+    ));
     shoot_state(&laptop, "channel-removed");
     phone.expect(REFUSED, 1);
     operator.run("grant bob --channel xmas");

@@ -123,7 +123,8 @@ export async function pair(record, check = () => {}, first = EMPTY) {
   if (!storePairing({ ...record, person, sharing })) throw new Error(t('pairingNotStored'));
   if (record.invitation !== null && channels.size === 0) invitations.offer(record.invitation);
   adding.clear();
-  emit('described', null, record.invitation?.key); // the key of the link now counts as stored
+  // The key of the link now counts as stored.
+  if (record.invitation !== null) emit('described', null, record.invitation.key);
   lock.take(true);
 }
 

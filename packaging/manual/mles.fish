@@ -56,7 +56,7 @@ complete -c mles -n "__fish_mles_needs_command" -l history-bytes -d 'Maximum siz
 complete -c mles -n "__fish_mles_needs_command" -l history-file -d 'SQLite database that keeps the history across restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep -d 'Keep messages in an archive, so that clients can read further back than --limit' -r
 complete -c mles -n "__fish_mles_needs_command" -l keep-bytes -d 'Maximum size of the archive' -r
-complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy every channel that --keep matches from the peer, even if no client uses the channel on this server' -r
+complete -c mles -n "__fish_mles_needs_command" -l replica -d 'Copy all kept channels from the peer' -r
 complete -c mles -n "__fish_mles_needs_command" -l archive-server -d 'Read the archive of this server instead of storing one' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-message -d 'Maximum size of one message' -r
 complete -c mles -n "__fish_mles_needs_command" -l outbox -d 'Maximum amount of data that the server queues for a slow client' -r
@@ -98,6 +98,7 @@ complete -c mles -n "__fish_mles_needs_command" -f -a "talk" -d 'Chat on a chann
 complete -c mles -n "__fish_mles_needs_command" -f -a "pub" -d 'Publish to a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a channel and print its messages'
 complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_needs_command" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
 complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
 complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
@@ -166,15 +167,27 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry da
 complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l line -d 'Replace only the key on this line of the key file' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page, if the configuration does not show it, as behind a proxy' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
 complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s c -l channel -d 'Channel or pattern, as for mles invite. For several, repeat the option or use commas' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l line -d 'Change only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand grant" -l remove -d 'Take the channels away, and close the keys\' sessions on them'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand secret" -l title -d 'Title of the channel. The title is part of the link, and is never sent to the server' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Read the secret from this file instead of creating a new secret' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -243,19 +256,20 @@ complete -c mles -n "__fish_mles_using_subcommand erase" -l no-rewrite -d 'Do no
 complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
 complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "kick" -d 'Disconnect clients for a while'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "restart" -d 'Restart the server without closing its port'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "erase" -d 'Delete messages on a running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "kick" -d 'Disconnect clients for a while'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "restart" -d 'Restart the server without closing its port'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub invite grant secret history status who channels messages kick revoke restart trust-clock erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

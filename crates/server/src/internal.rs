@@ -22,6 +22,7 @@ pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::edit::KeyText;
 pub use crate::keys::grant::{Grant, Granted};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
+pub use crate::keys::replace::{Replacement, new_key};
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
 /// if the result is wrong.
@@ -37,4 +38,3 @@ pub mod fuzz {
     pub use crate::web::proxy::fuzz::upstream_response;
     pub use crate::web::site::fuzz::site_request;
 }
-pub use crate::keys::replace::{Replacement, new_key};

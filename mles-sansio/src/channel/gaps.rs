@@ -77,6 +77,25 @@ impl Comparison<'_> {
         marks.filter(|mark| self.lacks(mark.id(), mark.ts))
     }
 
+    /// The time after the losses that a new client's `since` will not cover, because no entry of their origin follows.
+    /// With an earlier `start`, the client's next join would get these messages after later ones.
+    pub(crate) fn after_uncovered_losses(&self) -> u64 {
+        let history = &self.channel.history;
+        let is_uncovered = |mark: &&Mark| {
+            self.since.is_none()
+                && !history
+                    .iter()
+                    .any(|entry| entry.origin == mark.origin && entry.seq >= mark.seq)
+        };
+        history
+            .losses
+            .own()
+            .filter(is_uncovered)
+            .map(|mark| mark.ts + 1)
+            .max()
+            .unwrap_or(0)
+    }
+
     fn lacks(&self, id: EntryId, ts: u64) -> bool {
         ts >= self.floor && !self.covers(id)
     }

@@ -108,7 +108,17 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
 fn mark_holes(messages: &mut [Archived], holes: &[Hole], mut previous: u64) {
     for message in messages {
         let between = previous..message.record.ts;
-        message.follows_hole = holes.iter().any(|hole| between.contains(&hole.ts));
+        let id = message.record.id();
+        // Corrected dates can be equal.
+        let precedes = |hole: &Hole| {
+            hole.ts == between.end
+                && hole
+                    .id
+                    .is_some_and(|end| end.server == id.server && end < id)
+        };
+        message.follows_hole = holes
+            .iter()
+            .any(|hole| between.contains(&hole.ts) || precedes(hole));
         previous = between.end;
     }
 }

@@ -59,6 +59,7 @@ impl Calendar {
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
+        let known_floor = self.floor;
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
             Some(stored)
@@ -79,6 +80,10 @@ impl Calendar {
             }
             None => {}
         }
+        // A file is read again after a rolling update. Without a floor, a correction could make messages expire.
+        self.floor = self
+            .floor
+            .max(known_floor.min(self.trusted.map_or(0, |trusted| trusted.date)));
     }
 
     pub(crate) fn trust(&mut self, now: Now, time: TrustedTime) {

@@ -42,9 +42,12 @@ impl Node {
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
-        if let Some(channel) = channel.filter(|_| record.origin != self.cx.node_id) {
-            self.sessions
-                .note_arrival_in_feeds(&channel.name, record.ts);
+        if let Some(channel) = channel {
+            self.sessions.note_arrival_in_feeds(
+                &channel.name,
+                record.ts,
+                record.origin != self.cx.node_id,
+            );
         }
         send_to_feeds(&mut self.cx, group, record.ts, |name| {
             feed::entry(name, record)

@@ -74,8 +74,8 @@ impl Node {
                 }
             }
             self.peering.links.offer_repaired(&self.cx, link, channel);
-            if !merge.holes.is_empty() && self.repairs().nth(1).is_some() {
-                self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.3: another peer may know better.
+            if self.repairs().nth(1).is_some() {
+                self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.3: another peer may have more.
             }
         }
         self.peering

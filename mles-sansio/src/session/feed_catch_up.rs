@@ -56,9 +56,9 @@ impl FeedProgress {
         }
     }
 
-    /// A peer can deliver a message that is older than the feed's position.
-    pub(super) fn note_arrival(&mut self, ts: u64) {
-        if ts < self.asked_at || ts <= self.after.position.ts {
+    /// A message can be older than the feed's position, if it is late or if clocks differ.
+    pub(super) fn note_arrival(&mut self, ts: u64, is_from_peer: bool) {
+        if is_from_peer && ts < self.asked_at || ts <= self.after.position.ts {
             self.late = Some(self.late.map_or(ts, |late| late.min(ts)));
         }
     }
@@ -148,6 +148,12 @@ impl FeedProgress {
             .losses(cx, feed, &sources, false)
             .into_iter()
             .chain(evicted.iter().copied().filter(|_| has_failed));
+        // A window also gains old messages from the store, which an earlier batch has sent from the archive.
+        let arrived_from = if self.is_confirmed() {
+            self.late
+        } else {
+            Some(0)
+        };
         let late = self.take_evicted_late(&sources);
         self.has_gap |= fetched.has_hole || late.as_ref().is_some_and(|late| *late <= self.after);
         for (told, lost_at) in self
@@ -172,7 +178,7 @@ impl FeedProgress {
             .chain(late)
             .min();
         let mut bytes = 0;
-        for (key, message) in self.merge(&sources, archive, horizon.as_ref()) {
+        for (key, message) in self.merge(&sources, archive, horizon.as_ref(), arrived_from) {
             if key > self.after && horizon.as_ref().is_some_and(|horizon| key > *horizon) {
                 break;
             }
@@ -237,11 +243,13 @@ impl FeedProgress {
     }
 
     /// The messages of the answer and of the windows. `None` stands for a message that the feed has received before.
+    /// No message that has arrived since the last batch is older than `arrived_from`.
     fn merge(
         &mut self,
         sources: &[Source<'_>],
         archive: FeedBatch,
         horizon: Option<&FeedKey>,
+        arrived_from: Option<u64>,
     ) -> BTreeMap<FeedKey, Option<Archived>> {
         let (mut merged, seen) = (BTreeMap::new(), self.seen);
         // Two servers that overlap may have corrected a date differently, so the id identifies a message.
@@ -258,7 +266,10 @@ impl FeedProgress {
                 let key = FeedKey::new(Position::of(record), &channel.name);
                 let is_due = match key > self.after {
                     true => horizon.is_none_or(|horizon| key <= *horizon),
-                    false => seen.is_some_and(|seen| place > seen),
+                    false => {
+                        seen.is_some_and(|seen| place > seen)
+                            && arrived_from.is_some_and(|from| from <= record.ts)
+                    }
                 };
                 if is_due {
                     // The place of a restored message says nothing about when a feed got it.

@@ -87,10 +87,10 @@ impl Sessions {
         }
     }
 
-    pub(crate) fn note_arrival_in_feeds(&mut self, channel: &str, ts: u64) {
+    pub(crate) fn note_arrival_in_feeds(&mut self, channel: &str, ts: u64, is_from_peer: bool) {
         self.visit_catching_up(channel, |_, progress, from| {
             if from <= ts {
-                progress.note_arrival(ts);
+                progress.note_arrival(ts, is_from_peer);
             }
         });
     }

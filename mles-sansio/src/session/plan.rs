@@ -254,7 +254,11 @@ impl Plan {
                     .chain(has_archive.then_some(channel.known_from))
                     .max();
                 let oldest = times.first().copied().unwrap_or(after_all);
-                floor.max(oldest.min(complete_from.unwrap_or(0)))
+                let start = floor.max(oldest.min(complete_from.unwrap_or(0)));
+                match has_archive {
+                    true => start.max(window.after_uncovered_losses()),
+                    false => start,
+                }
             }
         };
         let is_resuming = !window.has_start && self.since.is_some();

@@ -94,7 +94,8 @@ impl Platform for Threads {
         let timeout = Time::try_from(timeout.as_micros()).unwrap_or(Time::MAX);
         clock.advance_to(clock.now() + timeout.min(MILLISECOND));
         self.run_node();
-        for _ in 0..timeout.max(2 * MILLISECOND) / self.machine.disk_latency() {
+        for step in 0..timeout.max(2 * MILLISECOND) / self.machine.disk_latency() {
+            assert!(step < 100_000, "the writer never rests");
             let Some(due) = self
                 .writer_due()
                 .filter(|due| *due <= clock.now() + 2 * MILLISECOND)

@@ -57,10 +57,15 @@ pub fn export(
     let id = find(&connection, path, channel)?;
     with_path(path, || {
         let deleted = purge::ranges(&connection, channel)?;
-        let mut show = |entry: &Entry| match deleted.iter().any(|range| range.contains(entry.id()))
-        {
-            true => true,
-            false => show(entry),
+        // After a wrong clock, the window's table and the archive can have different dates for a message.
+        let in_window = archived::window_ids(&connection, channel)?;
+        let mut shown = HashSet::new();
+        let mut show = |entry: &Entry| {
+            let is_repeated = in_window.contains(&entry.id()) && !shown.insert(entry.id());
+            match is_repeated || deleted.iter().any(|range| range.contains(entry.id())) {
+                true => true,
+                false => show(entry),
+            }
         };
         // A peer can supply a message again after the window has forgotten it.
         let ids = "SELECT min(id) FROM entry WHERE channel = ? GROUP BY origin, seq ORDER BY ts, origin, seq";

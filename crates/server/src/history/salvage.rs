@@ -135,6 +135,8 @@ impl Replacement {
         if damage.contains_key("deleting") {
             target.execute_batch("DELETE FROM deleting; INSERT INTO deleting (channel, server, low, high) SELECT channel, server, low, high FROM tombstone")?;
         }
+        // In the damaged file, a deletion may not have found its rows.
+        target.execute_batch("INSERT INTO deleting (channel, server, low, high) SELECT channel, server, low, high FROM deletion")?;
         if damage.contains_key("tombstone") {
             tracing::warn!(
                 "--keep: some records of old deletions were unreadable, so a peer that has missed those deletions can bring their messages back"

@@ -116,9 +116,10 @@ impl Links {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
-        // V9.3: the hole may be filled now.
+        // V9.3: the hole may be filled now, and the sender's own archive may lack the message.
         if was_lost {
             self.schedule_repair(cx, Some(&label.channel));
+            self.offer_on(cx, conn, &label.channel);
         }
         cx.out.stats.link_accepted += 1;
         cx.out.stats.link_recovered += u64::from(recovering);

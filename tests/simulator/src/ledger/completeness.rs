@@ -295,7 +295,9 @@ impl Ledger<'_> {
                             .copies
                             .iter()
                             .flat_map(|copy| other.receipts(copy))
-                            .any(|receipt| receipt.at < other.connection.1)
+                            .map(|receipt| receipt.at)
+                            .max()
+                            .is_some_and(|at| at < other.connection.1)
                 };
                 if let Some(number) = shown.difference(&other.got()).find(was_there) {
                     return other.violates(

@@ -93,6 +93,13 @@ impl Ledger<'_> {
         self.steps.iter().any(|step| matches(step.action))
     }
 
+    pub(crate) fn overlaps(&self, server: usize) -> usize {
+        self.steps
+            .iter()
+            .filter(|step| step.action == Action::Overlap && step.target == server)
+            .count()
+    }
+
     /// Whether all messages pass through one process at a time.
     pub(super) fn is_single(&self) -> bool {
         self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)

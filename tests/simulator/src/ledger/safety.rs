@@ -85,6 +85,8 @@ impl Ledger<'_> {
             if !messages.insert(number) {
                 let is_excused = match earlier {
                     _ if is_member => false,
+                    // Exception 2
+                    Some(_) if kind.is_feed() && self.is_supplied_again(delivery) => true,
                     // Exception 3
                     Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
                     // Exception 2
@@ -92,7 +94,9 @@ impl Ledger<'_> {
                         !(is_certain
                             || self.is_single()
                                 && kind.is_snapshot()
-                                && !self.has_step(|action| action == Action::FullDisk))
+                                && !self.has_step(|action| {
+                                    matches!(action, Action::FullDisk | Action::Damage)
+                                }))
                             || !message.copies.iter().all(|copy| copy.receipts[0].is_kept)
                     }
                 };
@@ -107,16 +111,27 @@ impl Ledger<'_> {
             // Exception 4: a file that cannot be written, or that two servers share, has other dates than the window.
             if !is_member
                 && message.copies.iter().any(Accepted::is_misdated)
-                && self.has_step(|action| {
-                    matches!(
-                        action,
-                        Action::FullDisk | Action::SlowDisk | Action::StalledDisk | Action::Overlap
-                    )
-                })
+                && (self.may_trust_wrong_clock && kind == Kind::Export
+                    || self.has_step(|action| {
+                        matches!(
+                            action,
+                            Action::FullDisk
+                                | Action::SlowDisk
+                                | Action::StalledDisk
+                                | Action::Overlap
+                        )
+                    }))
             {
                 continue;
             }
             // Exception 2: a server can order only the messages that it knows.
+            if message
+                .copies
+                .first()
+                .is_some_and(|first| first.id != delivery.id && !first.receipts[0].is_kept)
+            {
+                continue;
+            }
             let source = (
                 message.channel,
                 message.sender,
@@ -135,6 +150,18 @@ impl Ledger<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether a server without an archive may have forgotten the channel, and has got the message from a peer again.
+    fn is_supplied_again(&self, delivery: &Delivery) -> bool {
+        let copies = self.messages[delivery.message].copies.iter();
+        let receipts = copies
+            .filter(|copy| copy.id == delivery.id)
+            .flat_map(|copy| &copy.receipts);
+        let mut unkept = receipts.filter(|receipt| {
+            receipt.server == delivery.server && !receipt.is_kept && receipt.at <= delivery.at
+        });
+        self.setup.limits.history_bytes < 1 << 20 && unkept.nth(1).is_some()
     }
 
     fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {

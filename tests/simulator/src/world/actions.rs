@@ -88,7 +88,10 @@ impl World<'_> {
             Action::Restart => self.restart(target, until),
             Action::Crash | Action::PowerCut => self.crash(step),
             Action::Overlap => {
-                if let [predecessor] = self.processes_of(target)[..] {
+                // Exception 1: a rolling update begins only when the previous one has passed on the file.
+                if let [predecessor] = self.processes_of(target)[..]
+                    && !self.awaits_file(predecessor)
+                {
                     self.start_process(target);
                     self.schedule(until, Event::Stop(predecessor));
                 }

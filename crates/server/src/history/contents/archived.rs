@@ -1,6 +1,6 @@
 //! The archive's part in listing and exporting channels.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
@@ -52,6 +52,18 @@ fn for_window_rows(
         }
     }
     Ok(())
+}
+
+pub(super) fn window_ids(
+    connection: &Connection,
+    channel: &str,
+) -> Result<BTreeSet<EntryId>, Trouble> {
+    let mut ids = BTreeSet::new();
+    for_window_rows(connection, |name, row| {
+        ids.extend((name == channel).then_some(row.id));
+        Ok(())
+    })?;
+    Ok(ids)
 }
 
 /// Lists the window's table and the archive. A message that both have counts once.

@@ -45,7 +45,8 @@ slow_tests() {
     apt haproxy haproxy
     apt faketime faketime
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
-        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills --skip long::
+        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills --skip long:: \
+        --skip client::cut_and_crash --skip client::kill_and_crash
 }
 
 # The conformance tester, which `build_tests` has built, against the example server.

@@ -15,6 +15,7 @@ mod client_world;
 mod common;
 mod contract;
 mod control;
+mod cycles;
 mod devices;
 mod digest;
 #[path = "../../crates/backbone/tests/model/mod.rs"]

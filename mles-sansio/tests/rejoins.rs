@@ -85,11 +85,12 @@ fn next(net: &Net) -> Vec<Net> {
 pub(crate) fn explore(start: Net, script: &[Step], check: impl Fn(&Net)) -> (usize, bool) {
     let mut known = BTreeSet::from([(start.hash(), 0)]);
     let mut queue = VecDeque::from([(start, 0)]);
-    let (mut ends, mut left) = (0, false);
+    let (mut ends, mut left, mut steps) = (0, false, Vec::new());
     while let Some((net, done)) = queue.pop_front() {
+        let from = (net.hash(), done);
         let mut all: Vec<(Net, usize)> = next(&net).into_iter().map(|net| (net, done)).collect();
         // Timers may be left that only continue finished work.
-        let same = |(next, _): &(Net, usize)| next.hash() == net.hash();
+        let same = |(next, _): &(Net, usize)| next.hash() == from.0;
         if done == script.len() && all.iter().all(same) {
             check(&net);
             ends += 1;
@@ -102,12 +103,18 @@ pub(crate) fn explore(start: Net, script: &[Step], check: impl Fn(&Net)) -> (usi
         for (mut net, done) in all {
             net.notices.clear();
             left |= says(&net, "\"peer\":false}");
-            if known.insert((net.hash(), done)) {
+            let to = (net.hash(), done);
+            steps.extend((to != from).then_some((from, to)));
+            if known.insert(to) {
                 queue.push_back((net, done));
             }
         }
         assert!(known.len() < 400_000, "{script:?}: too many states");
     }
+    assert!(
+        !crate::cycles::has_cycle(steps),
+        "{script:?}: a run never ends"
+    );
     (ends, left)
 }
 

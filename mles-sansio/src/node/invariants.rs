@@ -32,7 +32,9 @@ impl Node {
     /// A hash of the protocol state: nodes with the same digest react to the same events in the
     /// same way. Deadlines count relative to `now`. Statistics and settings are left out, and so is
     /// the state of bridges: the digest does not distinguish nodes with bridges. It also leaves out
-    /// the order of arrival among different channels, which only the replay of a feed shows.
+    /// the order of arrival among different channels, which only the replay of a feed shows. Of the
+    /// history extension, it leaves out the losses of forgotten channels, the content of a running
+    /// repair, and what the node knows about clocks.
     #[must_use]
     pub fn digest(&self, now: Now) -> u128 {
         let mut hasher = SipHasher24::new();

@@ -37,6 +37,11 @@ impl Network<'_> {
 
     pub(crate) fn check_messages(&self, state: &State) -> Checked {
         let hosts = Vec::from_iter(self.hosts(state));
+        let mut repairs = hosts.iter().flat_map(|host| host.node.repairs());
+        require(
+            repairs.all(|repair| !repair.is_running),
+            "V9.3: a comparison never ends",
+        )?;
         let restart = self
             .bounds
             .events
@@ -45,6 +50,7 @@ impl Network<'_> {
         let outcome = Outcome {
             hosts: &hosts,
             has_failed: self.failures(state) > 0,
+            may_forget_deletion: matches!(restart, Some(Restart::Crash | Restart::WithoutStore)),
             has_lost_data: restart.is_some_and(|restart| restart != Restart::WithStore),
         };
         let members = hosts.iter().flat_map(|host| &host.runtime.member);
@@ -93,6 +99,7 @@ struct Outcome<'a> {
     hosts: &'a [&'a Host],
     has_failed: bool,
     has_lost_data: bool,
+    may_forget_deletion: bool,
 }
 
 impl Outcome<'_> {
@@ -101,7 +108,7 @@ impl Outcome<'_> {
         self.hosts
             .iter()
             .any(|host| host.runtime.erased == Some(id))
-            && (!self.has_lost_data || self.hosts.iter().any(|host| knows_deletion(host, id)))
+            && (!self.may_forget_deletion || self.hosts.iter().any(|host| knows_deletion(host, id)))
     }
 
     /// The same applies to a message.

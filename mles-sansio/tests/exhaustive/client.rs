@@ -18,6 +18,8 @@ pub(crate) enum Step {
     NodeReads,
     ClientReads,
     NodeNoticesLoss,
+    /// The archive commits without a request, or before it answers.
+    ArchiveCommits,
     ArchiveAnswers,
     ClientDials,
 }
@@ -26,11 +28,11 @@ pub(crate) enum Step {
 pub(crate) fn explore(events: &[Step], state_limit: usize) -> Result<usize, String> {
     let start = World::new(events);
     let mut known = BTreeSet::from([start.digest()]);
-    let mut open = VecDeque::from([(start, Vec::new())]);
-    while let Some((world, path)) = open.pop_front() {
+    let mut open = VecDeque::from([(start.digest(), start, Vec::new())]);
+    let mut steps = Vec::new();
+    while let Some((from, world, path)) = open.pop_front() {
         for step in world.steps() {
             let (mut next, path) = (world.clone(), [&path[..], &[step]].concat());
-            // Each dial has a new number, so a run that never ends reaches the limit.
             if known.len() > state_limit {
                 return Err(format!("The search has more than {state_limit} states."));
             }
@@ -40,12 +42,17 @@ pub(crate) fn explore(events: &[Step], state_limit: usize) -> Result<usize, Stri
                     path.len()
                 )
             })?;
-            if known.insert(next.digest()) {
-                open.push_back((next, path));
+            let to = next.digest();
+            steps.push((from, to));
+            if known.insert(to) {
+                open.push_back((to, next, path));
             }
         }
     }
-    Ok(known.len())
+    match crate::cycles::has_cycle(steps) {
+        true => Err("The client fails: a run never ends.".to_owned()),
+        false => Ok(known.len()),
+    }
 }
 
 #[expect(clippy::print_stdout, reason = "the row is the result")]

@@ -6,6 +6,8 @@ mod bounds;
 mod cache;
 mod checks;
 mod client;
+#[path = "../cycles.rs"]
+mod cycles;
 mod graph;
 mod host;
 mod member;

@@ -11,6 +11,6 @@ page=$(grep -vE '^\| `(quick|long|client)::' README.md && grep quick:: <<< "$row
 if [ "${1-}" = --write ]; then
     echo "$page" > README.md
 elif ! diff README.md - <<< "$page"; then
-    echo "The searches pass, but the table is out of date. Renew it with: mles-sansio/tests/exhaustive/table.sh --write" >&2
+    echo "The searches pass, but the table is out of date. Regenerate it with: mles-sansio/tests/exhaustive/table.sh --write" >&2
     exit 1
 fi

@@ -275,6 +275,15 @@ impl Tab {
         self.process.is_some()
     }
 
+    /// Whether a test that needs Chromium has to end. It then says so, past the harness that captures output.
+    pub fn skips_without_chromium(&self) -> bool {
+        if !self.is_chromium() {
+            let line = b"\nskipped: the test needs Chromium's developer protocol\n";
+            std::io::Write::write_all(&mut std::io::stderr(), line).unwrap();
+        }
+        !self.is_chromium()
+    }
+
     /// Sends a command of Chromium's developer protocol, and gives its result.
     pub fn devtools(&self, name: &str, parameters: &Value) -> Value {
         let body = json!({ "cmd": name, "params": parameters });

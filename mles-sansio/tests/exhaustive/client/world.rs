@@ -45,6 +45,7 @@ struct Facts {
     store: Store,
     committed: Store,
     has_crashed: bool,
+    was_killed: bool,
     published: u8,
     received: Vec<Frame>,
     /// The client has its own message and has not reported it as stored yet.
@@ -94,7 +95,13 @@ impl World {
 
     pub(super) fn digest(&self) -> u128 {
         let printed = format!("{:?}", (&self.client, &self.position, &self.requests));
-        digest((self.node.digest(self.facts.node_time), printed, &self.facts))
+        let losses = Vec::from_iter(self.node.losses());
+        digest((
+            self.node.digest(self.facts.node_time),
+            losses,
+            printed,
+            &self.facts,
+        ))
     }
 
     /// The steps that must happen sooner or later.
@@ -119,6 +126,12 @@ impl World {
 
     pub(super) fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::from_iter(self.pending().chain(self.facts.events.iter().copied()));
+        // Only a crash shows whether something is committed.
+        if self.facts.events.contains(&Step::Crash)
+            && digest(&self.facts.store) != digest(&self.facts.committed)
+        {
+            steps.push(Step::ArchiveCommits);
+        }
         steps.dedup();
         steps
     }
@@ -143,7 +156,7 @@ impl World {
                 facts
                     .lost
                     .extend(facts.connection.take().map(|open| open.at_node));
-                facts.is_sending = false;
+                (facts.is_sending, facts.was_killed) = (false, true);
                 self.client = new_client(1);
                 self.start_client()?;
             }
@@ -165,6 +178,7 @@ impl World {
                     how: Ending::Lost,
                 })?;
             }
+            Step::ArchiveCommits => facts.committed = facts.store.clone(),
             Step::ArchiveAnswers => self.answer()?,
             Step::ClientDials => {
                 let due = self.client.next_timeout().ok_or("the client never dials")?;
@@ -200,6 +214,10 @@ impl World {
             require(
                 !facts.is_sending,
                 "V7.3: the client's message is never stored",
+            )?;
+            require(
+                facts.has_crashed || facts.received.len() == usize::from(facts.published),
+                "P3: the client lacks a message",
             )?;
             for record in facts.store.messages() {
                 let is_known =
@@ -425,6 +443,9 @@ impl World {
                 if delivery.joined.is_none() && delivery.frame.payload != OWN =>
             {
                 facts.received.push(delivery.frame)
+            }
+            ClientOutput::Deliver { delivery, .. } if delivery.joined.is_none() => {
+                require(facts.was_killed, "P1: the client gets its own message")?
             }
             ClientOutput::Stored(_) => (facts.is_sending, facts.is_reported) = (false, true),
             ClientOutput::Advanced(advance) => self

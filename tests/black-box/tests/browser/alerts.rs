@@ -161,7 +161,7 @@ pub(super) fn an_urgent_notification_stays(binary: &Binary) {
     let server = service.launch(binary).start();
     let proxy = Proxy::new(&server);
     let phone = phone_of_alice(&proxy, &service);
-    if !phone.is_chromium() {
+    if phone.skips_without_chromium() {
         return;
     }
     switch_bell(&phone, "all", "all");

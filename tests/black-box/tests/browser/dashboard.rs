@@ -80,7 +80,7 @@ pub(super) fn dashboard_picture(binary: &Binary) {
     let folder = TempDir::new();
     let server = Server::start(binary, &options(&folder));
     let tab = Browser::start().open();
-    if !tab.is_chromium() {
+    if tab.skips_without_chromium() {
         return;
     }
     let screen = json!({ "width": 1100, "height": 662, "deviceScaleFactor": 1.5, "mobile": false });

@@ -91,7 +91,7 @@ pub(super) fn shoot_state(tab: &Tab, name: &str) {
 
 pub(super) fn pictures(binary: &Binary) {
     let (server, tab) = (Server::start(binary, ""), Browser::start().open());
-    if !tab.is_chromium() {
+    if tab.skips_without_chromium() {
         return;
     }
     set_screen(&tab, 1100, false);

@@ -34,6 +34,7 @@ states! {
     SenderIsPaused,
     SenderIsWarned,
     StopWithFullDisk,
+    TreeFormsSlowly,
     WindowIsRefilled,
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 mod damage;
 mod generate;
-mod mesh;
+pub(crate) mod mesh;
 
 /// Virtual time, in microseconds since the start of the run.
 pub(crate) type Time = u64;

@@ -19,6 +19,7 @@ mod archives;
 mod audit;
 mod damage;
 mod members;
+mod mesh;
 mod network;
 mod processes;
 mod requests;
@@ -72,8 +73,8 @@ struct World<'a> {
     members: Vec<Member>,
     watchers: Vec<Watcher>,
     ledger: Ledger<'a>,
-    /// The first time that the status has hidden a failure.
-    false_status: Option<Violation>,
+    /// The first violation that was noticed before the audit.
+    early_violation: Option<Violation>,
     coverage: Coverage,
     detail: Detail,
     story: &'a mut Vec<String>,
@@ -133,7 +134,7 @@ impl<'a> World<'a> {
             members: Vec::new(),
             watchers: Vec::new(),
             ledger: Ledger::new(setup),
-            false_status: None,
+            early_violation: None,
             coverage: Coverage::default(),
             detail,
             story,

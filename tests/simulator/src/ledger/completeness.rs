@@ -295,9 +295,9 @@ impl Ledger<'_> {
                             .copies
                             .iter()
                             .flat_map(|copy| other.receipts(copy))
-                            .map(|receipt| receipt.at)
-                            .max()
-                            .is_some_and(|at| at < other.connection.1)
+                            .any(|receipt| {
+                                receipt.at < other.connection.1 && !self.may_be_repaired(receipt)
+                            })
                 };
                 if let Some(number) = shown.difference(&other.got()).find(was_there) {
                     return other.violates(

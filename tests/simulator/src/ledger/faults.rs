@@ -1,6 +1,6 @@
 //! What the faults of a run may have destroyed, and thus which exceptions apply.
 
-use super::{Amnesia, Deleted, Ledger};
+use super::{Amnesia, Deleted, Ledger, Receipt};
 use crate::plan::{Action, SECOND, Time};
 
 impl Ledger<'_> {
@@ -91,6 +91,16 @@ impl Ledger<'_> {
 
     pub(super) fn has_step(&self, matches: impl Fn(Action) -> bool) -> bool {
         self.steps.iter().any(|step| matches(step.action))
+    }
+
+    /// Whether a server may have lost a message, and have copied it from a peer later.
+    pub(super) fn may_be_repaired(&self, receipt: &Receipt) -> bool {
+        self.setup.servers.len() > 1
+            && self.steps.iter().any(|step| {
+                step.action.causes_doubt()
+                    && step.target == receipt.server
+                    && receipt.at <= step.at + step.lasts + 61 * SECOND
+            })
     }
 
     pub(crate) fn overlaps(&self, server: usize) -> usize {

@@ -4,9 +4,12 @@
 
 use fastrand::Rng;
 
-use super::{Action, Plan, SECOND, Step};
+use super::{Action, Plan, SECOND, Step, Time};
 
-pub(super) fn is_mesh(seed: u64) -> bool {
+/// For this long, the links are slower than new dials, and nothing else happens.
+pub(crate) const MESH_TIME: Time = 150 * SECOND;
+
+pub(crate) fn is_mesh(seed: u64) -> bool {
     seed % 20 == 13
 }
 
@@ -28,9 +31,10 @@ impl Plan {
             at: 0,
             action: Action::SlowLines,
             target: rng.u8(1..3).into(),
-            lasts: 70 * SECOND,
+            lasts: MESH_TIME,
             ..self.steps[0]
         };
+        self.steps.iter_mut().for_each(|step| step.at += MESH_TIME);
         self.steps.insert(0, slow_lines);
         self
     }

@@ -61,7 +61,12 @@ impl World<'_> {
                 .into_iter()
                 .for_each(|process| self.cut(End::Process(process), 0)),
             Action::Partition => self.change(target, |state| state.partition = until),
-            Action::SlowLines => self.change(target, |state| state.slow_lines = until),
+            Action::SlowLines => {
+                self.change(target, |state| state.slow_lines = until);
+                if step.lasts == crate::plan::mesh::MESH_TIME {
+                    self.await_tree();
+                }
+            }
             Action::FullDisk => self.change(target, |state| {
                 (state.full_disk, state.file_limit) = (until, [0, 0, 40_000, 120_000][choice % 4])
             }),

@@ -32,7 +32,10 @@ impl World<'_> {
         // Exception 4: dates that are far ahead stay on their server until the clock is confirmed.
         let unaided = match self.ledger.may_trust_wrong_clock {
             true => Ok(()),
-            false => self.compare_archives(),
+            false => {
+                self.await_repairs();
+                self.compare_archives()
+            }
         };
         self.tell(Detail::Steps, || {
             "New readers start on every server, and each channel gets further messages.".to_owned()
@@ -103,6 +106,7 @@ impl World<'_> {
             })?;
             self.export(server, channel);
         }
+        self.await_repairs();
         self.activity = 0;
         self.run_for(30 * SECOND);
         if self.activity > IDLE_ACTIVITY * servers as u64 {
@@ -130,6 +134,20 @@ impl World<'_> {
         self.count(Rare::CopiesAreStored, has_copies);
         self.ledger.judge(&mut self.coverage)?;
         unaided.and_then(|()| self.compare_archives())
+    }
+
+    /// An incomplete comparison is repeated after a pause that grows with its size (V9.3).
+    fn await_repairs(&mut self) {
+        let is_incomplete = |node: &Node| node.repairs().any(|repair| repair.is_incomplete);
+        let deadline = self.now() + 1200 * SECOND;
+        while self
+            .processes
+            .iter()
+            .any(|process| process.inspect(is_incomplete) == Some(true))
+        {
+            assert!(self.now() < deadline, "a repair stays incomplete");
+            self.run_for(30 * SECOND);
+        }
     }
 
     fn resume_members(&mut self) {

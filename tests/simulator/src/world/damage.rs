@@ -88,7 +88,7 @@ impl World<'_> {
                 "Server {server} could not {task} at {}.",
                 seconds(self.now())
             );
-            self.false_status
+            self.early_violation
                 .get_or_insert(Violation::new(HONEST, evidence));
         }
     }
@@ -120,6 +120,6 @@ impl World<'_> {
                 ));
             }
         }
-        self.false_status.take().map_or(Ok(()), Err)
+        self.early_violation.take().map_or(Ok(()), Err)
     }
 }

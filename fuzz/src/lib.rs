@@ -17,6 +17,8 @@ pub mod peers_page;
 #[path = "../../mles-sansio/tests/recording/mod.rs"]
 mod recording;
 mod runtime;
+#[cfg(feature = "stores")]
+pub mod secrets;
 pub mod services;
 #[cfg(feature = "stores")]
 pub mod state_files;

@@ -185,6 +185,12 @@ fn peer_frames() {
 }
 
 #[test]
+#[cfg(feature = "stores")]
+fn secrets() {
+    replay_parsers("secrets", &fuzz::secrets::PARSERS);
+}
+
+#[test]
 fn services() {
     replay_parsers("services", &fuzz::services::PARSERS);
 }

@@ -33,6 +33,8 @@ pub mod fuzz {
     #[cfg(feature = "history")]
     pub use crate::history::salvage::fuzz::{damaged_database, intact_database};
     #[cfg(feature = "push")]
+    pub use crate::push::fuzz::{push_key, push_reply};
+    #[cfg(feature = "push")]
     pub use crate::push::store::fuzz::subscriptions;
     pub use crate::time::fuzz::{age, date};
     pub use crate::web::proxy::fuzz::upstream_response;

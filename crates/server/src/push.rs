@@ -20,6 +20,8 @@ mod encryption;
 #[cfg(feature = "push")]
 mod file;
 #[cfg(feature = "push")]
+pub(crate) mod fuzz;
+#[cfg(feature = "push")]
 mod key;
 #[cfg(feature = "push")]
 mod log;

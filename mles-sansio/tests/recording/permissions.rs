@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
+use mles_sansio::envelope::{self, Enveloped};
 use mles_sansio::feed::Item;
 use mles_sansio::publish::{Caller, Identity, Rejection};
 use mles_sansio::{ConnId, Event, Frame, Frames, GroupId, Input, Key, Name, Notice, Output};
@@ -103,6 +104,21 @@ impl Permissions {
                 assert!(self.allows(&user, Rights::Read), "A5.2: {user:?}");
                 assert!(sender.is_none_or(|it| it.channel == user.channel), "M1.8");
             }
+        } else if let Output::Send { conn, frames } = output {
+            frames
+                .iter()
+                .for_each(|frame| self.check_frame(*conn, frame));
+        } else if let Output::Replay { conn, frames } = output {
+            frames
+                .iter()
+                .for_each(|frame| self.check_frame(*conn, frame));
+            // One bare frame may be the mark of J2.7.
+            let mut bare = frames
+                .iter()
+                .filter(|frame| !frame.payload.contains(&b'\n'));
+            if let Some(Some(user)) = self.conns.get(conn).filter(|_| bare.nth(1).is_some()) {
+                assert!(self.allows(user, Rights::Read), "A5.2: {user:?}");
+            }
         } else if let Output::Push(push::Output::Notify(notification)) = output {
             let to = &notification.subscription;
             let (uid, channel, key) = (to.uid.clone(), to.channel.clone(), key_of_device(to));
@@ -114,6 +130,21 @@ impl Permissions {
             (input, output)
         {
             self.check_caller(caller, *needs, result.as_ref());
+        }
+    }
+
+    /// A frame for one connection must not be an entry that the client may not read.
+    fn check_frame(&self, conn: ConnId, frame: &Frame) {
+        let Some(mut user) = self.conns.get(&conn).cloned().flatten() else {
+            return;
+        };
+        if *user.channel == *ALL
+            && let Some(Item::Message { channel, .. }) = Item::parse(frame)
+        {
+            user.channel = channel;
+        }
+        if let Some(Enveloped::Entry { .. }) = envelope::split(frame) {
+            assert!(self.allows(&user, Rights::Read), "A5.2: {user:?}");
         }
     }
 

@@ -97,6 +97,13 @@ impl Member {
         Frame::binary(sealed)
     }
 
+    /// Seals any bytes in place of the fields of D1.5. It exists for fuzzing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn seal_unchecked(&self, content: &[u8]) -> Frame {
+        Frame::binary(self.message_key.seal(&[content], MESSAGE_LEAST))
+    }
+
     /// What the user gets of a frame from the server, if anything (D4.1). `clock` is in milliseconds since 1970.
     pub fn open(
         &mut self,

@@ -65,6 +65,8 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         Some(id) => rows.is_unseen(id, &holes)? && rows.deleted_at(id)?.is_none(), // V2.3
         None => false,
     };
+    let is_unplaced = is_unplaced
+        || fetched.progress == Progress::End && holes.is_empty() && has_vanished(rows, fetch)?;
     holes.retain(|hole| {
         let is_covered = hole
             .id
@@ -102,6 +104,15 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         first.follows_hole |= fetch.is_first && (has_expired || is_unplaced);
     }
     Ok(())
+}
+
+/// Whether an archive without holes knows nothing of a channel whose window has lost messages. A damaged file can
+/// hide a channel without any error.
+fn has_vanished<R: Rows>(rows: &R, fetch: &Fetch) -> Result<bool, R::Error> {
+    let Some(loss) = fetch.losses.first().filter(|_| fetch.is_first) else {
+        return Ok(false);
+    };
+    Ok(rows.oldest_from(0)?.is_none() && rows.deleted_at(loss.id())?.is_none())
 }
 
 /// Marks each message that follows a hole. `previous` is the time of the message before the first one.

@@ -188,6 +188,7 @@ impl Feed {
         let rank =
             |message: &Candidate<'_>| (message.record.ts.min(cx.wall_clock.started), message.place);
         for (channel, from) in &sources {
+            let first = selected.len();
             let visible = channel.history.newest_messages();
             let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
             for (count, (place, record)) in (0..).zip(visible) {
@@ -210,6 +211,7 @@ impl Feed {
                     selected.push(it);
                 }
             }
+            place_refilled(&mut selected[first..]);
         }
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
         let has_lost = last > 0 && self.has_lost(cx, start, &sources, |_| true);
@@ -318,15 +320,29 @@ pub(super) fn past_unknown_loss(cx: &Context, cursor: Cursor, has_gap: bool) -> 
     }
 }
 
+/// A refill (V4.4) can restore a message that is newer than others of its window. It must still follow them.
+fn place_refilled(newest_first: &mut [Candidate<'_>]) {
+    let mut latest = Place::Restored(0, 0);
+    for message in newest_first.iter_mut().rev() {
+        latest = latest.max(message.place);
+        if matches!(
+            (message.place, latest),
+            (Place::Restored(..), Place::Accepted(_))
+        ) {
+            message.place = latest;
+        }
+    }
+}
+
 /// Sorts messages by arrival, and drops the oldest ones beyond the limits. Returns whether it has
 /// dropped any.
 fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
     let count = messages.len();
     if let Some(excess) = count.checked_sub(REPLAY_MAX).filter(|it| *it > 0) {
-        messages.select_nth_unstable_by_key(excess, |it| it.place);
+        messages.select_nth_unstable_by_key(excess, |it| (it.place, it.record.order()));
         messages.drain(..excess);
     }
-    messages.sort_unstable_by_key(|it| it.place);
+    messages.sort_unstable_by_key(|it| (it.place, it.record.order()));
     let mut bytes = 0;
     let too_much = messages.iter().rposition(|it| {
         bytes += it.record.cost() + it.channel.len() as u64;

@@ -88,7 +88,7 @@ impl<'a, R: Rows> Doubts<'a, R> {
                     self.rows
                         .at_or_before(id)?
                         .filter(|row| row.id != id)
-                        .map(|_| Position::new(ts, id)),
+                        .map(|_| Position::new(next.ts - 1, id)),
                 );
             }
         }

@@ -37,7 +37,7 @@ pub(super) struct Talk {
     #[command(flatten)]
     pub(super) config: CommandConfig,
 
-    /// Your name. The default is the key's name or your login name, plus -2, -3 … if the name is in use.
+    /// Your name. By default, the key's name or your login name, plus -2, -3 … if it is in use.
     #[arg(short = 'u', long, alias = "uid", value_name = "NAME")]
     pub(super) name: Option<String>,
 

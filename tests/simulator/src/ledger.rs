@@ -258,6 +258,14 @@ impl<'a> Ledger<'a> {
             !self.messages[message].copies.is_empty(),
             "m{message} is confirmed, but no server has accepted it"
         );
+        // A sender that has moved since had its confirmation from a server without an archive.
+        let mut firsts = self.messages[message]
+            .copies
+            .iter()
+            .map(|copy| copy.receipts[0]);
+        if firsts.all(|first| first.server != server && !first.is_kept) {
+            return;
+        }
         let receipts = self.messages[message]
             .copies
             .iter_mut()

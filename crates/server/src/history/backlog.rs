@@ -5,10 +5,11 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use mles_sansio::history::{Backlog as Level, Loss};
-use mles_sansio::{Name, NodeId};
+use mles_sansio::{DateCorrection, Name, NodeId};
 
 use crate::history::platform::Scale;
 use crate::history::queue::Stored;
+use crate::history::queue::correct;
 use crate::history::waiter::Waiter;
 
 /// The cost in bytes at which all senders are paused (V4.7).
@@ -89,6 +90,15 @@ pub(crate) struct Turn {
 }
 
 impl Turn {
+    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
+        for stored in &mut self.messages {
+            correct(correction, &stored.channel, &mut stored.record.entry.ts);
+        }
+        for Missed { last, .. } in &mut self.missed {
+            correct(correction, &last.channel, &mut last.ts);
+        }
+    }
+
     pub(crate) fn has_hole(&self) -> bool {
         !self.missed.is_empty() || self.has_unknown_hole
     }
@@ -244,6 +254,12 @@ impl Backlog {
     }
 
     /// Whether a turn would contain nothing.
+    pub(crate) fn correct_missed(&mut self, correction: &DateCorrection) {
+        for Missed { last, .. } in self.missed.values_mut().chain(&mut self.missed_before) {
+            correct(correction, &last.channel, &mut last.ts);
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.lines.is_empty() && self.missed.is_empty() && !self.has_missed_more
     }

@@ -19,7 +19,7 @@ use group::Group;
 mod group;
 mod items;
 
-pub(crate) use items::{Batch, Changes, Stored, Waiting};
+pub(crate) use items::{Batch, Changes, Stored, Waiting, correct};
 
 /// Its mutex is held for moments only: the node never waits for the disk.
 #[derive(Debug, Default)]
@@ -417,9 +417,7 @@ impl State {
         let Waiting { new, listed, .. } = &mut self.waiting;
         for correction in &changes.corrections {
             let correct = |it: &mut Stored| {
-                if items::applies(correction, &it.channel) {
-                    it.record.entry.ts = correction.apply(it.record.ts);
-                }
+                correct(correction, &it.channel, &mut it.record.entry.ts);
                 true
             };
             new.retain_mut(correct);
@@ -432,6 +430,7 @@ impl State {
             ) {
                 self.backlog.retain(&channel, correct);
             }
+            self.backlog.correct_missed(correction);
             self.last_listed = None; // The order of the history has changed.
         }
         for deletion in &changes.deletions {

@@ -164,6 +164,9 @@ impl Writer {
 
     /// Takes what has to outlive a failed transaction.
     fn keep(&mut self, taken: &mut Waiting) {
+        for correction in &taken.changes.corrections {
+            self.pending.turn.correct_dates(correction);
+        }
         self.pending
             .changes
             .append(std::mem::take(&mut taken.changes));

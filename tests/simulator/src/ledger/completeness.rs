@@ -79,6 +79,10 @@ impl Ledger<'_> {
         );
         let mut lacks_any = false;
         for (number, message) in self.messages.iter().enumerate() {
+            // Exception 2: a server cannot know that a lost message was a second copy.
+            lacks_any |= reader.reads(message.channel)
+                && message.copies.len() > 1
+                && !self.keeps_all(setup.server, message.channel);
             if got.contains(&number) || !reader.reads(message.channel) || message.copies.is_empty()
             {
                 continue;

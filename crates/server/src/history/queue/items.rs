@@ -97,11 +97,12 @@ impl Changes {
 
     pub(crate) fn append(&mut self, later: Self) {
         for correction in &later.corrections {
-            let losses = self
-                .losses
-                .iter_mut()
-                .filter(|((channel, _), _)| applies(correction, channel));
-            losses.for_each(|(_, (_, ts))| *ts = correction.apply(*ts));
+            for ((channel, _), (_, ts)) in &mut self.losses {
+                correct(correction, channel, ts);
+            }
+            for hole in &mut self.holes {
+                correct(correction, &hole.channel, &mut hole.ts);
+            }
         }
         self.time = later.time.or(self.time);
         self.corrections.extend(later.corrections);
@@ -139,5 +140,12 @@ impl Batch {
     pub(crate) fn is_empty(&self) -> bool {
         let has_messages = !self.new.is_empty() || !self.kept.is_empty();
         !has_messages && self.changes.is_empty() && self.publishers.is_empty()
+    }
+}
+
+/// Corrects a date of a channel that has not reached the file yet.
+pub(crate) fn correct(correction: &DateCorrection, channel: &str, ts: &mut u64) {
+    if applies(correction, channel) {
+        *ts = correction.apply(*ts);
     }
 }

@@ -25,6 +25,13 @@ test('A12.1: a client without a name asks until it learns the name of its key', 
   assert.deepEqual([w.header().uid, w.said()], ['Bob', ['hello']]);
 });
 
+test('a client without a name also uses the bound name on an open channel', () => {
+  const w = asking();
+  w.get('{"rules":[{"name":"Bob","permissions":["read"],"channels":["club"],"prefixes":[]}]}');
+  w.open();
+  assert.equal(w.header().uid, 'Bob');
+});
+
 test('a free key, a malformed reply and an old server all ask for a name', () => {
   for (const reply of ['{"rules":[]}', '{"rules":[],"name":7}', 'null', undefined]) {
     const w = asking();

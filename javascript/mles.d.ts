@@ -185,7 +185,7 @@ export interface KeyDescription {
   private: boolean;
   /** Changes whenever `rules` or `private` changes. */
   access: string;
-  /** The name that the key is bound to. */
+  /** The name that the key is bound to, unless the channel allows as much under any name. */
   name?: string;
 }
 

@@ -1140,7 +1140,9 @@ export class Client extends EventTarget {
 
   /** Takes the reply to the query of a client without a name, and joins. */
   #takeName(link, frame) {
-    const name = parseDescription(frame)?.name;
+    const description = parseDescription(frame);
+    // An open channel requires no bound name (A10.4), but this client has no other name.
+    const name = description?.name ?? description?.rules.find((rule) => rule.name !== undefined)?.name;
     if (name === undefined) return this.#closed(link, 4000, '', true);
     [this.name, this.#ownNames] = [name, namesOf(name)];
     this.names.add(name);

@@ -53,8 +53,7 @@ impl Options {
     }
 
     /// The channel, key and name of a link, such as `mles invite` prints. The link is also the address to connect to.
-    /// `name` is used if neither the link nor its key has one.
-    /// A name that came with the key gets a number while another device uses it.
+    /// `name` is used if the link has none. A name that came with the key gets a number while another device uses it.
     ///
     /// ```
     /// let link = "https://example.org/mles/#channel=garden&key=p3vu";
@@ -82,7 +81,6 @@ impl Options {
         };
         let is_bound = link.bound_name().is_some();
         let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
-        options.name_from_key = !is_bound;
         options.inner.config.key = link.key;
         Ok(options)
     }
@@ -127,8 +125,8 @@ impl Options {
     }
 
     /// Whether the client asks the server for the name that its key is bound to, and joins under that name. The
-    /// client's own name applies if the key has none, or if the server is too old to tell. Default: yes for a feed and
-    /// for a link, otherwise no.
+    /// client's own name applies if the channel requires no bound name, or if the server is too old to tell. Default:
+    /// yes for a feed, otherwise no.
     ///
     /// On a private channel, the client always asks, and keeps its own name inside the messages.
     #[must_use]

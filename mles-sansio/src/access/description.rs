@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Channels, Denial, Refusal, Rule, Rules};
+use super::{Channels, Denial, Refusal, Rights, Rule, Rules};
 use crate::api::{Frame, Key, Name};
 use crate::wire::json;
 
@@ -41,11 +41,20 @@ impl Rules {
 
     /// A10.4
     fn name_on(&self, key: &Key, channel: &str, unix: u64) -> Option<&Name> {
-        let is_covered = self
-            .current(key, unix)
-            .any(|rule| self.covers(rule, channel));
-        self.current(key, unix)
-            .filter(|rule| !is_covered || self.covers(rule, channel))
+        let covering = || {
+            self.current(key, unix).chain(self.open()).filter(|rule| {
+                !channel.is_empty() && !rule.is_expired(unix) && self.covers(rule, channel)
+            })
+        };
+        if covering().next().is_none() {
+            return self.current(key, unix).find_map(|rule| rule.name.as_ref());
+        }
+        let without_name = covering()
+            .filter(|rule| rule.name.is_none())
+            .map(|rule| rule.rights)
+            .reduce(Rights::plus);
+        covering()
+            .filter(|rule| without_name.is_none_or(|rights| rights.plus(rule.rights) != rights))
             .find_map(|rule| rule.name.as_ref())
     }
 

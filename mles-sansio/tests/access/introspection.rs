@@ -116,6 +116,22 @@ fn the_name_is_that_for_the_channel() {
     }
 }
 
+/// A10.4
+#[test]
+fn an_open_channel_has_a_name_only_if_the_name_adds_a_permission() {
+    for (open, channel, name) in [
+        (Rights::ReadWrite, "room", None),
+        (Rights::Read, "room", Some("Bob")),
+        (Rights::Read, "lobby", None),
+        (Rights::ReadWrite, "", Some("Bob")),
+    ] {
+        let mut world = World::with(|_| {});
+        world.set_rules(vec![bob("room", Some("Bob")), rule("", open)]);
+        let replies = first_frame(&mut world, 1, &query(channel, "bob"));
+        assert_eq!(replies[0]["name"].as_str(), name, "{open} {channel}");
+    }
+}
+
 /// A11.1, A11.2
 #[test]
 fn only_a_session_that_asks_hears_of_changes_to_its_own_key() {

@@ -7,6 +7,7 @@ use super::Host;
 
 black_box::suite! {
     commands_need_no_name,
+    a_link_without_a_name_keeps_the_given_name,
     a_wrong_key_is_tried_once,
     the_server_does_not_choose_a_private_sender,
 }
@@ -39,6 +40,14 @@ fn commands_need_no_name(binary: &Binary) {
     assert!(message.contains(r#""uid":"Bob""#), "{message}");
     let log = host.server.stop().stderr;
     assert!(!log.concat().contains("refused"), "{log:#?}");
+}
+
+fn a_link_without_a_name_keeps_the_given_name(binary: &Binary) {
+    let host = start(binary);
+    let link = format!("{}#channel=news&key={KEY}", host.server.url());
+    let options = Options::from_link(&link, "display").unwrap();
+    let client = blocking::Client::connect(&link, options.trust(Trust::Anyone)).unwrap();
+    assert_eq!(&*client.name(), "display");
 }
 
 /// Each try counts towards a ban.

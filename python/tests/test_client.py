@@ -152,6 +152,12 @@ class Errors(WithServer):
         mles.publish(server.url, "on", channel="c", key=KEY, ssl=server.tls)
         self.assertEqual([m["uid"] for m in server.messages("c")], ["Pump-3"])
 
+    def test_an_expired_key_still_joins_an_open_channel(self) -> None:
+        server = Server(self, rules=f"pump {KEY} read+write shed 2020-01-31\npublic - read+write c")
+        mles.publish(server.url, "on", channel="c", key=KEY, ssl=server.tls)
+        with self.assertRaisesRegex(mles.Refused, "has expired"):
+            mles.publish(server.url, "on", channel="shed", key=KEY, ssl=server.tls)
+
     def test_a_feed_and_a_private_channel_find_the_name_of_their_key(self) -> None:
         server = Server(self, rules=f"pump {KEY} read+write * name=Pump")
         self.connect(server, key=KEY).send("on", PATIENCE)

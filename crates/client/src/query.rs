@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::client::dial::{DialError, DialFailure, connect, wait};
 use mles_common::websocket::Incoming;
+use mles_sansio::access::Denial;
 use mles_sansio::internal::described_name;
 use rustix::event::PollFd;
 
@@ -55,6 +56,12 @@ impl Dial<'_> {
         let bound_name = loop {
             match socket.next().map_err(|error| self.failure(error.kind()))? {
                 Some(Incoming::Message(description)) => break described_name(&description),
+                // An expired key may still join an open channel.
+                Some(Incoming::Close { code: Some(4001) })
+                    if Denial::is_reason(socket.reader.close_reason()) =>
+                {
+                    break None;
+                }
                 // The caller reports the refusal. A second try of a wrong key would count towards a ban.
                 refusal @ Some(Incoming::Close { code: Some(4001) }) => {
                     socket.unread = refusal;

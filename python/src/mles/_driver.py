@@ -302,6 +302,8 @@ class Driver:
             # A close frame of the server that follows ours is only an answer.
             close = socket.protocol.close_rcvd if socket.protocol.close_rcvd_then_sent else None
             await self._hang_up(socket)
+        if query is not None and close is not None:
+            self.protocol.query_closed(close.reason)
         if query is not None and self.protocol.query() is None:
             return await self._attempt()
         if close is not None:

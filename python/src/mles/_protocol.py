@@ -153,6 +153,11 @@ class Protocol:
         self.uid = uid
         self.options = replace(self.options, uid=uid, asks_name=False)
 
+    def query_closed(self, reason: str) -> None:
+        """An expired key has no description, but may still join an open channel."""
+        if reason.startswith("this key has expired"):
+            self.options = replace(self.options, asks_name=False)
+
     def opened(self, *, has_entries: bool, has_live: bool) -> str:
         """Starts a connection, and returns its header. The arguments come from the upgrade response."""
         if self._feed and not has_entries:

@@ -8,6 +8,7 @@ use super::Host;
 black_box::suite! {
     commands_need_no_name,
     a_link_without_a_name_keeps_the_given_name,
+    an_expired_key_still_joins_an_open_channel,
     a_wrong_key_is_tried_once,
     the_server_does_not_choose_a_private_sender,
 }
@@ -48,6 +49,14 @@ fn a_link_without_a_name_keeps_the_given_name(binary: &Binary) {
     let options = Options::from_link(&link, "display").unwrap();
     let client = blocking::Client::connect(&link, options.trust(Trust::Anyone)).unwrap();
     assert_eq!(&*client.name(), "display");
+}
+
+fn an_expired_key_still_joins_an_open_channel(binary: &Binary) {
+    let lines = format!("bob {KEY} read+write club 2020-01-31\npublic - read+write lobby\n");
+    let host = Host::start(binary, &lines, "");
+    with_key(&host, KEY, "pub", "--channel lobby hello").assert_code(0);
+    with_key(&host, KEY, "sub", "--feed lobby -n 1").assert_code(0);
+    with_key(&host, KEY, "pub", "--channel club hello").assert_error("this key has expired");
 }
 
 /// Each try counts towards a ban.

@@ -393,7 +393,7 @@ export class Channel {
     if (client.key !== '' && this.isLasting) left.begin();
     if (this.isChosen && this.#former !== null && invitation !== null) left.takeOlder([this.name]);
     if (isNew) left.delete(this.name);
-    this.#retireFormerKey();
+    const replacedKey = this.#retireFormerKey();
     this.isChosen = this.#isChanged = false;
     if (this.isKept && !this.isLasting) saved.remove(this.name);
     this.isKept = this.isLasting;
@@ -407,11 +407,12 @@ export class Channel {
     const opensAll = server.needsKey && invitation === null; // the key of a server opens all its channels
     for (const other of channels.values()) {
       const isRefused = other.refusal !== null;
+      const mayReplace = client.access === undefined || other.client.key === replacedKey;
       if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
         other.client.key = client.key;
         Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
-      } else if (client.access === undefined && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
-        // The server does not describe keys, so only the name shows that this invitation replaces the revoked one.
+      } else if (mayReplace && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
+        // keys.js cannot move this channel if it is open to everyone, or if the server does not describe keys.
         other.#change({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name }, remembersKey: false }, true);
       } else if (!isRefused || other.client.key !== client.key) {
         continue;
@@ -421,15 +422,16 @@ export class Channel {
     }
   }
 
-  /** After a join with another key, the former key stays stored. */
+  /** After a join with another key, the former key stays stored. Returns that key if it was revoked, or null. */
   #retireFormerKey() {
     const former = this.#former;
     this.#former = null;
-    if (former === null || former.key === this.client.key) return;
+    if (former === null || former.key === this.client.key) return null;
     if (former.invitation !== null && this.isLasting) invitations.retain(former.invitation);
-    if (!former.isRevoked) return;
+    if (!former.isRevoked) return null;
     invitations.setRejected(former.key, true);
     emit('replaced', this, former.key);
+    return former.key;
   }
 
   /** A reload counts as the user's request to try a refused invitation again, because a wall display may have no other input. */

@@ -179,7 +179,12 @@ impl Rules {
 
         // A4.4
         let find = |test: &dyn Fn(&Rule) -> bool| own.iter().find(|rule| test(rule));
-        let (denial, rule) = if current.any(|rule| rule.name.is_none()) {
+        let (denial, rule) = if is_revoked(own) {
+            (
+                Denial::Expired,
+                find(&|rule| self.covers(rule, channel) && allows_uid(rule)),
+            )
+        } else if current.any(|rule| rule.name.is_none()) {
             (Denial::NameTaken, find(&is_current))
         } else if key.is_none() {
             (Denial::NoKey, None)
@@ -201,7 +206,7 @@ impl Rules {
     /// Tests whether a rule lets the holder of the rules `own` use a uid.
     pub(super) fn uid_test(&self, own: &[Rule], uid: &str) -> impl Fn(&Rule) -> bool {
         let owner = self.names.owner(uid);
-        let is_own = |name: &Name| own.iter().any(|rule| rule.name.as_ref() == Some(name));
+        let is_own = |name: &Name| has_name(own, name);
         let is_free = owner.map_or_else(|| !self.names.is_imitation(uid, is_own), is_own);
         move |rule| match &rule.name {
             Some(name) => Some(name) == owner, // A4.3
@@ -217,7 +222,7 @@ impl Rules {
     /// Whether a uid belongs to a name that this key is bound to (A4.3).
     pub(crate) fn owns(&self, key: &Key, uid: &str) -> bool {
         let owner = self.names.owner(uid);
-        owner.is_some() && self.of_key(key).iter().any(|it| it.name.as_ref() == owner)
+        owner.is_some_and(|name| has_name(self.of_key(key), name))
     }
 
     /// Finds a key that a client has sent as it is.
@@ -247,6 +252,16 @@ impl Rules {
                 .rules
                 .partition_point(|it| bytes(it.key.as_ref()) <= key)
     }
+}
+
+/// Whether the key with the rules `own` is revoked.
+fn is_revoked(own: &[Rule]) -> bool {
+    !own.is_empty() && own.iter().all(|rule| rule.is_expired(0))
+}
+
+/// A revoked key still reserves its names, but may not use them, even on an open channel (A4.3).
+fn has_name(own: &[Rule], name: &Name) -> bool {
+    !is_revoked(own) && own.iter().any(|rule| rule.name.as_ref() == Some(name))
 }
 
 fn bytes(key: Option<&Key>) -> &[u8] {

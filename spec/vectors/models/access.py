@@ -35,11 +35,18 @@ def owner_of(uid: str, rules: list[Json]) -> str | None:
     return next((name for name in names for digit in "23456789" if uid == f"{name}-{digit}"), None)
 
 
+def is_revoked(key: str | None, rules: list[Json]) -> bool:
+    """The section "Names"."""
+    return key is not None and all(rule.get("end") == 0 for rule in rules if rule["key"] == key)
+
+
 def failures(rule: Json, key: str | None, given: Json) -> set[str]:
     """The conditions of A4.2 that a rule does not meet."""
     channel, rules = given["channel"], given["rules"]
     owner = owner_of(given["uid"], rules)
     own_names = [other["name"] for other in rules if "name" in other and other["key"] == key]
+    if is_revoked(key, rules):
+        own_names = []
     is_free = not is_imitation(given["uid"], rules, own_names) if owner is None else owner in own_names
     met = {
         "key": rule["key"] in (None, key),
@@ -52,6 +59,8 @@ def failures(rule: Json, key: str | None, given: Json) -> set[str]:
 
 def reason(key: str | None, given: Json) -> str | None:
     """A4.4"""
+    if is_revoked(key, given["rules"]):
+        return "this key has expired"
     if any("name" not in rule and failures(rule, key, given) == {"uid"} for rule in given["rules"]):
         return "this name belongs to another key"
     if key is None:

@@ -68,6 +68,7 @@ black_box::suite! {
     a_grant_reaches_paired_devices,
     a_left_channel_stays_left,
     a_replaced_key_opens_all_channels,
+    an_open_channel_changes_to_the_new_key,
     the_page_follows_a_name_and_permissions,
     a_key_without_a_session_is_followed,
     two_keys_of_66c5ef0b_are_followed,

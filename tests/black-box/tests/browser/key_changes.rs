@@ -183,6 +183,21 @@ pub(super) fn a_replaced_key_opens_all_channels(binary: &Binary) {
     expect_channels(&phone, "family,gifts,xmas");
 }
 
+pub(super) fn an_open_channel_changes_to_the_new_key(binary: &Binary) {
+    let operator = Operator::start(binary, "read+write family name=Bob\nall - read+write lobby");
+    let tab = Browser::start().open();
+    accept(&tab, &operator.first_link().replace("family", "lobby"));
+    expect_channels(&tab, "family,lobby");
+    pick(&tab, "family");
+    say(&tab, "hello");
+    let link = operator.replace_key();
+    tab.expect(REFUSED, 2);
+    accept(&tab, &link);
+    operator
+        .server
+        .wait_for_number("sessions", 2, "both channels use the new key");
+}
+
 pub(super) fn the_page_follows_a_name_and_permissions(binary: &Binary) {
     let operator = Operator::start(binary, "read+write family,club name=Bob");
     let (laptop, phone) = paired_devices(&operator);

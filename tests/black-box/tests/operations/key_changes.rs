@@ -12,6 +12,7 @@ use super::{ANNA, GUEST, Operated, key_of};
 black_box::shared!(
     channels_are_granted_and_removed,
     a_replaced_key_opens_nothing,
+    a_replaced_key_loses_its_name_on_open_channels,
     a_faulty_file_only_removes_access,
 );
 
@@ -70,6 +71,14 @@ fn a_replaced_key_opens_nothing(binary: &Binary) {
         after.ends_with(&format!("{key}  read+write  club  {fields}\n")),
         "{after}"
     );
+}
+
+fn a_replaced_key_loses_its_name_on_open_channels(binary: &Binary) {
+    let host = Operated::start(binary, "", "name=Gus");
+    let link = host.output("invite guest --replace").remove(0);
+    let post_as_gus = |key| host.post(&format!("{key}&name=Gus"), "lobby", "hello");
+    assert_eq!(post_as_gus(GUEST).status, 401);
+    assert_eq!(post_as_gus(key_of(&link)).status, 200);
 }
 
 fn a_faulty_file_only_removes_access(binary: &Binary) {

@@ -10,24 +10,31 @@ use super::survey::Survey;
 
 /// The rules that allow only what both the `current` rules and the file allow.
 ///
-/// A key whose own line has the error stays unchanged, so that a typo does not lock its user out.
+/// A key whose only line has the error stays unchanged, so that a typo does not lock its user out.
 pub(super) fn narrow(current: &Rules, file: &Survey) -> Vec<Rule> {
     let mut written: HashMap<Holder, Vec<&Rule>> = HashMap::new();
     for (_, rule) in &file.rules {
         written.entry(Holder::of(rule)).or_default().push(rule);
     }
     let unchanged: HashSet<&Rule> = file.rules.iter().map(|(_, rule)| rule).collect();
+    let mut line_counts: HashMap<Holder, usize> = HashMap::new();
+    for rule in current.iter().filter(|rule| !rule.is_expired(0)) {
+        *line_counts.entry(Holder::of(rule)).or_default() += 1;
+    }
     let mut mistyped = HashMap::new();
     for (_, line) in &file.faulty {
-        for key in [line.key(), None] {
-            *mistyped.entry((line.who(), key)).or_insert(true) &=
-                !line.is_disabled && !line.is_revoked();
-        }
+        // A line without a known key may be an open line whose `-` is mistyped.
+        let key = line
+            .key()
+            .filter(|key| line_counts.contains_key(&Holder::Key(key)));
+        *mistyped.entry((line.who(), key)).or_insert(true) &=
+            !line.is_disabled && !line.is_revoked();
     }
     let mut rules = Vec::new();
     for rule in current.iter() {
         let lines = written.get(&Holder::of(rule));
         let is_spared = lines.is_none()
+            && line_counts.get(&Holder::of(rule)) == Some(&1)
             && mistyped.get(&(rule.who.to_string(), rule.key.clone())) == Some(&true);
         if rule.is_shared || rule.is_expired(0) || is_spared || unchanged.contains(rule) {
             rules.push(rule.clone());

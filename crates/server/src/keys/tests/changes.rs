@@ -141,6 +141,18 @@ fn a_faulty_line_is_revoked_and_stays_so_when_it_is_fixed() {
     }
 }
 
+#[test]
+fn a_typo_does_not_spare_a_deleted_line_with_the_same_label() {
+    for (deleted, kept) in [
+        ("bob k read a", "bob k read b"),
+        ("bob - read a", "bob k read b"),
+        ("all - read a", "all - read b"),
+    ] {
+        let rules = after_reloads(&[&format!("{deleted}\n{kept}"), &kept.replace("read", "raed")]);
+        assert!(!allows(&rules, "k", "Bob", "a"), "{deleted}");
+    }
+}
+
 fn files() -> impl Strategy<Value = String> {
     let line = "(b k1|e k2|e k3) (read|write|read\\+write|read\\+moderate) (a|a,b|a\\*|\\*|ab,b|_0A{20})\
         ( 2020-01-01| from=2026-01-01)?( name=Bob| name=Eve)?|all - read (a|b)";

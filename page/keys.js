@@ -4,12 +4,13 @@
 
 import { Channel } from './channel.js';
 import { channels, descriptions, invitations, left } from './channel-store.js';
-import { on } from './dom.js';
+import { on, toast } from './dom.js';
 import { bestKey, namedChannels } from './model/access.js';
 import { loadPairing } from './person.js';
 import { server } from './server.js';
 import { CHANNELS_MAX } from './storage.js';
 import { t } from './strings.js';
+import { shortName } from './text.js';
 
 /**
  * @typedef {import('./pairing.js').AnyChannel} AnyChannel
@@ -27,6 +28,7 @@ import { t } from './strings.js';
 
 /** Between queries for a key that has no session on which the server could report a change. */
 const POLL_MS = 15_000;
+const NAMES_SHOWN = 5;
 
 /** @type {WeakMap<KeyDescription, Set<AnyChannel>>} A channel acts once on a description, so a refusal cannot loop. */
 const tried = new WeakMap();
@@ -152,14 +154,29 @@ function follow(channel, keys) {
   channel.follow(credentialsOf(choice, name, channel.ownName));
 }
 
+/**
+ * Releases up to 0.2.0 did not record leaves, so a missing channel was either left or granted since
+ * the last visit. It counts as left, and the user is told once.
+ *
+ * @param {HeldKey[]} keys
+ */
+function migrate(keys) {
+  for (const { description, storedFor } of keys) {
+    if (!left.takeOlder(storedFor)) continue;
+    const missing = missingFrom(description);
+    for (const name of missing) left.add(name);
+    if (missing.length === 0) continue;
+    const names = otherChannels().map((name) => shortName(name));
+    if (names.length > NAMES_SHOWN) names.splice(NAMES_SHOWN, Infinity, '…');
+    toast(t('moreChannels', names.join(', '), t('joinOther')));
+  }
+}
+
 function apply() {
   timer = 0;
   const keys = heldKeys().filter(({ description }) => description !== undefined);
   if (keys.length === 0) return;
-  for (const { description, storedFor } of keys) {
-    // The link of an earlier release has opened all channels of its key, so the user has left the missing ones.
-    if (left.takeOlder(storedFor)) for (const name of missingFrom(description)) left.add(name);
-  }
+  migrate(keys);
   addGranted(keys);
   for (const channel of allChannels()) follow(channel, keys);
 }

@@ -11,6 +11,7 @@ export default {
   leadAny: 'Schreib mit allen, die denselben Kanalnamen haben.',
   leadInvited: 'Du bist eingeladen. Wähle einen Kanal.',
   suggestions: 'Deine Einladung gilt auch für:',
+  moreChannels: 'Deine Einladung gilt auch für {0}. Wähle dafür „{1}“.',
   leadBound: 'Deine Einladung gilt für diesen Namen.',
   leadName: 'Wähle den Namen, den andere sehen.',
   yourName: 'Dein Name',

@@ -11,6 +11,7 @@ export default {
   leadAny: 'Chat with everyone who joins the same channel.',
   leadInvited: 'You are invited. Choose a channel.',
   suggestions: 'Your invitation also includes:',
+  moreChannels: 'Your invitation also includes {0}. To join, choose “{1}”.',
   leadBound: 'Your invitation is for this name.',
   leadName: 'Choose the name that others see.',
   yourName: 'Your name',

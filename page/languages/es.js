@@ -11,6 +11,7 @@ export default {
   leadAny: 'Chatea con todas las personas que se unan al mismo canal.',
   leadInvited: 'Tienes una invitación. Elige un canal.',
   suggestions: 'Tu invitación también incluye:',
+  moreChannels: 'Tu invitación también incluye {0}. Para entrar, elige «{1}».',
   leadBound: 'Tu invitación es para este nombre.',
   leadName: 'Elige el nombre que verán los demás.',
   yourName: 'Tu nombre',

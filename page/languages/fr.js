@@ -11,6 +11,7 @@ export default {
   leadAny: 'Discutez avec toutes les personnes qui rejoignent le même canal.',
   leadInvited: 'Vous avez une invitation. Choisissez un canal.',
   suggestions: 'Votre invitation comprend aussi :',
+  moreChannels: 'Votre invitation comprend aussi {0}. Pour y accéder, choisissez « {1} ».',
   leadBound: 'Votre invitation est valable pour ce nom.',
   leadName: 'Choisissez le nom que les autres verront.',
   yourName: 'Votre nom',

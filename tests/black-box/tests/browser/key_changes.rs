@@ -258,6 +258,7 @@ pub(super) fn two_keys_of_66c5ef0b_are_followed(binary: &Binary) {
             include_str!("../../../released/66c5ef0b/page/two-keys.json"),
         );
     });
+    tab.wait_for(&says("toast", "also includes club"));
     tab.expect("localStorage['mles.older']", "[]");
     operator.run("grant second --channel xmas");
     expect_channels(&tab, "family,party,xmas");

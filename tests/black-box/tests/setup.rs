@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
+use std::sync::Arc;
 
 use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_port};
 
@@ -11,6 +12,7 @@ black_box::once!(
     the_address_selects_the_certificate_and_appears_in_later_links,
     existing_files_are_only_extended,
     a_failure_changes_nothing,
+    a_start_without_the_configuration_warns,
     a_container_publishes_the_port_of_the_link,
     only_a_terminal_gets_a_qr_code,
 );
@@ -210,6 +212,14 @@ fn a_failure_changes_nothing(binary: &Binary) {
         assert_eq!(fs::read_to_string(path).unwrap(), content);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "{content}");
     }
+}
+
+fn a_start_without_the_configuration_warns(binary: &Binary) {
+    let home = Arc::new(TempDir::new());
+    let option = format!("--config {}/mles/mles.toml", home.path().display());
+    run(binary, &format!("setup localhost --name A {option}"), &[]).assert_code(0);
+    let server = Launch::new(binary).home(&home).start();
+    server.wait_for_warning(&["requires no key", &option]);
 }
 
 fn a_container_publishes_the_port_of_the_link(binary: &Binary) {

@@ -10,8 +10,11 @@ use unicode_normalization::UnicodeNormalization;
 use super::exit::Exit;
 use super::invite::{Invitation, invitation_for_operator};
 use super::layer::Env;
+use super::server::Settings;
 use super::{arguments, key_file_location};
 use crate::keys::parse_who;
+use crate::program::banner::shell_word;
+use crate::tls::self_signed::data_directory;
 
 mod address;
 mod draft;
@@ -127,6 +130,18 @@ impl SetupCommand {
             path,
         }))
     }
+}
+
+/// Warns an operator who has run `mles setup`, but starts an open server without that configuration.
+pub(crate) fn unused_config_warning(settings: &Settings, env: Env<'_>) -> Option<String> {
+    let path = data_directory(env)?.join("mles.toml");
+    let is_unused = settings.file.is_none() && !settings.config.has_keys() && path.exists();
+    is_unused.then(|| {
+        format!(
+            "this server requires no key, because it does not use the settings from mles setup; to use them, add --config {}",
+            shell_word(path.display().to_string())
+        )
+    })
 }
 
 fn config_path(given: Option<PathBuf>, env: Env<'_>) -> Result<PathBuf, Exit> {

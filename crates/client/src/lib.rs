@@ -213,10 +213,9 @@ impl Client {
     pub async fn connect(url: &str, options: Options) -> Result<Self, Error> {
         let retries = options.inner.config.patient;
         let client = Self::start(url, options)?;
-        let name = client.0.progress.name();
         let joined = |cx: &mut Context<'_>| {
             // A client that takes another name has found the server.
-            let retries = retries || client.0.progress.name() != name;
+            let retries = retries || client.0.progress.name_was_taken();
             client.0.mailbox.poll_joined(retries, cx)
         };
         poll_fn(joined).await?;

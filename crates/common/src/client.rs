@@ -85,6 +85,7 @@ pub struct Progress {
     confirmed: Arc<AtomicU64>,
     ended: Arc<AtomicBool>,
     name: Arc<Mutex<Name>>,
+    name_was_taken: Arc<AtomicBool>,
     rights: Arc<Mutex<Rights>>,
     left_out: Arc<Mutex<Vec<u64>>>,
     storage: Arc<Mutex<StorageProgress>>,
@@ -110,11 +111,19 @@ impl Progress {
             confirmed: Arc::default(),
             ended: Arc::default(),
             name: Arc::new(Mutex::new(config.uid.clone())),
+            name_was_taken: Arc::default(),
             rights: Arc::default(),
             left_out: Arc::default(),
             storage: Arc::default(),
             largest: config.queue_bytes.saturating_sub(OVERHEAD),
         }
+    }
+
+    /// Whether the client has changed its name because that name was in use.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name_was_taken(&self) -> bool {
+        self.name_was_taken.load(Ordering::Acquire)
     }
 
     /// Messages that the server has accepted, as far as the client can tell.

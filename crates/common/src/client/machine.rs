@@ -286,7 +286,8 @@ impl Machine {
             self.cancel_ping(conn);
         }
         let outputs = self.machine.step(self.clock.now(), event).collect();
-        if closed {
+        if closed && self.progress.name() != self.machine.config().uid {
+            self.progress.name_was_taken.store(true, Ordering::Release);
             *lock(&self.progress.name) = self.machine.config().uid.clone();
         }
         self.follow(outputs);

@@ -5,6 +5,7 @@ use std::os::unix::fs::{MetadataExt, symlink};
 use std::process::Command;
 
 use black_box::{Binary, TempDir, Tool, header};
+use mles_client::{Options, Trust, blocking};
 use rustix::fs::{FlockOperation, flock};
 
 use super::{ANNA, GUEST, Operated, key_of};
@@ -20,6 +21,7 @@ black_box::once!(
     concurrent_commands_lose_no_change,
     an_interrupted_write_leaves_the_file_whole,
     a_second_invitation_points_to_grant,
+    a_client_that_asks_for_its_name_reports_a_block,
 );
 
 fn key_file(host: &Operated) -> String {
@@ -175,4 +177,16 @@ fn a_second_invitation_points_to_grant(binary: &Binary) {
             "{notes}"
         );
     }
+}
+
+fn a_client_that_asks_for_its_name_reports_a_block(binary: &Binary) {
+    let host = Operated::start(binary, "", "name=Gus");
+    host.output("kick guest --for 1m");
+    let options = Options::new("script", "club")
+        .key(GUEST)
+        .name_from_key(true)
+        .trust(Trust::Anyone);
+    let error = blocking::Client::connect(&host.server.url(), options).err();
+    let error = error.expect("the client has waited for the end of the block");
+    assert!(error.to_string().contains("blocked"), "{error}");
 }

@@ -47,6 +47,17 @@ impl House {
         tab.wait_for(JOINED);
     }
 
+    /// Waits until the page has asked about the key and has joined both its channels, and deletes the key.
+    /// A connection that is still under way would count as a try with a wrong key.
+    fn remove_guest(&self, tab: &Tab) {
+        tab.run("return import('./channel-store.js').then((store) => { window.store = store; })");
+        tab.expect(
+            "[...store.channels.values()].filter(({ client }) => client.live && store.descriptions.get(client.key)).length",
+            2,
+        );
+        self.folder.replace("keys", OTHERS);
+    }
+
     /// Loads the page as a browser does that was closed meanwhile.
     fn restart(&self, tab: &Tab, fragment: &str) {
         tab.go(&format!("{}healthz", self.page));
@@ -148,7 +159,7 @@ pub(super) fn an_invited_guest_is_put_out(binary: &Binary) {
     say(&tab, "one");
     tab.wait_for("document.querySelector('.message.own time')");
     tab.type_into("#say", "half a tho");
-    house.folder.replace("keys", OTHERS);
+    house.remove_guest(&tab);
     tab.wait_for(&says("why", "This invitation was revoked. Ask"));
     tab.expect(&has("bob", "one"), true);
     tab.expect("document.getElementById('say').value", "half a tho");
@@ -165,7 +176,7 @@ pub(super) fn an_invited_guest_is_put_out(binary: &Binary) {
 pub(super) fn an_invitation_outlasts_a_refusal(binary: &Binary) {
     let (house, tab) = (House::start(binary), Browser::start().open());
     let remove_key = || {
-        house.folder.replace("keys", OTHERS);
+        house.remove_guest(&tab);
         tab.wait_for(&says("why", "revoked"));
     };
     let restore_key = || {

@@ -183,6 +183,21 @@ pub(super) fn a_replaced_key_opens_all_channels(binary: &Binary) {
     expect_channels(&phone, "family,gifts,xmas");
 }
 
+pub(super) fn an_open_channel_changes_to_the_new_key(binary: &Binary) {
+    let operator = Operator::start(binary, "read+write family name=Bob\nall - read+write lobby");
+    let tab = Browser::start().open();
+    accept(&tab, &operator.first_link().replace("family", "lobby"));
+    expect_channels(&tab, "family,lobby");
+    pick(&tab, "family");
+    say(&tab, "hello");
+    let link = operator.replace_key();
+    tab.expect(REFUSED, 2);
+    accept(&tab, &link);
+    operator
+        .server
+        .wait_for_number("sessions", 2, "both channels use the new key");
+}
+
 pub(super) fn the_page_follows_a_name_and_permissions(binary: &Binary) {
     let operator = Operator::start(binary, "read+write family,club name=Bob");
     let (laptop, phone) = paired_devices(&operator);
@@ -243,6 +258,7 @@ pub(super) fn two_keys_of_66c5ef0b_are_followed(binary: &Binary) {
             include_str!("../../../released/66c5ef0b/page/two-keys.json"),
         );
     });
+    tab.wait_for(&says("toast", "also includes club"));
     tab.expect("localStorage['mles.older']", "[]");
     operator.run("grant second --channel xmas");
     expect_channels(&tab, "family,party,xmas");

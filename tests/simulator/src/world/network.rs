@@ -80,11 +80,13 @@ impl World<'_> {
             .any(|server| self.servers[server].machine.has(|state| state.slow_lines));
         let mix = self.servers_of(pipe).sum::<usize>() as u64 + self.setup.seed % 3;
         let latency = [1, 8, 60][mix as usize % 3] * MILLISECOND;
-        let (latency, is_slow) = match &packet {
-            Packet::Frame(frame) if is_slow && self.is_forming_mesh() => {
-                (latency + self.mesh_delay(frame), false)
-            }
-            _ => (latency, is_slow),
+        let (latency, is_slow) = if let Packet::Frame(frame) = &packet
+            && is_slow
+            && self.is_forming_mesh()
+        {
+            (latency + self.mesh_delay(frame), false)
+        } else {
+            (latency, is_slow)
         };
         let (now, queue) = (self.now(), &mut self.pipes[pipe].queue);
         let free_at = queue.back().map_or(now, |(at, _)| now.max(*at));

@@ -27,6 +27,7 @@ exhaustive_searches() {
 simulator() {
     local first=$(($(date +%s) * 1000))
     cargo run --profile simulator --locked --package mles-simulator -- --seeds "$first..$((first + 10000))"
+    cargo run --profile simulator --locked --package mles-simulator -- --seeds 0..1000 --node 'python3 spec/vectors/port.py'
 }
 
 # Bugs that are put into the core and into storage have to be noticed.

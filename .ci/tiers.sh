@@ -61,7 +61,7 @@ tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files
     tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
-    tests --test ports -- --ignored
+    tests --test ports --test node -- --ignored
 }
 
 page_in_chromium() {

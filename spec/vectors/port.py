@@ -1,6 +1,7 @@
 """The model in models/ as a port that reads random runs: see ../oracle.md.
 
 Usage: mles-conformance --compare 'python3 port.py'
+       mles-simulator --seeds 0..100 --node 'python3 port.py'
 """
 
 import json
@@ -20,7 +21,7 @@ def main() -> None:
         event = json.loads(line)
         event.pop("at", None)  # In a generated run, only `passes` advances the time.
         if server is None or "restarts" in event:
-            server, actions = Node(**event.get("restarts", event)), []
+            server, actions = Node(**event.get("restarts", event), draws_latest=True), []
         else:
             actions = server.handle(event)
         print(json.dumps(actions), flush=True)

@@ -3,7 +3,7 @@ and dialing in tree.py.
 
 Sockets take everything at once, so that nothing waits in an outbox but when an event says so. Times are in
 microseconds. What is drawn at random has an interval here; an event within it would make the rest depend on the
-draw, and is an error of the trace.
+draw, and is an error of the trace. With `draws_latest`, each draw gives the end of its interval instead.
 """
 from models.headers import Refused, canonical, expect_auth, header, mark
 from models.links import Links
@@ -21,7 +21,8 @@ class DependsOnDraw(Exception):
 
 class Node(Links, Tree):
     def __init__(self, uid, key=None, peer_key=None, open_peering=False, max_payload=16 << 20, limit=200,
-                 channel_bytes=8 << 20, history_bytes=64 << 20, clock=START):
+                 channel_bytes=8 << 20, history_bytes=64 << 20, clock=START, draws_latest=False):
+        self.draws_latest = draws_latest
         self.uid, self.key, self.peer_key = uid, key, peer_key
         self.takes_peers = peer_key is not None or open_peering  # O1.5
         self.max, self.limit, self.channel_bytes, self.history_bytes = max_payload, limit, channel_bytes, history_bytes
@@ -67,6 +68,8 @@ class Node(Links, Tree):
         while due := sorted(timer for timer in self.timers if timer[0] <= until):
             timer = min(due, key=lambda timer: (timer[2], timer[1]))
             if timer[2] > until:
+                if self.draws_latest:
+                    break
                 raise DependsOnDraw(f"{self.uid} at {until}: between {timer[0]} and {timer[2]}")
             self.timers.remove(timer)
             self.time = max(self.time, timer[2])

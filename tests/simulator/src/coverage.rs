@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::Action;
+use crate::plan::{Action, Plan};
 
 macro_rules! states {
     ($($state:ident,)*) => {
@@ -62,11 +62,16 @@ impl Coverage {
             .for_each(|state| self.count_state(state));
     }
 
-    pub(crate) fn counts(&self) -> impl Iterator<Item = (String, u64)> {
-        let actions = Action::ALL
+    /// A run with a port has fewer kinds of step, and no archives.
+    pub(crate) fn counts(&self, has_port: bool) -> impl Iterator<Item = (String, u64)> {
+        let (actions, states): (&[Action], &[Rare]) = match has_port {
+            true => (&Plan::PORT_ACTIONS, &[]),
+            false => (Action::ALL, STATES),
+        };
+        let actions = actions
             .iter()
             .map(|action| (format!("{action:?}"), self.actions.get(action)));
-        let states = STATES
+        let states = states
             .iter()
             .map(|state| (format!("{state:?}"), self.states.get(state)));
         actions

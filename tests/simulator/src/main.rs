@@ -6,24 +6,27 @@
 )]
 
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::Parser;
 
 use coverage::Coverage;
 use plan::Plan;
+use port::PortSetup;
 use world::Detail;
 
 mod coverage;
 mod ledger;
 mod machine;
 mod plan;
+mod port;
 mod shrink;
 mod threads;
+mod traffic;
 mod world;
 
 /// With this many seeds, every fault and every rare state must occur.
@@ -49,6 +52,20 @@ struct Options {
     /// Print one line for each failing seed, and continue
     #[arg(long, requires = "seeds")]
     keep_going: bool,
+    /// Replace one server with this shell command, which speaks the JSON lines of mles-oracle
+    #[arg(long, value_name = "COMMAND", global = true)]
+    node: Option<String>,
+    /// How long that command may take for one answer
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, global = true, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    patience: u64,
+}
+
+/// What all runs of one command share.
+struct Simulator {
+    options: Options,
+    port: Option<PortSetup>,
+    /// Contains the disks of the servers.
+    folder: PathBuf,
 }
 
 fn parse_range(text: &str) -> Result<Range<u64>, &'static str> {
@@ -73,77 +90,123 @@ fn main() -> ExitCode {
     let folder = memory
         .unwrap_or_else(std::env::temp_dir)
         .join(format!("mles-simulator-{}", std::process::id()));
-    let detail = if options.frames {
-        Detail::Frames
-    } else {
-        Detail::Steps
+    let detect = |command| PortSetup::detect(command, Duration::from_secs(options.patience));
+    let port = match options.node.clone().map(detect).transpose() {
+        Ok(port) => port,
+        Err(violation) => {
+            println!("Violated: {}.\n{}", violation.property, violation.evidence);
+            return ExitCode::FAILURE;
+        }
     };
-    let has_passed = match options.seeds {
-        Some(seeds) => run_many(seeds, &folder, detail, options.keep_going),
-        None => explain(options.seed.unwrap_or_default(), &folder, detail),
+    if let Some(PortSetup { features, .. }) = &port {
+        let extensions = match (features.marks_live, features.has_entries) {
+            (true, true) => "entries and the end-of-replay marker",
+            (true, false) => "the end-of-replay marker, but no entries",
+            (false, _) => "neither entries nor the end-of-replay marker",
+        };
+        println!("The port's clients use {extensions}.");
+    }
+    let simulator = Simulator {
+        options,
+        port,
+        folder,
     };
-    let _ = std::fs::remove_dir_all(folder);
+    let has_passed = match simulator.options.seeds.clone() {
+        Some(seeds) => simulator.run_many(seeds),
+        None => simulator.explain(simulator.options.seed.unwrap_or_default()),
+    };
+    let _ = std::fs::remove_dir_all(simulator.folder);
     ExitCode::from(u8::from(!has_passed))
 }
 
-fn run_many(seeds: Range<u64>, folder: &Path, detail: Detail, keeps_going: bool) -> bool {
-    let (start, runs) = (Instant::now(), seeds.end - seeds.start);
-    let (mut coverage, mut failures) = (Coverage::default(), 0);
-    for seed in seeds {
-        let outcome = world::run(&Plan::of(seed), folder, Detail::Nothing);
-        coverage.add_run(outcome.coverage);
-        if let Err(violation) = outcome.verdict {
-            println!(
-                "Seed {seed} violates: {}. {:.110}",
-                violation.property, violation.evidence
-            );
-            failures += 1;
-            if !keeps_going {
-                explain(seed, folder, detail);
-                return false;
+impl Simulator {
+    fn plan(&self, seed: u64) -> Plan {
+        match &self.port {
+            Some(port) => Plan::with_port(seed, port),
+            None => Plan::of(seed),
+        }
+    }
+
+    fn run_many(&self, seeds: Range<u64>) -> bool {
+        let (start, runs) = (Instant::now(), seeds.end - seeds.start);
+        let (mut coverage, mut failures) = (Coverage::default(), 0);
+        for seed in seeds {
+            let outcome = world::run(&self.plan(seed), &self.folder, Detail::Nothing);
+            coverage.add_run(outcome.coverage);
+            if let Err(violation) = outcome.verdict {
+                println!(
+                    "Seed {seed} violates: {}. {:.110}",
+                    violation.property,
+                    violation.evidence.lines().next().unwrap_or_default()
+                );
+                failures += 1;
+                if !self.options.keep_going {
+                    if self.explain(seed) {
+                        println!(
+                            "The failure did not repeat, so a node is not deterministic (P8). It was:"
+                        );
+                        println!("{}", violation.evidence);
+                    }
+                    return false;
+                }
             }
         }
+        let counts = || coverage.counts(self.port.is_some());
+        counts().for_each(|(name, count)| println!("{count:>8} runs with {name}"));
+        println!(
+            "{failures} of {runs} runs failed, at {:.0} runs a second.",
+            runs as f64 / start.elapsed().as_secs_f64()
+        );
+        let unreached = counts().find(|(_, count)| runs >= MANY && *count == 0);
+        unreached
+            .inspect(|(name, _)| println!("{name} never occurred."))
+            .is_none()
+            && failures == 0
     }
-    coverage
-        .counts()
-        .for_each(|(name, count)| println!("{count:>8} runs with {name}"));
-    println!(
-        "{failures} of {runs} runs failed, at {:.0} runs a second.",
-        runs as f64 / start.elapsed().as_secs_f64()
-    );
-    let unreached = coverage
-        .counts()
-        .find(|(_, count)| runs >= MANY && *count == 0);
-    unreached
-        .inspect(|(name, _)| println!("{name} never occurred."))
-        .is_none()
-        && failures == 0
-}
 
-/// Prints the story of a run. Returns whether the run has passed.
-fn explain(seed: u64, folder: &Path, detail: Detail) -> bool {
-    let violated = |plan: &Plan| {
-        world::run(plan, folder, Detail::Nothing)
-            .verdict
-            .err()
-            .map(|violation| (violation.property, violation.reader))
-    };
-    let mut plan = Plan::of(seed);
-    if let Some(property) = violated(&plan) {
-        // The first run has printed the place of a panic.
-        std::panic::set_hook(Box::new(|_| ()));
-        plan = shrink::shrink(plan, |plan| violated(plan) == Some(property));
-    }
-    let outcome = world::run(&plan, folder, detail);
-    println!("{plan}\n{}\n", outcome.story.join("\n"));
-    match &outcome.verdict {
-        Ok(()) => println!("All properties hold."),
-        Err(violation) => {
-            println!("Violated: {}.\n{}", violation.property, violation.evidence);
-            println!(
-                "Repeat it with: cargo run --profile simulator -p mles-simulator -- --seed {seed} --frames"
-            );
+    /// Prints the story of a run. Returns whether the run has passed.
+    fn explain(&self, seed: u64) -> bool {
+        let detail = if self.options.frames {
+            Detail::Frames
+        } else {
+            Detail::Steps
+        };
+        let mut plan = self.plan(seed);
+        let mut outcome = world::run(&plan, &self.folder, detail);
+        // Each attempt to shrink a hang or a loop would take long.
+        if let Err(first) = &outcome.verdict
+            && ![port::ANSWERS_IN_TIME, port::COMES_TO_REST].contains(&first.property)
+        {
+            // The first run has printed the place of a panic.
+            std::panic::set_hook(Box::new(|_| ()));
+            let smaller = shrink::shrink(plan.clone(), |plan| {
+                let verdict = world::run(plan, &self.folder, Detail::Nothing).verdict;
+                verdict.is_err_and(|next| {
+                    (next.property, next.reader) == (first.property, first.reader)
+                })
+            });
+            let again = world::run(&smaller, &self.folder, detail);
+            // A port need not fail twice.
+            if again.verdict.is_err() {
+                (plan, outcome) = (smaller, again);
+            }
         }
+        println!("{plan}\n{}\n", outcome.story.join("\n"));
+        match &outcome.verdict {
+            Ok(()) => println!("All properties hold."),
+            Err(violation) => {
+                println!("Violated: {}.\n{}", violation.property, violation.evidence);
+                println!("Repeat it with: {} --seed {seed} --frames", self.command());
+            }
+        }
+        outcome.verdict.is_ok()
     }
-    outcome.verdict.is_ok()
+
+    fn command(&self) -> String {
+        let Some(port) = &self.port else {
+            return "cargo run --profile simulator -p mles-simulator --".to_owned();
+        };
+        let program = std::env::args().next().unwrap_or_default();
+        format!("{program} --node '{}'", port.command.replace('\'', r"'\''"))
+    }
 }

@@ -2,9 +2,14 @@
 
 use std::fmt;
 
+use mles_sansio::client::ServerFeatures;
+
+use crate::port::PortSetup;
+
 mod damage;
 mod generate;
 mod mesh;
+mod port;
 
 /// Virtual time, in microseconds since the start of the run.
 pub(crate) type Time = u64;
@@ -33,6 +38,30 @@ pub(crate) struct Setup {
     pub(crate) members: Vec<ReaderSetup>,
     pub(crate) watchers: Vec<ReaderSetup>,
     pub(crate) limits: Limits,
+    pub(crate) properties: Properties,
+    pub(crate) port: Option<PortSetup>,
+}
+
+impl Setup {
+    /// The extensions that clients use on a server.
+    pub(crate) fn features_of(&self, server: usize) -> ServerFeatures {
+        let mut features = ServerFeatures::default();
+        (features.marks_live, features.has_entries) = (true, true);
+        if let Some(port) = self.port.as_ref().filter(|_| self.servers[server].is_port) {
+            features.marks_live &= port.features.marks_live;
+            features.has_entries &= port.features.has_entries;
+        }
+        features
+    }
+}
+
+/// What a run is judged by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Properties {
+    /// Those of `spec/history.md`, which need our storage on every server.
+    History,
+    /// Those of `spec/peering.md`.
+    Peering,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -42,6 +71,7 @@ pub(crate) struct ServerSetup {
     pub(crate) keep: Vec<&'static str>,
     pub(crate) skew: Time,
     pub(crate) is_replica: bool,
+    pub(crate) is_port: bool,
 }
 
 /// Sizes are in bytes.
@@ -57,6 +87,18 @@ pub(crate) struct Limits {
     pub(crate) scale: u32,
 }
 
+impl Limits {
+    pub(crate) const USUAL: Self = Self {
+        window: 200,
+        channel_bytes: 8 << 20,
+        history_bytes: 64 << 20,
+        link_bytes: 4 << 20,
+        outbox: 1 << 20,
+        archive_bytes: None,
+        scale: 0,
+    };
+}
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct ReaderSetup {
     pub(crate) kind: Kind,
@@ -64,6 +106,17 @@ pub(crate) struct ReaderSetup {
     /// A feed reads all channels instead.
     pub(crate) channel: usize,
     pub(crate) key: Key,
+}
+
+impl ReaderSetup {
+    pub(crate) fn usual(server: usize, channel: usize) -> Self {
+        Self {
+            kind: Kind::Usual,
+            server,
+            channel,
+            key: Key::Operator,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -240,12 +293,14 @@ impl fmt::Display for Plan {
                 keep,
                 skew,
                 is_replica,
+                is_port,
             },
         ) in self.setup.servers.iter().enumerate()
         {
             writeln!(
                 f,
-                "Server {index} dials {peers:?}, keeps {keep:?}{}, and is {} ahead.",
+                "Server {index}{} dials {peers:?}, keeps {keep:?}{}, and is {} ahead.",
+                if *is_port { " (the port)" } else { "" },
                 if *is_replica { " as a replica" } else { "" },
                 seconds(*skew)
             )?;

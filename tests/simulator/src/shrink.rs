@@ -49,7 +49,7 @@ pub(crate) fn shrink(mut plan: Plan, still_fails: impl Fn(&Plan) -> bool) -> Pla
 
 /// A neighbour takes over the server's links, readers and steps.
 fn remove_server(Plan { setup, steps }: &mut Plan, removed: usize) {
-    if setup.servers.len() == 1 {
+    if setup.servers.len() == 1 || setup.servers[removed].is_port {
         return;
     }
     let heir = setup

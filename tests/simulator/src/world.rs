@@ -7,7 +7,9 @@ use std::path::Path;
 use crate::coverage::{Coverage, Rare};
 use crate::ledger::{Ledger, Violation};
 use crate::machine::Clock;
-use crate::plan::{Plan, SECOND, Setup, Time, seconds};
+use crate::plan::{Plan, Properties, SECOND, Setup, Time, seconds};
+use crate::port::Port;
+use crate::traffic::Traffic;
 use members::Member;
 use network::Pipe;
 use processes::Process;
@@ -20,6 +22,8 @@ mod audit;
 mod damage;
 mod members;
 mod network;
+mod peering;
+mod ports;
 mod processes;
 mod requests;
 mod servers;
@@ -71,7 +75,10 @@ struct World<'a> {
     open_pipes: BTreeSet<usize>,
     members: Vec<Member>,
     watchers: Vec<Watcher>,
+    port: Option<Port>,
     ledger: Ledger<'a>,
+    /// If it is present, it judges the run instead of the ledger.
+    traffic: Option<Traffic>,
     /// The first time that the status has hidden a failure.
     false_status: Option<Violation>,
     coverage: Coverage,
@@ -91,11 +98,18 @@ pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
             faults_end = faults_end.max(step.at + step.lasts);
         }
         world.run_until(faults_end + SECOND);
-        let verdict = world.audit();
+        let verdict = match plan.setup.properties {
+            Properties::History => world.audit(),
+            Properties::Peering => world.audit_peering(),
+        };
         coverage = std::mem::take(&mut world.coverage);
         verdict
     }));
     let verdict = verdict.unwrap_or_else(|panic| {
+        let panic = match panic.downcast::<Violation>() {
+            Ok(violation) => return Err(*violation),
+            Err(panic) => panic,
+        };
         let text = panic.downcast_ref::<String>().map(String::as_str);
         Err(Violation::new(
             "nothing panics",
@@ -107,6 +121,11 @@ pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
         coverage,
         story,
     }
+}
+
+/// Ends the run at once.
+fn abort<T>(violation: Violation) -> T {
+    std::panic::resume_unwind(Box::new(violation))
 }
 
 impl<'a> World<'a> {
@@ -132,7 +151,9 @@ impl<'a> World<'a> {
             open_pipes: BTreeSet::new(),
             members: Vec::new(),
             watchers: Vec::new(),
+            port: None,
             ledger: Ledger::new(setup),
+            traffic: (setup.properties != Properties::History).then(Traffic::default),
             false_status: None,
             coverage: Coverage::default(),
             detail,

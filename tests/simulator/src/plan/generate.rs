@@ -4,16 +4,16 @@ use fastrand::Rng;
 
 use super::mesh::is_mesh;
 use super::{
-    Action, HOUR, Key, Kind, Limits, MILLISECOND, Plan, ReaderSetup, SECOND, SKEW_MAX, ServerSetup,
-    Setup, Step, Target,
+    Action, HOUR, Key, Kind, Limits, MILLISECOND, Plan, Properties, ReaderSetup, SECOND, SKEW_MAX,
+    ServerSetup, Setup, Step, Target,
 };
 
-fn pick<T: Copy>(rng: &mut Rng, values: &[T]) -> T {
+pub(super) fn pick<T: Copy>(rng: &mut Rng, values: &[T]) -> T {
     values[below(rng, values.len())]
 }
 
 /// The same on machines with 32 and with 64 bits.
-fn below(rng: &mut Rng, end: usize) -> usize {
+pub(super) fn below(rng: &mut Rng, end: usize) -> usize {
     rng.u64(..end as u64) as usize
 }
 
@@ -133,6 +133,7 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
         keep: if is_mixed { rules(rng) } else { common.clone() },
         skew: pick(rng, &[0, 0, 20 * MILLISECOND, SKEW_MAX]),
         is_replica: seed >> (index + 1) & 1 == 1,
+        is_port: false,
     };
     let reader = |rng: &mut Rng, kinds: &[Kind]| {
         let key = pick(
@@ -191,5 +192,7 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
             archive_bytes: (rng.u8(..10) == 0).then(|| pick(rng, &[4000, 60_000])),
             scale: pick(rng, &[0, 9, 13]),
         },
+        properties: Properties::History,
+        port: None,
     }
 }

@@ -2,13 +2,13 @@
 
 use mles_sansio::client::{
     Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    End as Ended, Goodbye, HistoryOptions, Position, ServerFeatures,
+    End as Ended, Goodbye, HistoryOptions, Position,
 };
 use mles_sansio::{ConnId, Frame, Instant, Now, Role};
 
 use super::network::{End, Packet};
 use super::servers::secret;
-use super::{Event, World};
+use super::{Event, World, abort};
 use crate::coverage::Rare;
 use crate::ledger::{Id, payload};
 use crate::plan::{CHANNELS, EPOCH, Kind, ReaderSetup, Time};
@@ -160,6 +160,7 @@ impl World<'_> {
             ClientOutput::Ping { .. } => self.member_writes(index, Packet::Ping),
             ClientOutput::Close { .. } => self.member_writes(index, Packet::Close(1000)),
             ClientOutput::Drop { .. } => self.hang_up(index),
+            ClientOutput::Deliver { .. } if self.traffic.is_some() => {}
             ClientOutput::Deliver { delivery, envelope } if delivery.joined.is_none() => {
                 let envelope = envelope.expect("the server supports entries");
                 let id = Id::new(envelope.id.server, envelope.id.number);
@@ -230,8 +231,13 @@ impl World<'_> {
         self.opened(process, pipe ^ 1, Role::Accepted);
         self.members[index].connection = Some((conn, pipe));
         self.members[index].process = process;
-        let mut features = ServerFeatures::default();
-        (features.marks_live, features.has_entries) = (true, true);
+        let ReaderSetup {
+            server, channel, ..
+        } = self.members[index].setup;
+        if let Some(traffic) = &mut self.traffic {
+            traffic.connect(pipe / 2, index, channel, process);
+        }
+        let features = self.setup.features_of(server);
         self.step_client(index, ClientInput::Opened { conn, features });
     }
 
@@ -240,6 +246,11 @@ impl World<'_> {
             .connection
             .filter(|(_, own)| *own == pipe)
             .expect("the pipe is open");
+        if let (Some(traffic), Packet::Frame(frame)) = (&mut self.traffic, &packet) {
+            traffic
+                .member_reads(pipe / 2, &frame.payload)
+                .unwrap_or_else(abort);
+        }
         match packet {
             Packet::Frame(_) | Packet::Ping | Packet::Pong => {
                 self.step_client(index, ClientInput::Heard)

@@ -75,6 +75,11 @@ impl World<'_> {
         if !self.open_pipes.contains(&pipe) {
             return;
         }
+        if let (Some(traffic), End::Process(process), Packet::Frame(frame)) =
+            (&mut self.traffic, self.pipes[pipe].from, &packet)
+        {
+            traffic.server_writes(process, &frame.payload);
+        }
         let is_slow = self
             .servers_of(pipe)
             .any(|server| self.servers[server].machine.has(|state| state.slow_lines));

@@ -8,16 +8,16 @@ use mles_connection::instruction::Instruction;
 use mles_sansio::history::{self, Fetch, Progress};
 use mles_sansio::{
     Action, ConnId, DialFault, Ending, Event as NodeEvent, Frame, Frames, GroupId, Input, Node,
-    Nonces, PeerId, Role, Source,
+    NodeId, Nonces, PeerId, Role, Source,
 };
 use mles_server::SideEffect;
 use mles_server::internal::Services;
 use mles_server::peers::registry::DialTarget;
 
 use super::network::{End, Packet};
-use super::{Detail, Event, World};
+use super::{Detail, Event, World, abort};
 use crate::coverage::Rare;
-use crate::ledger::{Id, Receipt, number_in};
+use crate::ledger::{Id, Receipt, Violation, number_in};
 use crate::machine::lock;
 use crate::plan::{CHANNELS, MILLISECOND};
 use crate::threads::Threads;
@@ -25,8 +25,11 @@ use crate::threads::Threads;
 pub(super) struct Process {
     pub(super) server: usize,
     pub(super) threads: Arc<Threads>,
-    /// `None` when the process has ended.
+    pub(super) uid: NodeId,
+    /// `None` when the process has ended, and for a port.
     pub(super) services: Option<Services>,
+    /// The inbox of a running port.
+    pub(super) port_inputs: Option<VecDeque<Input>>,
     is_keep_off: bool,
     groups: BTreeMap<ConnId, GroupId>,
     fetches: VecDeque<Fetch>,
@@ -35,16 +38,20 @@ pub(super) struct Process {
 }
 
 impl Process {
+    /// A process without services is a port.
     pub(super) fn new(
         server: usize,
         threads: Arc<Threads>,
-        services: Services,
+        uid: NodeId,
+        services: Option<Services>,
         is_keep_off: bool,
     ) -> Self {
         Self {
             server,
             threads,
-            services: Some(services),
+            uid,
+            port_inputs: services.is_none().then(VecDeque::new),
+            services,
             is_keep_off,
             groups: BTreeMap::new(),
             fetches: VecDeque::new(),
@@ -58,9 +65,19 @@ impl Process {
             .map(|main| read(&main.node))
     }
 
-    fn queue(&self, input: impl Into<Input>) {
+    pub(super) fn is_running(&self) -> bool {
+        self.services.is_some() || self.port_inputs.is_some()
+    }
+
+    pub(super) fn next_port_input(&mut self) -> Option<Input> {
+        self.port_inputs.as_mut()?.pop_front()
+    }
+
+    fn queue(&mut self, input: impl Into<Input>) {
         if let Some(services) = &self.services {
             services.inbox().send(input.into());
+        } else if let Some(inputs) = &mut self.port_inputs {
+            inputs.push_back(input.into());
         }
     }
 }
@@ -73,6 +90,9 @@ impl World<'_> {
 
     /// Runs the node until it is idle, and schedules the other threads.
     pub(super) fn settle(&mut self, index: usize) {
+        if self.processes[index].port_inputs.is_some() {
+            return self.settle_port(index);
+        }
         let threads = self.processes[index].threads.clone();
         let mut watch_at = None;
         while let Some(services) = &self.processes[index].services {
@@ -88,7 +108,7 @@ impl World<'_> {
                 .for_each(|instruction| self.execute(index, instruction));
             for effect in effects {
                 if let SideEffect::Dial(DialTarget::Peer(peer)) = effect {
-                    self.dial(index, peer);
+                    self.dial(index, peer.0 as usize);
                 }
             }
         }
@@ -172,9 +192,9 @@ impl World<'_> {
         self.settle(index);
     }
 
-    fn dial(&mut self, from: usize, peer: PeerId) {
-        let servers =
-            [self.processes[from].server, peer.0 as usize].map(|server| &self.servers[server]);
+    pub(super) fn dial(&mut self, from: usize, server: usize) {
+        let peer = PeerId(server as u32);
+        let servers = [self.processes[from].server, server].map(|server| &self.servers[server]);
         let is_cut_off = servers
             .iter()
             .any(|server| server.machine.has(|state| state.partition));
@@ -193,7 +213,7 @@ impl World<'_> {
         self.opened(to, pipe ^ 1, Role::Peer(nonces));
     }
 
-    pub(super) fn opened(&self, process: usize, pipe: usize, role: Role) {
+    pub(super) fn opened(&mut self, process: usize, pipe: usize, role: Role) {
         self.processes[process].queue(NodeEvent::Opened {
             conn: ConnId(pipe as u64),
             role,
@@ -245,13 +265,28 @@ impl World<'_> {
             }
             Action::Close { conn, why } => {
                 groups.remove(&conn);
-                self.close(conn.0 as usize, Packet::Close(why.code()));
+                self.process_closes(process, conn.0 as usize, why.code());
             }
             Action::StoreHistory { .. }
             | Action::Dial { .. }
             | Action::DialBridge { .. }
             | Action::Notice(_) => {}
         }
+    }
+
+    pub(super) fn process_closes(&mut self, process: usize, pipe: usize, code: u16) {
+        if self.traffic.is_some() && matches!(code, 4000 | 4001 | 4011 | 4012) {
+            let frame = self.pipes[pipe ^ 1].previous.as_ref();
+            let text = String::from_utf8_lossy(frame.map_or(&[], |frame| &frame.payload));
+            let server = self.processes[process].server;
+            return abort(Violation::new(
+                "servers send valid frames, and accept them (O1.11, F1.4)",
+                format!(
+                    "Server {server} closed a connection with {code} after this frame: {text:.400}"
+                ),
+            ));
+        }
+        self.close(pipe, Packet::Close(code));
     }
 
     fn send_live(&mut self, process: usize, conn: ConnId, frames: &Frames) {
@@ -269,6 +304,9 @@ impl World<'_> {
     pub(super) fn process_receives(&mut self, process: usize, pipe: usize, packet: Packet) {
         let conn = ConnId(pipe as u64);
         let event = match packet {
+            Packet::Frame(frame) if self.traffic.is_some() => {
+                return self.process_reads_traffic(process, pipe, frame);
+            }
             Packet::Frame(frame) => return self.process_reads(process, pipe, frame),
             Packet::Ping => NodeEvent::Heard { conn },
             Packet::Pong => NodeEvent::Pong { conn },
@@ -290,6 +328,27 @@ impl World<'_> {
         self.input(process, event);
     }
 
+    /// Passes a frame to a node or a port, without looking inside either.
+    fn process_reads_traffic(&mut self, index: usize, pipe: usize, frame: Frame) {
+        let is_port = self.processes[index].port_inputs.is_some();
+        if is_port {
+            // A timer that is already due may close the connection.
+            self.settle_port(index);
+        }
+        let incoming = &mut self.pipes[pipe ^ 1];
+        incoming.awaits_resume = std::mem::take(&mut incoming.is_before_header) && !is_port;
+        incoming.previous = Some(frame.clone());
+        if let Some(traffic) = self
+            .traffic
+            .as_mut()
+            .filter(|_| self.open_pipes.contains(&pipe))
+        {
+            traffic.server_reads(pipe / 2, &frame.payload, self.clock.now());
+        }
+        let conn = ConnId(pipe as u64);
+        self.input(index, NodeEvent::Frame { conn, frame });
+    }
+
     /// Passes a frame to the node, and tells the ledger if the node has accepted it as a message.
     fn process_reads(&mut self, index: usize, pipe: usize, frame: Frame) {
         let incoming = &mut self.pipes[pipe ^ 1];
@@ -301,12 +360,13 @@ impl World<'_> {
             number_in(&frame.payload),
         );
         self.ledger.has_loss_on_link |= frame.payload.ends_with(b"]}}"); // V5.3
-        let process = &self.processes[index];
+        let process = &mut self.processes[index];
         let before = process.inspect(Node::stats).unwrap_or_default();
         process.queue(NodeEvent::Frame {
             conn: ConnId(pipe as u64),
             frame,
         });
+        let process = &self.processes[index];
         process.threads.run_node();
         if let Some((message, after)) = message.zip(process.inspect(Node::stats)) {
             let receipt = self.receipt(index, message);

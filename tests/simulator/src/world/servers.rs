@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{Retention, Retentions};
-use mles_sansio::{Config, Input, PeerId};
+use mles_sansio::{Config, Input, NodeId, PeerId};
 use mles_server::Node;
-use mles_server::internal::{Next, start_stepped};
+use mles_server::internal::{Next, Services, start_stepped};
 
 use super::network::End;
 use super::processes::Process;
@@ -16,6 +16,8 @@ use super::{Detail, World};
 use crate::machine::{Clock, Machine, empty, lock};
 use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, Time};
 use crate::threads::{Threads, WriterThread};
+
+pub(super) const PEER_KEY: &str = "peers";
 
 pub(super) struct Server {
     pub(super) machine: Arc<Machine>,
@@ -80,24 +82,16 @@ impl World<'_> {
             store_history: true,
             ..Config::default()
         };
-        config.peering.key = mles_sansio::Key::new(b"peers").filter(|_| self.servers.len() > 1);
+        config.peering.key =
+            mles_sansio::Key::new(PEER_KEY.as_bytes()).filter(|_| self.servers.len() > 1);
         config.peering.link_bytes = limits.link_bytes;
         config
     }
 
     pub(super) fn start_process(&mut self, server: usize) {
         let (index, setup) = (self.processes.len(), &self.setup.servers[server]);
-        let Server {
-            machine,
-            is_keep_off,
-            ..
-        } = &self.servers[server];
-        let rules = CHANNELS.iter().zip(&setup.keep).filter(|_| !is_keep_off);
-        let rules = rules.filter_map(|(name, keep)| {
-            Some((Channels::One((*name).into()), Retention::parse(keep)?))
-        });
         let threads = Arc::new(Threads {
-            machine: machine.clone(),
+            machine: self.servers[server].machine.clone(),
             started: self.now(),
             scale: self.setup.limits.scale,
             main: Mutex::default(),
@@ -110,6 +104,44 @@ impl World<'_> {
             .iter()
             .filter(|process| process.server == server)
             .count();
+        let (uid, services) = if setup.is_port {
+            (self.start_port(server, generation), None)
+        } else {
+            let (uid, services) = self.start_node(server, generation, &threads);
+            (uid, Some(services))
+        };
+        let is_keep_off = self.servers[server].is_keep_off;
+        self.processes
+            .push(Process::new(server, threads, uid, services, is_keep_off));
+        self.servers[server].process = Some(index);
+        self.tell(Detail::Frames, || {
+            format!("Process({index}) of server {server} has the id {uid}.")
+        });
+        self.input(index, self.rules());
+        let peers = setup
+            .peers
+            .iter()
+            .map(|peer| PeerId(*peer as u32))
+            .collect();
+        self.input(index, mles_sansio::Event::Peers { peers });
+    }
+
+    fn start_node(
+        &mut self,
+        server: usize,
+        generation: usize,
+        threads: &Arc<Threads>,
+    ) -> (NodeId, Services) {
+        let setup = &self.setup.servers[server];
+        let Server {
+            machine,
+            is_keep_off,
+            ..
+        } = &self.servers[server];
+        let rules = CHANNELS.iter().zip(&setup.keep).filter(|_| !is_keep_off);
+        let rules = rules.filter_map(|(name, keep)| {
+            Some((Channels::One((*name).into()), Retention::parse(keep)?))
+        });
         let node = Node::new(self.config(), &self.seed(server, generation));
         let (uid, bytes) = (
             node.uid(),
@@ -136,24 +168,12 @@ impl World<'_> {
             next: Next::Now,
             is_woken: Box::new(services.writer_signal()),
         });
-        self.processes
-            .push(Process::new(server, threads, services, *is_keep_off));
-        self.servers[server].process = Some(index);
-        self.tell(Detail::Frames, || {
-            format!("Process({index}) of server {server} has the id {uid}.")
-        });
-        self.input(index, self.rules());
-        let peers = setup
-            .peers
-            .iter()
-            .map(|peer| PeerId(*peer as u32))
-            .collect();
-        self.input(index, mles_sansio::Event::Peers { peers });
+        (uid, services)
     }
 
     /// The running processes of a server. There are two while they overlap.
     pub(super) fn processes_of(&self, server: usize) -> Vec<usize> {
-        let runs = |process: &Process| process.server == server && process.services.is_some();
+        let runs = |process: &Process| process.server == server && process.is_running();
         (0..self.processes.len())
             .filter(|index| runs(&self.processes[*index]))
             .collect()
@@ -164,6 +184,8 @@ impl World<'_> {
         let main = lock(&self.processes[index].threads.main).take();
         if let Some(main) = main {
             main.finish(self.clock.instant() + Duration::from_millis(200));
+        }
+        if self.processes[index].is_running() {
             self.kill_process(index, 0);
         }
     }
@@ -172,7 +194,7 @@ impl World<'_> {
     pub(super) fn kill_process(&mut self, index: usize, silence: Time) {
         let process = &mut self.processes[index];
         process.threads.kill();
-        process.services = None;
+        (process.services, process.port_inputs) = (None, None);
         self.servers[process.server]
             .process
             .take_if(|current| *current == index);

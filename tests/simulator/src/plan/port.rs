@@ -1,0 +1,87 @@
+//! Derives a plan in which one server is a port. It uses only the client protocol and peering.
+
+use fastrand::Rng;
+
+use super::generate::{below, pick};
+use super::{
+    Action, Limits, MILLISECOND, Plan, Properties, ReaderSetup, SECOND, SKEW_MAX, ServerSetup,
+    Setup, Step, Target,
+};
+use crate::port::PortSetup;
+
+impl Plan {
+    pub(crate) const PORT_ACTIONS: [Action; 11] = [
+        Action::Send,
+        Action::Join,
+        Action::Quit,
+        Action::Offline,
+        Action::Move,
+        Action::Cut,
+        Action::Partition,
+        Action::SlowLines,
+        Action::Restart,
+        Action::Crash,
+        Action::Wipe,
+    ];
+
+    pub(crate) fn with_port(seed: u64, port: &PortSetup) -> Self {
+        let rng = &mut Rng::with_seed(seed);
+        let (count, channels) = (pick(rng, &[2, 2, 3, 3, 3, 4, 5]), 1 + below(rng, 2));
+        let (shape, port_server) = (below(rng, 4), below(rng, count));
+        let servers = Vec::from_iter((0..count).map(|index| ServerSetup {
+            peers: match shape {
+                0 => vec![(index + 1) % count],
+                1 => (1..count).map(|step| (index + step) % count).collect(),
+                _ => Vec::from_iter((index > 0).then(|| below(rng, index))),
+            },
+            keep: vec![""; channels],
+            skew: pick(rng, &[0, 0, 20 * MILLISECOND, SKEW_MAX]),
+            is_replica: false,
+            is_port: index == port_server,
+        }));
+        let members = Vec::from_iter(
+            (0..4).map(|_| ReaderSetup::usual(below(rng, count), below(rng, channels))),
+        );
+        let mut at = 0;
+        let steps = Vec::from_iter((0..10 + below(rng, 30)).map(|_| {
+            at += match below(rng, 400) {
+                // Long enough for links to leave their unused channels (C1.2).
+                0 => 660 * SECOND,
+                _ => pick(rng, &[1, 30, 300, 2000, 12_000]) * MILLISECOND,
+            };
+            let action = match rng.bool() {
+                true => Action::Send,
+                false => pick(rng, &Self::PORT_ACTIONS),
+            };
+            let targets = if action.target() == Target::Server {
+                count
+            } else {
+                members.len()
+            };
+            Step {
+                at,
+                action,
+                target: below(rng, targets),
+                channel: 0,
+                count: pick(rng, &[1, 1, 2, 4]),
+                size: 8,
+                lasts: pick(rng, &[100, 1000, 5000, 25_000, 70_000]) * MILLISECOND,
+                choice: below(rng, 3600),
+            }
+        }));
+        let setup = Setup {
+            seed,
+            servers,
+            channels,
+            members,
+            watchers: Vec::new(),
+            limits: Limits {
+                window: pick(rng, &[12, 200, 200]),
+                ..Limits::USUAL
+            },
+            properties: Properties::Peering,
+            port: Some(port.clone()),
+        };
+        Self { setup, steps }
+    }
+}

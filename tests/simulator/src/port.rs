@@ -1,0 +1,123 @@
+//! Another implementation of the node, as a program that speaks the oracle's JSON lines (`spec/simulator.md`).
+
+use std::time::Duration;
+
+use mles_sansio::client::ServerFeatures;
+use mles_sansio::{ConnId, Event, Role, Source};
+use serde_json::{Value, json};
+
+use crate::ledger::Violation;
+use crate::plan::{MILLISECOND, Time};
+pub(crate) use lines::PortAction;
+use program::Program;
+
+mod lines;
+mod program;
+
+pub(crate) const ANSWERS_IN_TIME: &str = "the port answers each line";
+pub(crate) const COMES_TO_REST: &str = "the port comes to rest";
+const KEEPS_RUNNING: &str = "the port keeps running";
+const PRINTS_ACTIONS: &str = "the port prints valid actions";
+
+/// A run with more lines is in a loop.
+const LINES_MAX: usize = 50_000;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct PortSetup {
+    pub(crate) command: String,
+    /// The real time that one answer may take.
+    pub(crate) patience: Duration,
+    pub(crate) features: ServerFeatures,
+}
+
+impl PortSetup {
+    /// A port has no HTTP response that declares its extensions, so a client asks for them.
+    pub(crate) fn detect(command: String, patience: Duration) -> Result<Self, Violation> {
+        let mut setup = Self {
+            command,
+            patience,
+            features: ServerFeatures::default(),
+        };
+        let (mut port, conn) = (Port::new(&setup), ConnId(0));
+        port.start(&json!({ "uid": "43560fd413d47d947af72a511e7a0874" }), 0)?;
+        port.handle(&Event::Opened {
+            conn,
+            role: Role::Accepted,
+            source: Source::default(),
+        })?;
+        let frame = r#"{"uid":"alice","channel":"room","live":"mark","entries":"token"}"#.into();
+        for action in port.handle(&Event::Frame { conn, frame })? {
+            if let PortAction::Send(_, frame) = action {
+                setup.features.marks_live |= frame.payload == "mark";
+                setup.features.has_entries |= frame.payload == "token";
+            }
+        }
+        // Clients use entries only together with the marker.
+        setup.features.has_entries &= setup.features.marks_live;
+        Ok(setup)
+    }
+}
+
+/// The program of one run.
+pub(crate) struct Port {
+    program: Program,
+    lines: usize,
+    /// The time that the port has reached.
+    time: Time,
+}
+
+impl Port {
+    pub(crate) fn new(setup: &PortSetup) -> Self {
+        Self {
+            program: Program::start(&setup.command, setup.patience),
+            lines: 0,
+            time: 0,
+        }
+    }
+
+    /// Starts a node without any history.
+    pub(crate) fn start(&mut self, settings: &Value, now: Time) -> Result<(), Violation> {
+        self.time = now;
+        let line = match self.lines {
+            0 => settings.to_string(),
+            _ => json!({ "restarts": settings }).to_string(),
+        };
+        self.ask(line).map(drop)
+    }
+
+    pub(crate) fn advance_to(&mut self, now: Time) -> Result<Vec<PortAction>, Violation> {
+        let milliseconds = (now - self.time) / MILLISECOND;
+        self.time += milliseconds * MILLISECOND;
+        match milliseconds {
+            0 => Ok(Vec::new()),
+            _ => self.ask(format!(r#"{{"passes":{milliseconds}}}"#)),
+        }
+    }
+
+    pub(crate) fn handle(&mut self, event: &Event) -> Result<Vec<PortAction>, Violation> {
+        lines::write_event(event).map_or(Ok(Vec::new()), |line| self.ask(line))
+    }
+
+    fn ask(&mut self, line: String) -> Result<Vec<PortAction>, Violation> {
+        self.lines += 1;
+        if self.lines > LINES_MAX {
+            let problem = format!("The run has not ended after {LINES_MAX} lines.");
+            return Err(self.program.fail(COMES_TO_REST, &problem));
+        }
+        let answer = self.program.ask(&line)?;
+        let values: Vec<Value> = serde_json::from_slice(&answer)
+            .map_err(|error| self.reject(&format!("The answer is not one JSON array: {error}.")))?;
+        let mut actions = Vec::new();
+        for value in &values {
+            actions.extend(lines::read_action(value).map_err(|problem| {
+                self.reject(&format!("The action {:.200} {problem}.", value.to_string()))
+            })?);
+        }
+        Ok(actions)
+    }
+
+    /// Reports a problem of the last answer.
+    pub(crate) fn reject(&mut self, problem: &str) -> Violation {
+        self.program.fail(PRINTS_ACTIONS, problem)
+    }
+}

@@ -1,0 +1,175 @@
+//! `--node`, with the Python model and with programs that misbehave.
+
+use std::process::Command;
+
+const VECTORS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/vectors");
+
+/// Checks the exit status, and that the report contains each of the texts.
+#[track_caller]
+fn check(node: &str, arguments: &str, status: i32, texts: &[&str]) {
+    let output = Command::new(env!("CARGO_BIN_EXE_mles-simulator"))
+        .args(["--node", node])
+        .args(arguments.split(' '))
+        .current_dir(VECTORS)
+        .output()
+        .expect("the simulator starts");
+    let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(status), "{report}");
+    for text in texts {
+        assert!(report.contains(text), "no {text:?} in: {report}");
+    }
+}
+
+/// The command that runs the model, with a text in one of its modules replaced.
+fn changed_model(module: &str, old: &str, new: &str) -> String {
+    format!(
+        r#"python3 -c '
+import models.{module}
+source = open("models/{module}.py", encoding="utf-8").read()
+assert {old:?} in source
+exec(source.replace({old:?}, {new:?}), vars(models.{module}))
+import port
+port.main()'"#
+    )
+}
+
+/// A port that does nothing, except for running a command when it learns its peers.
+fn at_peers(command: &str) -> String {
+    format!(
+        r#"while read -r line; do case $line in '{{"peers"'*) {command};; *) echo [];; esac; done"#
+    )
+}
+
+#[test]
+fn a_crash_is_reported_with_its_line_status_and_error_output() {
+    let texts = [
+        "the port keeps running",
+        r#"> {"peers":"#,
+        "exit status: 3",
+        "Repeat it with",
+        "standard error:\n  oops",
+    ];
+    check(&at_peers("echo oops >&2; exit 3"), "--seed 1", 1, &texts);
+    check("./no-such-port", "--seed 1", 1, &["exit status: 127"]);
+}
+
+#[test]
+fn a_hang_is_reported() {
+    check(
+        "sleep 600",
+        "--seed 1 --patience 1",
+        1,
+        &["did not answer within 1s", "flush"],
+    );
+}
+
+#[test]
+fn a_bad_line_is_reported() {
+    for (line, problem) in [
+        ("ready", "not one JSON array"),
+        ("[1]", "is not an object"),
+        (r#"[{"send":"c1"}]"#, "has no valid text"),
+        (r#"[{"close":"c1"}]"#, "has no valid code"),
+        (r#"[{"ping":"c99"}]"#, "has no connection c99"),
+        (r#"[{"dial":"s9"}]"#, "has no peer s9"),
+    ] {
+        check(
+            &at_peers(&format!("echo '{line}'")),
+            "--seed 1",
+            1,
+            &[problem, &format!("< {line}")],
+        );
+    }
+    check("cat /dev/zero", "--seed 1", 1, &["longer than 4 MiB"]);
+}
+
+#[test]
+fn a_port_that_does_nothing_fails() {
+    check(
+        &at_peers("echo []"),
+        "--seeds 1..2 --keep-going",
+        1,
+        &["(P2)"],
+    );
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_model_passes() {
+    check(
+        "python3 port.py",
+        "--seeds 0..8",
+        0,
+        &["use entries", "0 of 8 runs failed"],
+    );
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_port_without_extensions_passes() {
+    let port = changed_model("node", "mark(payload)", "None");
+    check(&port, "--seeds 0..4", 0, &["neither entries nor"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_resync_that_skips_a_message_fails() {
+    let port = changed_model("links", "{origin: seq for", "{origin: seq + 1 for");
+    check(&port, "--seeds 0..6 --keep-going", 1, &["lacks m"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn each_property_notices_its_bug() {
+    for (module, old, new, property) in [
+        (
+            "node",
+            "(member is not source or has_receipt)",
+            "member is not source",
+            "(E3.1)",
+        ),
+        (
+            "node",
+            "for entry in entries:",
+            "for entry in entries + entries:",
+            "(P1)",
+        ),
+        (
+            "node",
+            "for entry in entries:",
+            "for entry in entries[::-1]:",
+            "(P5)",
+        ),
+        (
+            "state",
+            "self.ts, self.origin, self.seq",
+            "self.origin, self.seq",
+            "(P4)",
+        ),
+        (
+            "receipts",
+            "{entry.origin[:12]}",
+            "{entry.origin[1:13]}",
+            "(E1.5)",
+        ),
+        (
+            "links",
+            "entry.kind, entry.payload,",
+            "entry.kind, entry.payload[:-1],",
+            "(M1.1)",
+        ),
+        (
+            "links",
+            "uid + channel + ",
+            "channel + uid + ",
+            "(O1.11, F1.4)",
+        ),
+    ] {
+        check(
+            &changed_model(module, old, new),
+            "--seeds 0..3 --keep-going",
+            1,
+            &[property],
+        );
+    }
+}

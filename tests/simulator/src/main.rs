@@ -12,20 +12,26 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser, Subcommand};
 
 use coverage::Coverage;
 use plan::Plan;
 use port::PortSetup;
+use scenes::{SCENES, Scene};
 use world::Detail;
 
 mod coverage;
 mod ledger;
 mod machine;
+mod page;
 mod plan;
+mod play;
 mod port;
+mod scenes;
 mod shrink;
 mod threads;
+mod trace;
 mod traffic;
 mod world;
 
@@ -34,18 +40,27 @@ const MANY: u64 = 200;
 
 /// Simulates servers, disks and clients under faults, and checks what the readers get.
 #[derive(Parser)]
+#[command(subcommand_negates_reqs = true, arg_required_else_help = true)]
 struct Options {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// Run one seed, and print its story. A failing run is shrunk first
     #[arg(
         long,
         value_name = "N",
-        required_unless_present = "seeds",
+        required_unless_present_any = ["seeds", "scene"],
         conflicts_with = "seeds"
     )]
     seed: Option<u64>,
     /// Run the seeds from A up to, but not including, B
     #[arg(long, value_name = "A..B", value_parser = parse_range)]
     seeds: Option<Range<u64>>,
+    /// Run a guided scene, and print its story
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], value_parser = SCENES.each_ref().map(|scene| scene.name))]
+    scene: Option<String>,
+    /// Also write the seed or the scene as a page that replays it
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    html: Option<PathBuf>,
     /// Add every frame to the story
     #[arg(long)]
     frames: bool,
@@ -58,6 +73,16 @@ struct Options {
     /// How long that command may take for one answer
     #[arg(long, value_name = "SECONDS", default_value_t = 10, global = true, value_parser = clap::value_parser!(u64).range(1..=3600))]
     patience: u64,
+}
+
+#[derive(Clone, Copy, Subcommand)]
+enum Command {
+    /// Serve a page on which you can watch and change a network
+    Play {
+        /// The TCP port on 127.0.0.1; 0 chooses a free one
+        #[arg(long, value_name = "N", default_value_t = 0)]
+        port: u16,
+    },
 }
 
 /// What all runs of one command share.
@@ -79,6 +104,13 @@ fn parse_range(text: &str) -> Result<Range<u64>, &'static str> {
 
 fn main() -> ExitCode {
     let options = Options::parse();
+    let names_run = options.seed.is_some() || options.seeds.is_some() || options.scene.is_some();
+    if options.command.is_some() && (names_run || options.html.is_some()) {
+        let error = "play takes no seed, scene or file; to watch a seed, use --seed N --html FILE";
+        Options::command()
+            .error(ErrorKind::ArgumentConflict, error)
+            .exit();
+    }
     // A full disk is a limit on file sizes. With a handler for its signal, a write fails and the process continues.
     signal_hook::flag::register(
         signal_hook::consts::SIGXFSZ,
@@ -111,9 +143,10 @@ fn main() -> ExitCode {
         port,
         folder,
     };
-    let has_passed = match simulator.options.seeds.clone() {
-        Some(seeds) => simulator.run_many(seeds),
-        None => simulator.explain(simulator.options.seed.unwrap_or_default()),
+    let has_passed = match (simulator.options.command, simulator.options.seeds.clone()) {
+        (Some(Command::Play { port }), _) => simulator.play(port),
+        (None, Some(seeds)) => simulator.run_many(seeds),
+        (None, None) => simulator.explain(simulator.options.seed.unwrap_or_default()),
     };
     let _ = std::fs::remove_dir_all(simulator.folder);
     ExitCode::from(u8::from(!has_passed))
@@ -125,6 +158,12 @@ impl Simulator {
             Some(port) => Plan::with_port(seed, port),
             None => Plan::of(seed),
         }
+    }
+
+    fn play(&self, tcp_port: u16) -> bool {
+        play::serve(tcp_port, self.port.as_ref(), &self.folder)
+            .inspect_err(|error| eprintln!("error: cannot serve on port {tcp_port}: {error}"))
+            .is_ok()
     }
 
     fn run_many(&self, seeds: Range<u64>) -> bool {
@@ -164,17 +203,35 @@ impl Simulator {
             && failures == 0
     }
 
-    /// Prints the story of a run. Returns whether the run has passed.
+    /// Prints the story of a seed, or else of the scene in the options. Returns whether the run has passed.
     fn explain(&self, seed: u64) -> bool {
         let detail = if self.options.frames {
             Detail::Frames
         } else {
             Detail::Steps
         };
-        let mut plan = self.plan(seed);
-        let mut outcome = world::run(&plan, &self.folder, detail);
+        let scene = self.options.scene.as_deref().and_then(Scene::named);
+        let (mut plan, title, selection) = match scene {
+            Some(scene) => (
+                scene.plan(self.port.as_ref()),
+                scene.title.to_owned(),
+                format!("--scene {}", scene.name),
+            ),
+            None => (
+                self.plan(seed),
+                format!("Seed {seed}"),
+                format!("--seed {seed}"),
+            ),
+        };
+        let run = if self.options.html.is_some() {
+            world::record
+        } else {
+            world::run
+        };
+        let mut outcome = run(&plan, &self.folder, detail);
         // Each attempt to shrink a hang or a loop would take long.
         if let Err(first) = &outcome.verdict
+            && scene.is_none()
             && ![port::ANSWERS_IN_TIME, port::COMES_TO_REST].contains(&first.property)
         {
             // The first run has printed the place of a panic.
@@ -185,7 +242,7 @@ impl Simulator {
                     (next.property, next.reader) == (first.property, first.reader)
                 })
             });
-            let again = world::run(&smaller, &self.folder, detail);
+            let again = run(&smaller, &self.folder, detail);
             // A port need not fail twice.
             if again.verdict.is_err() {
                 (plan, outcome) = (smaller, again);
@@ -196,10 +253,23 @@ impl Simulator {
             Ok(()) => println!("All properties hold."),
             Err(violation) => {
                 println!("Violated: {}.\n{}", violation.property, violation.evidence);
-                println!("Repeat it with: {} --seed {seed} --frames", self.command());
+                println!("Repeat it with: {} {selection} --frames", self.command());
+                if self.options.html.is_none() {
+                    println!("To watch it in a browser, add --html FILE.");
+                }
             }
         }
-        outcome.verdict.is_ok()
+        let has_passed = outcome.verdict.is_ok();
+        if let Some(file) = &self.options.html
+            && let Err(error) = std::fs::write(
+                file,
+                page::html(&page::describe(&title, scene, outcome), &[]),
+            )
+        {
+            eprintln!("error: cannot write {}: {error}", file.display());
+            return false;
+        }
+        has_passed
     }
 
     fn command(&self) -> String {

@@ -5,11 +5,13 @@ use std::fmt;
 use mles_sansio::client::ServerFeatures;
 
 use crate::port::PortSetup;
+pub(crate) use stage::{Edit, Stage};
 
 mod damage;
 mod generate;
 mod mesh;
 mod port;
+mod stage;
 
 /// Virtual time, in microseconds since the start of the run.
 pub(crate) type Time = u64;
@@ -40,13 +42,14 @@ pub(crate) struct Setup {
     pub(crate) limits: Limits,
     pub(crate) properties: Properties,
     pub(crate) port: Option<PortSetup>,
+    pub(crate) stage: Option<Stage>,
 }
 
 impl Setup {
     /// The extensions that clients use on a server.
     pub(crate) fn features_of(&self, server: usize) -> ServerFeatures {
         let mut features = ServerFeatures::default();
-        (features.marks_live, features.has_entries) = (true, true);
+        (features.marks_live, features.has_entries) = (true, self.stage.is_none());
         if let Some(port) = self.port.as_ref().filter(|_| self.servers[server].is_port) {
             features.marks_live &= port.features.marks_live;
             features.has_entries &= port.features.has_entries;
@@ -62,6 +65,8 @@ pub(crate) enum Properties {
     History,
     /// Those of `spec/peering.md`.
     Peering,
+    /// Only those of peering that hold at all times, because the plan may leave the network divided.
+    Safety,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -174,21 +179,22 @@ pub(crate) struct Step {
     pub(crate) choice: usize,
 }
 
-/// Declares the actions, each with the kind of its target and its sentence in a story.
+/// Declares the actions, each with the kind of its target and its sentence in a story. Those after the
+/// semicolon occur only on a [`Stage`], and are not in `ALL`.
 macro_rules! actions {
-    ($($action:ident: $target:ident $text:literal,)*) => {
+    ($($action:ident: $target:ident $text:literal,)* ; $($edit:ident: $edit_target:ident $edit_text:literal,)*) => {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub(crate) enum Action { $($action),* }
+        pub(crate) enum Action { $($action,)* $($edit),* }
 
         impl Action {
             pub(crate) const ALL: &[Self] = &[$(Self::$action),*];
 
             pub(crate) fn target(self) -> Target {
-                match self { $(Self::$action => Target::$target),* }
+                match self { $(Self::$action => Target::$target,)* $(Self::$edit => Target::$edit_target),* }
             }
 
             fn text(self) -> &'static str {
-                match self { $(Self::$action => $text),* }
+                match self { $(Self::$action => $text,)* $(Self::$edit => $edit_text),* }
             }
         }
     };
@@ -232,6 +238,14 @@ actions! {
     Wipe: Server "restarts with an empty disk",
     ToggleKeep: Server "restarts with keep turned off, or on again",
     Damage: Server "has 4 KiB of its file overwritten",
+    ;
+    AddServer: Server "starts",
+    AddPeer: Server "gets server OTHER as a peer",
+    Say: Member "sends a text",
+    CutLine: Server "is cut off from server OTHER",
+    HealLine: Server "can reach server OTHER again",
+    Kill: Server "crashes",
+    Start: Server "restarts",
 }
 
 impl Action {
@@ -258,6 +272,7 @@ impl fmt::Display for Step {
             .action
             .text()
             .replace("MESSAGES", &format!("{} x {} bytes", self.count, self.size))
+            .replace("OTHER", &self.choice.to_string())
             .replace("CHANNEL", CHANNELS[self.channel])
             .replace("ERROR", &format!("{} h", self.clock_error() / HOUR))
             .replace("TIME", &seconds(self.lasts));
@@ -285,6 +300,9 @@ impl fmt::Display for ReaderSetup {
 impl fmt::Display for Plan {
     /// The setup, as far as the steps use it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.setup.stage.is_some() {
+            return Ok(());
+        }
         writeln!(f, "{:?}", self.setup.limits)?;
         for (
             index,

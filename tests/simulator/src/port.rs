@@ -64,6 +64,8 @@ pub(crate) struct Port {
     lines: usize,
     /// The time that the port has reached.
     time: Time,
+    /// The last line and the actions of its answer, until a recording takes them.
+    pub(crate) exchange: Option<(String, Vec<Value>)>,
 }
 
 impl Port {
@@ -72,6 +74,7 @@ impl Port {
             program: Program::start(&setup.command, setup.patience),
             lines: 0,
             time: 0,
+            exchange: None,
         }
     }
 
@@ -113,6 +116,7 @@ impl Port {
                 self.reject(&format!("The action {:.200} {problem}.", value.to_string()))
             })?);
         }
+        self.exchange = Some((line, values));
         Ok(actions)
     }
 

@@ -13,6 +13,7 @@ use mles_server::internal::{MainLoop, Next, Platform, Scale, Writer};
 
 use crate::machine::{FileLimit, Machine, lock};
 use crate::plan::{MILLISECOND, Time};
+use crate::trace::Tap;
 
 pub(crate) struct Threads {
     pub(crate) machine: Arc<Machine>,
@@ -23,6 +24,8 @@ pub(crate) struct Threads {
     /// What the node has asked of the network.
     pub(crate) instructions: Mutex<Vec<Instruction>>,
     pub(crate) effects: Mutex<Vec<SideEffect>>,
+    /// Present while the run is recorded.
+    pub(crate) tap: Mutex<Option<Tap>>,
 }
 
 pub(crate) struct WriterThread {
@@ -45,10 +48,13 @@ impl Threads {
             unix: self.unix(),
         };
         let (mut main, mut instructions) = (lock(&self.main), lock(&self.instructions));
-        while let Some(effects) = main
-            .as_mut()
-            .and_then(|main| main.iterate(now, |next| instructions.push(next)))
-        {
+        let mut tap = lock(&self.tap);
+        while let Some(effects) = main.as_mut().and_then(|main| {
+            if let Some(tap) = tap.as_mut() {
+                tap.observe(&main.node, now);
+            }
+            main.iterate(now, |next| instructions.push(next))
+        }) {
             lock(&self.effects).extend(effects);
         }
     }

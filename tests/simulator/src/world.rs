@@ -9,14 +9,17 @@ use crate::ledger::{Ledger, Violation};
 use crate::machine::Clock;
 use crate::plan::{Plan, Properties, SECOND, Setup, Time, seconds};
 use crate::port::Port;
+use crate::trace::Trace;
 use crate::traffic::Traffic;
 use members::Member;
 use network::Pipe;
 use processes::Process;
+use recording::Recording;
 use servers::Server;
 use watchers::Watcher;
 
 mod actions;
+mod actors;
 mod archives;
 mod audit;
 mod damage;
@@ -25,17 +28,22 @@ mod network;
 mod peering;
 mod ports;
 mod processes;
+mod recording;
 mod requests;
 mod servers;
 mod watchers;
 
 /// A run with more events is in a loop.
 const EVENTS_MAX: u64 = 1_000_000;
+/// A stage continues for this long after its last step, so that every server dials again (U1.3).
+const STAGE_REST: Time = 45 * SECOND;
 
 pub(crate) struct Outcome {
     pub(crate) verdict: Result<(), Violation>,
     pub(crate) coverage: Coverage,
     pub(crate) story: Vec<String>,
+    /// Empty unless the run was recorded.
+    pub(crate) trace: Trace,
 }
 
 /// How much of a run its story tells.
@@ -84,23 +92,49 @@ struct World<'a> {
     coverage: Coverage,
     detail: Detail,
     story: &'a mut Vec<String>,
+    recording: Option<&'a mut Recording>,
 }
 
 /// `folder` contains the disks of the servers.
 pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
+    execute(plan, folder, detail, None)
+}
+
+/// The same run, with a trace.
+pub(crate) fn record(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
+    let mut recording = Recording::default();
+    let outcome = execute(plan, folder, detail, Some(&mut recording));
+    Outcome {
+        trace: recording.trace,
+        ..outcome
+    }
+}
+
+fn execute(
+    plan: &Plan,
+    folder: &Path,
+    detail: Detail,
+    recording: Option<&mut Recording>,
+) -> Outcome {
     let (mut story, mut coverage) = (Vec::new(), Coverage::default());
     let verdict = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-        let mut world = World::new(&plan.setup, folder, detail, &mut story);
+        let mut world = World::new(&plan.setup, folder, detail, &mut story, recording);
         let mut faults_end = 0;
         for step in &plan.steps {
             world.run_until(step.at);
             world.act(step);
             faults_end = faults_end.max(step.at + step.lasts);
         }
-        world.run_until(faults_end + SECOND);
+        let rest = if plan.setup.stage.is_some() {
+            STAGE_REST
+        } else {
+            SECOND
+        };
+        world.run_until(faults_end + rest);
         let verdict = match plan.setup.properties {
             Properties::History => world.audit(),
             Properties::Peering => world.audit_peering(),
+            Properties::Safety => Ok(()),
         };
         coverage = std::mem::take(&mut world.coverage);
         verdict
@@ -120,6 +154,7 @@ pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
         verdict,
         coverage,
         story,
+        trace: Trace::default(),
     }
 }
 
@@ -129,13 +164,19 @@ fn abort<T>(violation: Violation) -> T {
 }
 
 impl<'a> World<'a> {
-    fn new(setup: &'a Setup, folder: &Path, detail: Detail, story: &'a mut Vec<String>) -> Self {
+    fn new(
+        setup: &'a Setup,
+        folder: &Path,
+        detail: Detail,
+        story: &'a mut Vec<String>,
+        recording: Option<&'a mut Recording>,
+    ) -> Self {
         let clock = Clock::new();
         let server = |index: usize| {
             Server::new(
                 folder.join(index.to_string()),
                 &clock,
-                setup.servers[index].skew,
+                &setup.servers[index],
             )
         };
         let mut world = Self {
@@ -158,6 +199,7 @@ impl<'a> World<'a> {
             coverage: Coverage::default(),
             detail,
             story,
+            recording,
         };
         setup
             .members
@@ -167,7 +209,10 @@ impl<'a> World<'a> {
             .watchers
             .iter()
             .for_each(|watcher| _ = world.add_watcher(*watcher));
-        (0..setup.servers.len()).for_each(|server| world.start_process(server));
+        if setup.stage.is_none() {
+            world.record_planned("The servers start.");
+            (0..setup.servers.len()).for_each(|server| world.start_process(server));
+        }
         world
     }
 
@@ -188,6 +233,7 @@ impl<'a> World<'a> {
     }
 
     fn run_until(&mut self, end: Time) {
+        self.end_moment();
         while let Some(&Reverse((at, event))) = self.events.peek()
             && at <= end
         {
@@ -210,14 +256,19 @@ impl<'a> World<'a> {
                 Event::MemberTimer(member) => self.fire_member_timer(member),
                 Event::EndWatch(watcher) => self.end_watch(watcher),
             }
+            self.end_moment();
         }
         self.clock.advance_to(end);
     }
 
     fn tell(&mut self, detail: Detail, line: impl FnOnce() -> String) {
         if detail <= self.detail {
+            let line = line();
+            if detail == Detail::Steps {
+                self.record_planned(&line);
+            }
             self.story
-                .push(format!("{:>11}  {}", seconds(self.now()), line()));
+                .push(format!("{:>11}  {line}", seconds(self.now())));
         }
     }
 
@@ -238,6 +289,8 @@ impl<'a> World<'a> {
 
 impl Drop for World<'_> {
     fn drop(&mut self) {
+        // A violation may have interrupted the last moment.
+        self.end_moment();
         self.processes
             .iter()
             .for_each(|process| process.threads.kill());

@@ -194,5 +194,6 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
         },
         properties: Properties::History,
         port: None,
+        stage: None,
     }
 }

@@ -81,6 +81,7 @@ impl Plan {
             },
             properties: Properties::Peering,
             port: Some(port.clone()),
+            stage: None,
         };
         Self { setup, steps }
     }

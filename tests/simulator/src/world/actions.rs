@@ -20,11 +20,12 @@ impl World<'_> {
             ..
         } = *step;
         let (first, until) = (self.ledger.message_count(), self.now() + step.lasts);
+        let setup = self.setup;
         self.tell(Detail::Steps, || match step.action {
             action if action <= Action::Finish && action != Action::Join => {
                 format!("{step} The first is m{first}.")
             }
-            _ => step.to_string(),
+            _ => setup.describe(step),
         });
         self.coverage.count_action(step.action);
         self.ledger.note_step(Step {
@@ -34,7 +35,7 @@ impl World<'_> {
         match step.action {
             Action::Send | Action::Finish => {
                 self.start_member(target);
-                (0..step.count).for_each(|_| self.send(target, step.size));
+                (0..step.count).for_each(|_| self.send(target, step.size, ""));
                 if step.action == Action::Finish {
                     self.step_client(target, ClientEvent::Finish);
                 }
@@ -85,7 +86,7 @@ impl World<'_> {
                 self.ledger.revoked_at.get_or_insert(self.clock.now());
                 (0..self.processes.len()).for_each(|process| self.input(process, self.rules()));
             }
-            Action::Restart => self.restart(target, until),
+            Action::Restart | Action::Start => self.restart(target, until),
             Action::Crash | Action::PowerCut => self.crash(step),
             Action::Overlap => {
                 if let [predecessor] = self.processes_of(target)[..] {
@@ -104,6 +105,29 @@ impl World<'_> {
             Action::ToggleKeep => {
                 self.restart(target, self.now());
                 self.servers[target].is_keep_off ^= true;
+            }
+            Action::AddServer => self.start_process(target),
+            Action::AddPeer if self.servers[target].peers.contains(&choice) => {}
+            Action::AddPeer => {
+                self.servers[target].peers.push(choice);
+                if let Some(process) = self.servers[target].process {
+                    self.list_peers(process);
+                }
+            }
+            Action::Say => {
+                let stage = setup.stage.as_ref().expect("only a stage has texts");
+                self.start_member(target);
+                self.send(target, 0, &stage.texts[choice]);
+            }
+            Action::CutLine => self.cut_line(target, choice),
+            Action::HealLine => {
+                self.servers[target].cut_lines.remove(&choice);
+                self.servers[choice].cut_lines.remove(&target);
+            }
+            Action::Kill => {
+                if let Some(process) = self.servers[target].process {
+                    self.kill_process(process, 0);
+                }
             }
         }
     }

@@ -12,6 +12,7 @@ use super::{Event, World, abort};
 use crate::coverage::Rare;
 use crate::ledger::{Id, payload};
 use crate::plan::{CHANNELS, EPOCH, Kind, ReaderSetup, Time};
+use crate::trace::Call;
 
 pub(super) struct Member {
     pub(super) setup: ReaderSetup,
@@ -54,9 +55,11 @@ impl World<'_> {
         if member.client.is_some() {
             return;
         }
-        let mut config =
-            ClientConfig::new(format!("member{index}"), CHANNELS[member.setup.channel]);
-        (config.key, config.patient) = (secret(member.setup.key), index.is_multiple_of(2));
+        let name = self.setup.name_on_stage(index);
+        let is_patient = name.is_some() || index.is_multiple_of(2);
+        let name = name.unwrap_or_else(|| format!("member{index}"));
+        let mut config = ClientConfig::new(name, CHANNELS[member.setup.channel]);
+        (config.key, config.patient) = (secret(member.setup.key), is_patient);
         member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         member.runs += 1;
         member.unreported.clear();
@@ -89,7 +92,7 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn send(&mut self, index: usize, size: usize) {
+    pub(super) fn send(&mut self, index: usize, size: usize, text: &str) {
         let member = &mut self.members[index];
         if member
             .client
@@ -105,7 +108,7 @@ impl World<'_> {
             self.step_client(
                 index,
                 ClientEvent::Send {
-                    frame: Frame::text(payload(message, size)),
+                    frame: Frame::text([payload(message, size), text.into()].concat()),
                 },
             );
         }
@@ -120,6 +123,9 @@ impl World<'_> {
         let Some(client) = &mut self.members[index].client else {
             return;
         };
+        let input: ClientInput = input.into();
+        let recorded = (self.recording.is_some() && !matches!(input, ClientInput::Heard))
+            .then(|| input.clone());
         let outputs = Vec::from_iter(client.step(
             Now {
                 mono: Instant::from_micros(time),
@@ -129,6 +135,13 @@ impl World<'_> {
         ));
         if let Some(at) = client.next_timeout() {
             self.schedule(at.as_micros().max(time), Event::MemberTimer(index));
+        }
+        if let Some(input) = recorded {
+            self.record_call(Call::new(
+                &self.name_of(End::Member(index)),
+                input,
+                &outputs,
+            ));
         }
         let has_frames = outputs
             .iter()

@@ -8,7 +8,7 @@ use super::{Detail, Event, World};
 use crate::machine::lock;
 use crate::plan::{MILLISECOND, Time};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum End {
     Process(usize),
     Member(usize),
@@ -27,10 +27,17 @@ pub(super) enum Packet {
     Drained,
 }
 
+struct Queued {
+    at: Time,
+    packet: Packet,
+    /// Its index in a recording.
+    flight: Option<usize>,
+}
+
 /// An end knows its connection by the index of the pipe that it writes to.
 pub(super) struct Pipe {
     pub(super) from: End,
-    queue: VecDeque<(Time, Packet)>,
+    queue: VecDeque<Queued>,
     /// The receiver reads one frame, and then waits for the node.
     pub(super) is_before_header: bool,
     pub(super) awaits_resume: bool,
@@ -39,6 +46,14 @@ pub(super) struct Pipe {
     pub(super) outbox: usize,
     /// The previous frame, which on a link describes the next one.
     pub(super) previous: Option<Frame>,
+}
+
+impl Pipe {
+    pub(super) fn carries(&self, flight: usize) -> bool {
+        self.queue
+            .iter()
+            .any(|queued| queued.flight == Some(flight))
+    }
 }
 
 impl World<'_> {
@@ -84,9 +99,13 @@ impl World<'_> {
             .servers_of(pipe)
             .any(|server| self.servers[server].machine.has(|state| state.slow_lines));
         let mix = self.servers_of(pipe).sum::<usize>() as u64 + self.setup.seed % 3;
-        let latency = [1, 8, 60][mix as usize % 3] * MILLISECOND;
+        let latency = match self.setup.stage {
+            Some(_) => 50 * MILLISECOND,
+            None => [1, 8, 60][mix as usize % 3] * MILLISECOND,
+        };
+        let flight = self.record_departure(pipe, &packet);
         let (now, queue) = (self.now(), &mut self.pipes[pipe].queue);
-        let free_at = queue.back().map_or(now, |(at, _)| now.max(*at));
+        let free_at = queue.back().map_or(now, |last| now.max(last.at));
         let at = match &packet {
             Packet::Frame(frame) if is_slow => {
                 free_at + 200 * MILLISECOND + 50 * frame.payload.len() as Time
@@ -96,7 +115,7 @@ impl World<'_> {
                 free_at.max(now + latency)
             }
         };
-        queue.push_back((at, packet));
+        queue.push_back(Queued { at, packet, flight });
         self.schedule(at, Event::Pipe(pipe));
     }
 
@@ -113,7 +132,12 @@ impl World<'_> {
     /// Loses what is in flight. The reader of the pipe learns of that after a delay.
     pub(super) fn reset(&mut self, pipe: usize, delay: Time) {
         let at = self.now() + delay;
-        self.pipes[pipe].queue = [(at, Packet::Reset)].into();
+        self.pipes[pipe].queue = [Queued {
+            at,
+            packet: Packet::Reset,
+            flight: None,
+        }]
+        .into();
         self.schedule(at, Event::Pipe(pipe));
     }
 
@@ -133,10 +157,27 @@ impl World<'_> {
         }
     }
 
+    /// Breaks the connections between two servers, and prevents new ones.
+    pub(super) fn cut_line(&mut self, one: usize, other: usize) {
+        for (from, to) in [(one, other), (other, one)] {
+            self.servers[from].cut_lines.insert(to);
+            for pipe in 0..self.pipes.len() {
+                if self.servers_of(pipe).eq([from, to]) {
+                    self.reset(pipe, 0);
+                }
+            }
+        }
+    }
+
+    pub(super) fn is_cut_off(&self, one: usize, other: usize) -> bool {
+        let is_alone = |server: usize| self.servers[server].machine.has(|state| state.partition);
+        is_alone(one) || is_alone(other) || self.servers[one].cut_lines.contains(&other)
+    }
+
     /// Delivers the next packet if it is due.
     pub(super) fn pump(&mut self, index: usize) {
         let (pipe, to) = (&self.pipes[index], self.pipes[index ^ 1].from);
-        let Some((at, packet)) = pipe.queue.front() else {
+        let Some(Queued { at, packet, .. }) = pipe.queue.front() else {
             return;
         };
         let is_link = self.servers_of(index).count() == 2;
@@ -152,9 +193,10 @@ impl World<'_> {
             return;
         }
         let pipe = &mut self.pipes[index];
-        let (from, (_, packet)) = (pipe.from, pipe.queue.pop_front().expect("it is not empty"));
+        let (from, Queued { packet, flight, .. }) =
+            (pipe.from, pipe.queue.pop_front().expect("it is not empty"));
         match pipe.queue.front() {
-            Some(&(at, _)) => self.schedule(at, Event::Pipe(index)),
+            Some(&Queued { at, .. }) => self.schedule(at, Event::Pipe(index)),
             None => pipe.outbox = 0,
         }
         let own = if matches!(packet, Packet::Written | Packet::Drained) {
@@ -165,6 +207,7 @@ impl World<'_> {
         if !self.open_pipes.contains(&own) {
             return;
         }
+        self.record_arrival(index, &packet, flight);
         match &packet {
             Packet::Ping => self.write(own, Packet::Pong),
             Packet::Frame(frame) => {

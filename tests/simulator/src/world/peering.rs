@@ -36,7 +36,7 @@ impl World<'_> {
         }
         for member in self.add_readers(&servers) {
             self.check_complete(member, COMPLETE)?;
-            self.send(member, 8);
+            self.send(member, 8, "");
             self.run_for(SECOND);
         }
         self.run_for(10 * SECOND);

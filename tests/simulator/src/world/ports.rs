@@ -8,6 +8,7 @@ use super::servers::PEER_KEY;
 use super::{Event, World, abort};
 use crate::plan::{Key, MILLISECOND, Time};
 use crate::port::{Port, PortAction};
+use crate::trace::{Call, shorten};
 
 /// A port does not say when its next timer is due, so it learns the time at least this often.
 const TICK: Time = 500 * MILLISECOND;
@@ -50,9 +51,19 @@ impl World<'_> {
     }
 
     fn execute_for_port(&mut self, process: usize, actions: Vec<PortAction>) {
-        let peers = self.setup.servers[self.processes[process].server]
-            .peers
-            .clone();
+        let peers = self.servers[self.processes[process].server].peers.clone();
+        if self.recording.is_some()
+            && let Some((line, answer)) = self.port().exchange.take()
+        {
+            self.record_call(Call {
+                actor: self.name_of(End::Process(process)),
+                input: shorten(&line),
+                outputs: answer
+                    .iter()
+                    .map(|action| shorten(&action.to_string()))
+                    .collect(),
+            });
+        }
         for action in actions {
             match action {
                 PortAction::Send(pipe, _) | PortAction::Ping(pipe) | PortAction::Close(pipe, _)

@@ -194,16 +194,20 @@ impl World<'_> {
 
     pub(super) fn dial(&mut self, from: usize, server: usize) {
         let peer = PeerId(server as u32);
-        let servers = [self.processes[from].server, server].map(|server| &self.servers[server]);
-        let is_cut_off = servers
-            .iter()
-            .any(|server| server.machine.has(|state| state.partition));
-        let Some(to) = servers[1].process.filter(|_| !is_cut_off) else {
+        let dialer = self.processes[from].server;
+        let Some(to) = self.servers[server]
+            .process
+            .filter(|_| !self.is_cut_off(dialer, server))
+        else {
+            self.record(Some("U1.3"), |_| {
+                format!("Server {dialer} cannot reach server {server}.")
+            });
             return self.processes[from].queue(NodeEvent::DialFailed {
                 peer,
                 why: DialFault::Unreachable,
             });
         };
+        self.record(None, |_| format!("Server {dialer} dials server {server}."));
         let pipe = self.connect(End::Process(from), to);
         let nonces = Nonces {
             dialer: pipe as u128,

@@ -1,5 +1,6 @@
 //! Starts, stops and kills the processes of servers.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,12 +11,14 @@ use mles_sansio::{Config, Input, NodeId, PeerId};
 use mles_server::Node;
 use mles_server::internal::{Next, Services, start_stepped};
 
+use super::actors::server_key;
 use super::network::End;
 use super::processes::Process;
 use super::{Detail, World};
 use crate::machine::{Clock, Machine, empty, lock};
-use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, Time};
+use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time};
 use crate::threads::{Threads, WriterThread};
+use crate::trace::Tap;
 
 pub(super) const PEER_KEY: &str = "peers";
 
@@ -23,23 +26,28 @@ pub(super) struct Server {
     pub(super) machine: Arc<Machine>,
     /// The process that accepts connections.
     pub(super) process: Option<usize>,
+    pub(super) peers: Vec<usize>,
+    /// The servers to which it has no network.
+    pub(super) cut_lines: BTreeSet<usize>,
     pub(super) is_keep_off: bool,
     /// The backup lacks what the server has received from this time on.
     pub(super) backup: Option<Time>,
 }
 
 impl Server {
-    pub(super) fn new(folder: PathBuf, clock: &Clock, skew: Time) -> Self {
+    pub(super) fn new(folder: PathBuf, clock: &Clock, setup: &ServerSetup) -> Self {
         empty(&folder);
         let machine = Machine {
             clock: clock.clone(),
             folder,
-            skew,
+            skew: setup.skew,
             state: Mutex::default(),
         };
         Self {
             machine: Arc::new(machine),
             process: None,
+            peers: setup.peers.clone(),
+            cut_lines: BTreeSet::new(),
             is_keep_off: false,
             backup: None,
         }
@@ -90,6 +98,7 @@ impl World<'_> {
 
     pub(super) fn start_process(&mut self, server: usize) {
         let (index, setup) = (self.processes.len(), &self.setup.servers[server]);
+        self.record(None, |_| format!("Server {server} is running."));
         let threads = Arc::new(Threads {
             machine: self.servers[server].machine.clone(),
             started: self.now(),
@@ -98,6 +107,7 @@ impl World<'_> {
             writer: Mutex::default(),
             instructions: Mutex::default(),
             effects: Mutex::default(),
+            tap: Mutex::default(),
         });
         let generation = self
             .processes
@@ -118,7 +128,11 @@ impl World<'_> {
             format!("Process({index}) of server {server} has the id {uid}.")
         });
         self.input(index, self.rules());
-        let peers = setup
+        self.list_peers(index);
+    }
+
+    pub(super) fn list_peers(&mut self, index: usize) {
+        let peers = self.servers[self.processes[index].server]
             .peers
             .iter()
             .map(|peer| PeerId(*peer as u32))
@@ -162,6 +176,11 @@ impl World<'_> {
                 .note_start_with_wrong_clock(server, self.clock.now());
         }
         let (main, writer, services) = started.expect("a server starts with any disk");
+        *lock(&threads.tap) = self.recording.is_some().then(|| Tap {
+            actor: server_key(server),
+            inbox: services.inbox().clone(),
+            calls: Vec::new(),
+        });
         *lock(&threads.main) = Some(main);
         *lock(&threads.writer) = Some(WriterThread {
             writer,

@@ -9,7 +9,7 @@ pub(crate) use stage::{Edit, Stage};
 
 mod damage;
 mod generate;
-mod mesh;
+pub(crate) mod mesh;
 mod port;
 mod stage;
 

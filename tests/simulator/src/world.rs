@@ -24,6 +24,7 @@ mod archives;
 mod audit;
 mod damage;
 mod members;
+mod mesh;
 mod network;
 mod peering;
 mod ports;
@@ -87,8 +88,8 @@ struct World<'a> {
     ledger: Ledger<'a>,
     /// If it is present, it judges the run instead of the ledger.
     traffic: Option<Traffic>,
-    /// The first time that the status has hidden a failure.
-    false_status: Option<Violation>,
+    /// The first violation that was noticed before the audit.
+    early_violation: Option<Violation>,
     coverage: Coverage,
     detail: Detail,
     story: &'a mut Vec<String>,
@@ -195,7 +196,7 @@ impl<'a> World<'a> {
             port: None,
             ledger: Ledger::new(setup),
             traffic: (setup.properties != Properties::History).then(Traffic::default),
-            false_status: None,
+            early_violation: None,
             coverage: Coverage::default(),
             detail,
             story,

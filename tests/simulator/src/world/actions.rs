@@ -62,7 +62,12 @@ impl World<'_> {
                 .into_iter()
                 .for_each(|process| self.cut(End::Process(process), 0)),
             Action::Partition => self.change(target, |state| state.partition = until),
-            Action::SlowLines => self.change(target, |state| state.slow_lines = until),
+            Action::SlowLines => {
+                self.change(target, |state| state.slow_lines = until);
+                if step.lasts == crate::plan::mesh::MESH_TIME {
+                    self.await_tree();
+                }
+            }
             Action::FullDisk => self.change(target, |state| {
                 (state.full_disk, state.file_limit) = (until, [0, 0, 40_000, 120_000][choice % 4])
             }),
@@ -89,7 +94,10 @@ impl World<'_> {
             Action::Restart | Action::Start => self.restart(target, until),
             Action::Crash | Action::PowerCut => self.crash(step),
             Action::Overlap => {
-                if let [predecessor] = self.processes_of(target)[..] {
+                // Exception 1: a rolling update begins only when the previous one has passed on the file.
+                if let [predecessor] = self.processes_of(target)[..]
+                    && !self.awaits_file(predecessor)
+                {
                     self.start_process(target);
                     self.schedule(until, Event::Stop(predecessor));
                 }

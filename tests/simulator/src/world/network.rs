@@ -104,6 +104,12 @@ impl World<'_> {
             None => [1, 8, 60][mix as usize % 3] * MILLISECOND,
         };
         let flight = self.record_departure(pipe, &packet);
+        let (latency, is_slow) = match &packet {
+            Packet::Frame(frame) if is_slow && self.is_forming_mesh() => {
+                (latency + self.mesh_delay(frame), false)
+            }
+            _ => (latency, is_slow),
+        };
         let (now, queue) = (self.now(), &mut self.pipes[pipe].queue);
         let free_at = queue.back().map_or(now, |last| now.max(last.at));
         let at = match &packet {

@@ -16,7 +16,7 @@ const COMPLETE: &str = "every member receives every message that a server still 
 impl World<'_> {
     pub(super) fn audit_peering(&mut self) -> Result<(), Violation> {
         self.tell(Detail::Steps, || "The faults are over.".to_owned());
-        let root = self.await_tree()?;
+        let root = self.await_root()?;
         // A reader below the root would make its server join the channel, and so repair the root's history.
         self.tell(Detail::Steps, || {
             format!("New members join the root, server {root}.")
@@ -90,7 +90,7 @@ impl World<'_> {
     }
 
     /// Waits until the servers have been one unchanged tree for a while. Returns the root.
-    fn await_tree(&mut self) -> Result<usize, Violation> {
+    fn await_root(&mut self) -> Result<usize, Violation> {
         let (start, servers) = (self.now(), self.running_servers());
         let (mut upstreams, mut changed_at) = (Vec::new(), start);
         while self.now() < start + MERGING_MAX {

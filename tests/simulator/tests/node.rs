@@ -173,3 +173,10 @@ fn each_property_notices_its_bug() {
         );
     }
 }
+
+#[test]
+#[ignore = "needs Python"]
+fn a_port_that_keeps_an_unused_history_from_the_root_fails() {
+    let port = changed_model("tree", " or channel.entries:", ":");
+    check(&port, "--seeds 55..56 --keep-going", 1, &["(P6)"]);
+}

@@ -229,7 +229,7 @@ class Page(unittest.TestCase):
         self.assertEqual(self.messages("Carol"), ["Hello to all eight servers"])
 
     def test_a_file_replays_a_seed(self) -> None:
-        self.open_file("--seed", "13", status=0)
+        self.open_file("--seed", "33", status=0)
         self.assertEqual(self.each("#editor, #violation", "element.hidden"), [True, True])
         self.tab_to("#position")
         self.press("End")

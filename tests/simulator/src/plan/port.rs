@@ -44,11 +44,7 @@ impl Plan {
         );
         let mut at = 0;
         let steps = Vec::from_iter((0..10 + below(rng, 30)).map(|_| {
-            at += match below(rng, 400) {
-                // Long enough for links to leave their unused channels (C1.2).
-                0 => 660 * SECOND,
-                _ => pick(rng, &[1, 30, 300, 2000, 12_000]) * MILLISECOND,
-            };
+            at += pick(rng, &[1, 30, 300, 2000, 12_000]) * MILLISECOND;
             let action = match rng.bool() {
                 true => Action::Send,
                 false => pick(rng, &Self::PORT_ACTIONS),
@@ -83,6 +79,29 @@ impl Plan {
             port: Some(port.clone()),
             stage: None,
         };
-        Self { setup, steps }
+        Self { setup, steps }.with_lone_history(port_server)
+    }
+
+    /// In every tenth plan, all members leave for so long that the links drop their channels (C1.2). Then all other
+    /// servers lose their disks, so the port must offer a history that nobody has asked for (C1.3).
+    fn with_lone_history(mut self, port_server: usize) -> Self {
+        if self.setup.seed % 10 != 5 {
+            return self;
+        }
+        let last = self.steps[self.steps.len() - 1];
+        let step = |delay, action, target| Step {
+            at: last.at + delay,
+            action,
+            target,
+            lasts: 0,
+            ..last
+        };
+        let members = 0..self.setup.members.len();
+        let others = (0..self.setup.servers.len()).filter(|server| *server != port_server);
+        self.steps
+            .extend(members.map(|member| step(SECOND, Action::Quit, member)));
+        self.steps
+            .extend(others.map(|server| step(700 * SECOND, Action::Wipe, server)));
+        self
     }
 }

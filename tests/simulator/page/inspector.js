@@ -52,10 +52,18 @@ export function inspect(run, moment, flight) {
       ? [html('p', {}, `m${flight.message.number} is the simulator's label, and not part of Mles.`)]
       : []),
     ...(clause ? part(`Clause ${clause}`, 'p', [run.clauses[clause]]) : []),
-    ...moment.calls.flatMap(({ actor, input, outputs }) => [
-      ...part(`Input of ${actor}`, 'pre', [input]),
-      ...part(outputs.length ? 'Outputs' : 'No outputs', 'pre', outputs),
-    ]),
+    ...moment.calls.flatMap(({ actor, input, outputs }) =>
+      outputs.length
+        ? [...part(`Input of ${actor}`, 'pre', [input]), ...part('Outputs', 'pre', outputs)]
+        : [
+            html(
+              'details',
+              {},
+              html('summary', {}, `Input of ${actor}, without outputs`),
+              html('pre', {}, input),
+            ),
+          ],
+    ),
   );
   byId('inspector').scrollTop = 0;
 }

@@ -108,7 +108,13 @@ impl World<'_> {
             Packet::Frame(frame) if is_slow && self.is_forming_mesh() => {
                 (latency + self.mesh_delay(frame), false)
             }
-            _ => (latency, is_slow),
+            Packet::Frame(_)
+            | Packet::Ping
+            | Packet::Pong
+            | Packet::Close(_)
+            | Packet::Reset
+            | Packet::Written
+            | Packet::Drained => (latency, is_slow),
         };
         let (now, queue) = (self.now(), &mut self.pipes[pipe].queue);
         let free_at = queue.back().map_or(now, |last| now.max(last.at));

@@ -30,7 +30,7 @@ python_lints() {
     (cd spec/vectors && ../../$venv/bin/mypy --strict --follow-imports=silent -m models.access -m models.private -m models.gcm -m models.chat_links -m models.snapshots -m models.receipts -m models.alerts -m port)
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/private.py spec/examples/test_private.py
     $venv/bin/mypy --strict tests/browsers/driver.py tests/bench/plain_http.py tests/bench/archive.py tests/bench/who.py tests/bench/feeds.py
-    $venv/bin/mypy --strict tests/bench/replica.py tests/bench/page.py tests/bench/chromium.py
+    $venv/bin/mypy --strict tests/bench/replica.py tests/bench/page.py tests/bench/chromium.py tests/simulator/tests/test_page.py
     .ci/python lints
 }
 
@@ -61,11 +61,15 @@ tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files
     tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
-    tests --test ports -- --ignored
+    tests --test ports --test node -- --ignored
 }
 
 page_in_chromium() {
     tests --test servers -- --ignored --test-threads 3 browser::smol::
+}
+
+simulator_page() {
+    CHROMIUM=chromium-headless-shell PYTHONPATH=tests/bench python3 -m unittest discover tests/simulator/tests
 }
 
 documentation() {

@@ -6,24 +6,33 @@
 )]
 
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser, Subcommand};
 
 use coverage::Coverage;
 use plan::Plan;
+use port::PortSetup;
+use scenes::{SCENES, Scene};
 use world::Detail;
 
 mod coverage;
 mod ledger;
 mod machine;
+mod page;
 mod plan;
+mod play;
+mod port;
+mod scenes;
 mod shrink;
 mod threads;
+mod trace;
+mod traffic;
 mod world;
 
 /// With this many seeds, every fault and every rare state must occur.
@@ -31,24 +40,57 @@ const MANY: u64 = 200;
 
 /// Simulates servers, disks and clients under faults, and checks what the readers get.
 #[derive(Parser)]
+#[command(subcommand_negates_reqs = true, arg_required_else_help = true)]
 struct Options {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// Run one seed, and print its story. A failing run is shrunk first
     #[arg(
         long,
         value_name = "N",
-        required_unless_present = "seeds",
+        required_unless_present_any = ["seeds", "scene"],
         conflicts_with = "seeds"
     )]
     seed: Option<u64>,
     /// Run the seeds from A up to, but not including, B
     #[arg(long, value_name = "A..B", value_parser = parse_range)]
     seeds: Option<Range<u64>>,
+    /// Run a guided scene, and print its story
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], value_parser = SCENES.each_ref().map(|scene| scene.name))]
+    scene: Option<String>,
+    /// Also write the seed or the scene as a page that replays it
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    html: Option<PathBuf>,
     /// Add every frame to the story
     #[arg(long)]
     frames: bool,
     /// Print one line for each failing seed, and continue
     #[arg(long, requires = "seeds")]
     keep_going: bool,
+    /// Replace one server with this shell command, which speaks the JSON lines of mles-oracle
+    #[arg(long, value_name = "COMMAND", global = true)]
+    node: Option<String>,
+    /// How long that command may take for one answer
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, global = true, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    patience: u64,
+}
+
+#[derive(Clone, Copy, Subcommand)]
+enum Command {
+    /// Serve a page on which you can watch and change a network
+    Play {
+        /// The TCP port on 127.0.0.1; 0 chooses a free one
+        #[arg(long, value_name = "N", default_value_t = 0)]
+        port: u16,
+    },
+}
+
+/// What all runs of one command share.
+struct Simulator {
+    options: Options,
+    port: Option<PortSetup>,
+    /// Contains the disks of the servers.
+    folder: PathBuf,
 }
 
 fn parse_range(text: &str) -> Result<Range<u64>, &'static str> {
@@ -62,6 +104,13 @@ fn parse_range(text: &str) -> Result<Range<u64>, &'static str> {
 
 fn main() -> ExitCode {
     let options = Options::parse();
+    let names_run = options.seed.is_some() || options.seeds.is_some() || options.scene.is_some();
+    if options.command.is_some() && (names_run || options.html.is_some()) {
+        let error = "play takes no seed, scene or file; to watch a seed, use --seed N --html FILE";
+        Options::command()
+            .error(ErrorKind::ArgumentConflict, error)
+            .exit();
+    }
     // A full disk is a limit on file sizes. With a handler for its signal, a write fails and the process continues.
     signal_hook::flag::register(
         signal_hook::consts::SIGXFSZ,
@@ -73,77 +122,161 @@ fn main() -> ExitCode {
     let folder = memory
         .unwrap_or_else(std::env::temp_dir)
         .join(format!("mles-simulator-{}", std::process::id()));
-    let detail = if options.frames {
-        Detail::Frames
-    } else {
-        Detail::Steps
+    let detect = |command| PortSetup::detect(command, Duration::from_secs(options.patience));
+    let port = match options.node.clone().map(detect).transpose() {
+        Ok(port) => port,
+        Err(violation) => {
+            println!("Violated: {}.\n{}", violation.property, violation.evidence);
+            return ExitCode::FAILURE;
+        }
     };
-    let has_passed = match options.seeds {
-        Some(seeds) => run_many(seeds, &folder, detail, options.keep_going),
-        None => explain(options.seed.unwrap_or_default(), &folder, detail),
+    if let Some(PortSetup { features, .. }) = &port {
+        let extensions = match (features.marks_live, features.has_entries) {
+            (true, true) => "entries and the end-of-replay marker",
+            (true, false) => "the end-of-replay marker, but no entries",
+            (false, _) => "neither entries nor the end-of-replay marker",
+        };
+        println!("The port's clients use {extensions}.");
+    }
+    let simulator = Simulator {
+        options,
+        port,
+        folder,
     };
-    let _ = std::fs::remove_dir_all(folder);
+    let has_passed = match (simulator.options.command, simulator.options.seeds.clone()) {
+        (Some(Command::Play { port }), _) => simulator.play(port),
+        (None, Some(seeds)) => simulator.run_many(seeds),
+        (None, None) => simulator.explain(simulator.options.seed.unwrap_or_default()),
+    };
+    let _ = std::fs::remove_dir_all(simulator.folder);
     ExitCode::from(u8::from(!has_passed))
 }
 
-fn run_many(seeds: Range<u64>, folder: &Path, detail: Detail, keeps_going: bool) -> bool {
-    let (start, runs) = (Instant::now(), seeds.end - seeds.start);
-    let (mut coverage, mut failures) = (Coverage::default(), 0);
-    for seed in seeds {
-        let outcome = world::run(&Plan::of(seed), folder, Detail::Nothing);
-        coverage.add_run(outcome.coverage);
-        if let Err(violation) = outcome.verdict {
-            println!(
-                "Seed {seed} violates: {}. {:.110}",
-                violation.property, violation.evidence
-            );
-            failures += 1;
-            if !keeps_going {
-                explain(seed, folder, detail);
-                return false;
+impl Simulator {
+    fn plan(&self, seed: u64) -> Plan {
+        match &self.port {
+            Some(port) => Plan::with_port(seed, port),
+            None => Plan::of(seed),
+        }
+    }
+
+    fn play(&self, tcp_port: u16) -> bool {
+        play::serve(tcp_port, self.port.as_ref(), &self.folder)
+            .inspect_err(|error| eprintln!("error: cannot serve on port {tcp_port}: {error}"))
+            .is_ok()
+    }
+
+    fn run_many(&self, seeds: Range<u64>) -> bool {
+        let (start, runs) = (Instant::now(), seeds.end - seeds.start);
+        let (mut coverage, mut failures) = (Coverage::default(), 0);
+        for seed in seeds {
+            let outcome = world::run(&self.plan(seed), &self.folder, Detail::Nothing);
+            coverage.add_run(outcome.coverage);
+            if let Err(violation) = outcome.verdict {
+                println!(
+                    "Seed {seed} violates: {}. {:.110}",
+                    violation.property,
+                    violation.evidence.lines().next().unwrap_or_default()
+                );
+                failures += 1;
+                if !self.options.keep_going {
+                    if self.explain(seed) {
+                        println!(
+                            "The failure did not repeat, so a node is not deterministic (P8). It was:"
+                        );
+                        println!("{}", violation.evidence);
+                    }
+                    return false;
+                }
             }
         }
+        let counts = || coverage.counts(self.port.is_some());
+        counts().for_each(|(name, count)| println!("{count:>8} runs with {name}"));
+        println!(
+            "{failures} of {runs} runs failed, at {:.0} runs a second.",
+            runs as f64 / start.elapsed().as_secs_f64()
+        );
+        let unreached = counts().find(|(_, count)| runs >= MANY && *count == 0);
+        unreached
+            .inspect(|(name, _)| println!("{name} never occurred."))
+            .is_none()
+            && failures == 0
     }
-    coverage
-        .counts()
-        .for_each(|(name, count)| println!("{count:>8} runs with {name}"));
-    println!(
-        "{failures} of {runs} runs failed, at {:.0} runs a second.",
-        runs as f64 / start.elapsed().as_secs_f64()
-    );
-    let unreached = coverage
-        .counts()
-        .find(|(_, count)| runs >= MANY && *count == 0);
-    unreached
-        .inspect(|(name, _)| println!("{name} never occurred."))
-        .is_none()
-        && failures == 0
-}
 
-/// Prints the story of a run. Returns whether the run has passed.
-fn explain(seed: u64, folder: &Path, detail: Detail) -> bool {
-    let violated = |plan: &Plan| {
-        world::run(plan, folder, Detail::Nothing)
-            .verdict
-            .err()
-            .map(|violation| (violation.property, violation.reader))
-    };
-    let mut plan = Plan::of(seed);
-    if let Some(property) = violated(&plan) {
-        // The first run has printed the place of a panic.
-        std::panic::set_hook(Box::new(|_| ()));
-        plan = shrink::shrink(plan, |plan| violated(plan) == Some(property));
-    }
-    let outcome = world::run(&plan, folder, detail);
-    println!("{plan}\n{}\n", outcome.story.join("\n"));
-    match &outcome.verdict {
-        Ok(()) => println!("All properties hold."),
-        Err(violation) => {
-            println!("Violated: {}.\n{}", violation.property, violation.evidence);
-            println!(
-                "Repeat it with: cargo run --profile simulator -p mles-simulator -- --seed {seed} --frames"
-            );
+    /// Prints the story of a seed, or else of the scene in the options. Returns whether the run has passed.
+    fn explain(&self, seed: u64) -> bool {
+        let detail = if self.options.frames {
+            Detail::Frames
+        } else {
+            Detail::Steps
+        };
+        let scene = self.options.scene.as_deref().and_then(Scene::named);
+        let (mut plan, title, selection) = match scene {
+            Some(scene) => (
+                scene.plan(self.port.as_ref()),
+                scene.title.to_owned(),
+                format!("--scene {}", scene.name),
+            ),
+            None => (
+                self.plan(seed),
+                format!("Seed {seed}"),
+                format!("--seed {seed}"),
+            ),
+        };
+        let run = if self.options.html.is_some() {
+            world::record
+        } else {
+            world::run
+        };
+        let mut outcome = run(&plan, &self.folder, detail);
+        // Each attempt to shrink a hang or a loop would take long.
+        if let Err(first) = &outcome.verdict
+            && scene.is_none()
+            && ![port::ANSWERS_IN_TIME, port::COMES_TO_REST].contains(&first.property)
+        {
+            // The first run has printed the place of a panic.
+            std::panic::set_hook(Box::new(|_| ()));
+            let smaller = shrink::shrink(plan.clone(), |plan| {
+                let verdict = world::run(plan, &self.folder, Detail::Nothing).verdict;
+                verdict.is_err_and(|next| {
+                    (next.property, next.reader) == (first.property, first.reader)
+                })
+            });
+            let again = run(&smaller, &self.folder, detail);
+            // A port need not fail twice.
+            if again.verdict.is_err() {
+                (plan, outcome) = (smaller, again);
+            }
         }
+        println!("{plan}\n{}\n", outcome.story.join("\n"));
+        match &outcome.verdict {
+            Ok(()) => println!("All properties hold."),
+            Err(violation) => {
+                println!("Violated: {}.\n{}", violation.property, violation.evidence);
+                println!("Repeat it with: {} {selection} --frames", self.command());
+                if self.options.html.is_none() {
+                    println!("To watch it in a browser, add --html FILE.");
+                }
+            }
+        }
+        let has_passed = outcome.verdict.is_ok();
+        if let Some(file) = &self.options.html
+            && let Err(error) = std::fs::write(
+                file,
+                page::html(&page::describe(&title, scene, outcome), &[]),
+            )
+        {
+            eprintln!("error: cannot write {}: {error}", file.display());
+            return false;
+        }
+        has_passed
     }
-    outcome.verdict.is_ok()
+
+    fn command(&self) -> String {
+        let Some(port) = &self.port else {
+            return "cargo run --profile simulator -p mles-simulator --".to_owned();
+        };
+        let program = std::env::args().next().unwrap_or_default();
+        format!("{program} --node '{}'", port.command.replace('\'', r"'\''"))
+    }
 }

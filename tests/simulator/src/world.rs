@@ -7,32 +7,44 @@ use std::path::Path;
 use crate::coverage::{Coverage, Rare};
 use crate::ledger::{Ledger, Violation};
 use crate::machine::Clock;
-use crate::plan::{Plan, SECOND, Setup, Time, seconds};
+use crate::plan::{Plan, Properties, SECOND, Setup, Time, seconds};
+use crate::port::Port;
+use crate::trace::Trace;
+use crate::traffic::Traffic;
 use members::Member;
 use network::Pipe;
 use processes::Process;
+use recording::Recording;
 use servers::Server;
 use watchers::Watcher;
 
 mod actions;
+mod actors;
 mod archives;
 mod audit;
 mod damage;
 mod members;
 mod mesh;
 mod network;
+mod peering;
+mod ports;
 mod processes;
+mod recording;
 mod requests;
 mod servers;
 mod watchers;
 
 /// A run with more events is in a loop.
 const EVENTS_MAX: u64 = 1_000_000;
+/// A stage continues for this long after its last step, so that every server dials again (U1.3).
+const STAGE_REST: Time = 45 * SECOND;
 
 pub(crate) struct Outcome {
     pub(crate) verdict: Result<(), Violation>,
     pub(crate) coverage: Coverage,
     pub(crate) story: Vec<String>,
+    /// Empty unless the run was recorded.
+    pub(crate) trace: Trace,
 }
 
 /// How much of a run its story tells.
@@ -72,31 +84,67 @@ struct World<'a> {
     open_pipes: BTreeSet<usize>,
     members: Vec<Member>,
     watchers: Vec<Watcher>,
+    port: Option<Port>,
     ledger: Ledger<'a>,
+    /// If it is present, it judges the run instead of the ledger.
+    traffic: Option<Traffic>,
     /// The first violation that was noticed before the audit.
     early_violation: Option<Violation>,
     coverage: Coverage,
     detail: Detail,
     story: &'a mut Vec<String>,
+    recording: Option<&'a mut Recording>,
 }
 
 /// `folder` contains the disks of the servers.
 pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
+    execute(plan, folder, detail, None)
+}
+
+/// The same run, with a trace.
+pub(crate) fn record(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
+    let mut recording = Recording::default();
+    let outcome = execute(plan, folder, detail, Some(&mut recording));
+    Outcome {
+        trace: recording.trace,
+        ..outcome
+    }
+}
+
+fn execute(
+    plan: &Plan,
+    folder: &Path,
+    detail: Detail,
+    recording: Option<&mut Recording>,
+) -> Outcome {
     let (mut story, mut coverage) = (Vec::new(), Coverage::default());
     let verdict = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-        let mut world = World::new(&plan.setup, folder, detail, &mut story);
+        let mut world = World::new(&plan.setup, folder, detail, &mut story, recording);
         let mut faults_end = 0;
         for step in &plan.steps {
             world.run_until(step.at);
             world.act(step);
             faults_end = faults_end.max(step.at + step.lasts);
         }
-        world.run_until(faults_end + SECOND);
-        let verdict = world.audit();
+        let rest = if plan.setup.stage.is_some() {
+            STAGE_REST
+        } else {
+            SECOND
+        };
+        world.run_until(faults_end + rest);
+        let verdict = match plan.setup.properties {
+            Properties::History => world.audit(),
+            Properties::Peering => world.audit_peering(),
+            Properties::Safety => Ok(()),
+        };
         coverage = std::mem::take(&mut world.coverage);
         verdict
     }));
     let verdict = verdict.unwrap_or_else(|panic| {
+        let panic = match panic.downcast::<Violation>() {
+            Ok(violation) => return Err(*violation),
+            Err(panic) => panic,
+        };
         let text = panic.downcast_ref::<String>().map(String::as_str);
         Err(Violation::new(
             "nothing panics",
@@ -107,17 +155,29 @@ pub(crate) fn run(plan: &Plan, folder: &Path, detail: Detail) -> Outcome {
         verdict,
         coverage,
         story,
+        trace: Trace::default(),
     }
 }
 
+/// Ends the run at once.
+fn abort<T>(violation: Violation) -> T {
+    std::panic::resume_unwind(Box::new(violation))
+}
+
 impl<'a> World<'a> {
-    fn new(setup: &'a Setup, folder: &Path, detail: Detail, story: &'a mut Vec<String>) -> Self {
+    fn new(
+        setup: &'a Setup,
+        folder: &Path,
+        detail: Detail,
+        story: &'a mut Vec<String>,
+        recording: Option<&'a mut Recording>,
+    ) -> Self {
         let clock = Clock::new();
         let server = |index: usize| {
             Server::new(
                 folder.join(index.to_string()),
                 &clock,
-                setup.servers[index].skew,
+                &setup.servers[index],
             )
         };
         let mut world = Self {
@@ -133,11 +193,14 @@ impl<'a> World<'a> {
             open_pipes: BTreeSet::new(),
             members: Vec::new(),
             watchers: Vec::new(),
+            port: None,
             ledger: Ledger::new(setup),
+            traffic: (setup.properties != Properties::History).then(Traffic::default),
             early_violation: None,
             coverage: Coverage::default(),
             detail,
             story,
+            recording,
         };
         setup
             .members
@@ -147,7 +210,10 @@ impl<'a> World<'a> {
             .watchers
             .iter()
             .for_each(|watcher| _ = world.add_watcher(*watcher));
-        (0..setup.servers.len()).for_each(|server| world.start_process(server));
+        if setup.stage.is_none() {
+            world.record_planned("The servers start.");
+            (0..setup.servers.len()).for_each(|server| world.start_process(server));
+        }
         world
     }
 
@@ -168,6 +234,7 @@ impl<'a> World<'a> {
     }
 
     fn run_until(&mut self, end: Time) {
+        self.end_moment();
         while let Some(&Reverse((at, event))) = self.events.peek()
             && at <= end
         {
@@ -190,14 +257,19 @@ impl<'a> World<'a> {
                 Event::MemberTimer(member) => self.fire_member_timer(member),
                 Event::EndWatch(watcher) => self.end_watch(watcher),
             }
+            self.end_moment();
         }
         self.clock.advance_to(end);
     }
 
     fn tell(&mut self, detail: Detail, line: impl FnOnce() -> String) {
         if detail <= self.detail {
+            let line = line();
+            if detail == Detail::Steps {
+                self.record_planned(&line);
+            }
             self.story
-                .push(format!("{:>11}  {}", seconds(self.now()), line()));
+                .push(format!("{:>11}  {line}", seconds(self.now())));
         }
     }
 
@@ -218,6 +290,8 @@ impl<'a> World<'a> {
 
 impl Drop for World<'_> {
     fn drop(&mut self) {
+        // A violation may have interrupted the last moment.
+        self.end_moment();
         self.processes
             .iter()
             .for_each(|process| process.threads.kill());

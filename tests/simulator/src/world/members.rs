@@ -2,16 +2,17 @@
 
 use mles_sansio::client::{
     Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    End as Ended, Goodbye, HistoryOptions, Position, ServerFeatures,
+    End as Ended, Goodbye, HistoryOptions, Position,
 };
 use mles_sansio::{ConnId, Frame, Instant, Now, Role};
 
 use super::network::{End, Packet};
 use super::servers::secret;
-use super::{Event, World};
+use super::{Event, World, abort};
 use crate::coverage::Rare;
 use crate::ledger::{Id, payload};
 use crate::plan::{CHANNELS, EPOCH, Kind, ReaderSetup, Time};
+use crate::trace::Call;
 
 pub(super) struct Member {
     pub(super) setup: ReaderSetup,
@@ -54,9 +55,11 @@ impl World<'_> {
         if member.client.is_some() {
             return;
         }
-        let mut config =
-            ClientConfig::new(format!("member{index}"), CHANNELS[member.setup.channel]);
-        (config.key, config.patient) = (secret(member.setup.key), index.is_multiple_of(2));
+        let name = self.setup.name_on_stage(index);
+        let is_patient = name.is_some() || index.is_multiple_of(2);
+        let name = name.unwrap_or_else(|| format!("member{index}"));
+        let mut config = ClientConfig::new(name, CHANNELS[member.setup.channel]);
+        (config.key, config.patient) = (secret(member.setup.key), is_patient);
         member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         member.runs += 1;
         member.unreported.clear();
@@ -89,7 +92,7 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn send(&mut self, index: usize, size: usize) {
+    pub(super) fn send(&mut self, index: usize, size: usize, text: &str) {
         let member = &mut self.members[index];
         if member
             .client
@@ -105,7 +108,7 @@ impl World<'_> {
             self.step_client(
                 index,
                 ClientEvent::Send {
-                    frame: Frame::text(payload(message, size)),
+                    frame: Frame::text([payload(message, size), text.into()].concat()),
                 },
             );
         }
@@ -120,6 +123,9 @@ impl World<'_> {
         let Some(client) = &mut self.members[index].client else {
             return;
         };
+        let input: ClientInput = input.into();
+        let recorded = (self.recording.is_some() && !matches!(input, ClientInput::Heard))
+            .then(|| input.clone());
         let outputs = Vec::from_iter(client.step(
             Now {
                 mono: Instant::from_micros(time),
@@ -129,6 +135,13 @@ impl World<'_> {
         ));
         if let Some(at) = client.next_timeout() {
             self.schedule(at.as_micros().max(time), Event::MemberTimer(index));
+        }
+        if let Some(input) = recorded {
+            self.record_call(Call::new(
+                &self.name_of(End::Member(index)),
+                input,
+                &outputs,
+            ));
         }
         let has_frames = outputs
             .iter()
@@ -160,6 +173,7 @@ impl World<'_> {
             ClientOutput::Ping { .. } => self.member_writes(index, Packet::Ping),
             ClientOutput::Close { .. } => self.member_writes(index, Packet::Close(1000)),
             ClientOutput::Drop { .. } => self.hang_up(index),
+            ClientOutput::Deliver { .. } if self.traffic.is_some() => {}
             ClientOutput::Deliver { delivery, envelope } if delivery.joined.is_none() => {
                 let envelope = envelope.expect("the server supports entries");
                 let id = Id::new(envelope.id.server, envelope.id.number);
@@ -230,8 +244,13 @@ impl World<'_> {
         self.opened(process, pipe ^ 1, Role::Accepted);
         self.members[index].connection = Some((conn, pipe));
         self.members[index].process = process;
-        let mut features = ServerFeatures::default();
-        (features.marks_live, features.has_entries) = (true, true);
+        let ReaderSetup {
+            server, channel, ..
+        } = self.members[index].setup;
+        if let Some(traffic) = &mut self.traffic {
+            traffic.connect(pipe / 2, index, channel, process);
+        }
+        let features = self.setup.features_of(server);
         self.step_client(index, ClientInput::Opened { conn, features });
     }
 
@@ -240,6 +259,11 @@ impl World<'_> {
             .connection
             .filter(|(_, own)| *own == pipe)
             .expect("the pipe is open");
+        if let (Some(traffic), Packet::Frame(frame)) = (&mut self.traffic, &packet) {
+            traffic
+                .member_reads(pipe / 2, &frame.payload)
+                .unwrap_or_else(abort);
+        }
         match packet {
             Packet::Frame(_) | Packet::Ping | Packet::Pong => {
                 self.step_client(index, ClientInput::Heard)

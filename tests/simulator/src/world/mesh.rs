@@ -10,7 +10,7 @@ use crate::plan::{SECOND, Time};
 
 impl World<'_> {
     pub(super) fn is_forming_mesh(&self) -> bool {
-        is_mesh(self.setup.seed) && self.now() < MESH_TIME
+        self.setup.port.is_none() && is_mesh(self.setup.seed) && self.now() < MESH_TIME
     }
 
     /// The extra time that a frame needs meanwhile. Handshakes need none.

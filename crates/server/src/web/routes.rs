@@ -18,7 +18,7 @@ const ROUTES: &[Route] = &[
     Threaded(is_folder, page_folder),    // /mles
     Optional(page_folder),               // the same for any method, with --wwwroot
     Optional(ntfy_socket),               // /TOPIC/ws, with --ntfy
-    BuiltIn(is_upgrade, built_in),       // a WebSocket without our subprotocol
+    BuiltIn(is_upgrade, refuse_upgrade), // a WebSocket without our subprotocol
     BuiltIn(is_status, built_in),        // /healthz, /favicon.ico
     BuiltIn(is_push_key, push_key),      // /push-key
     Threaded(is_packed_page, page),      // /, /app.js and the other files of the chat page
@@ -153,10 +153,14 @@ fn changed_link(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply
     changed_link::redirect(request.head, cx.web.sites.is_some()).map(Reply::Response)
 }
 
-/// A file never hides a channel from a sender.
+/// A file never hides a channel from a sender, and never answers an upgrade (T2.4).
 fn website(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     let is_message = cx.api.or(cx.ntfy).is_some() && !is_read(request.head);
-    let sites = cx.web.sites.as_ref().filter(|_| !is_message)?;
+    let sites = cx
+        .web
+        .sites
+        .as_ref()
+        .filter(|_| !is_message && !request.head.is_upgrade())?;
     sites.respond(request).map(Reply::Response)
 }
 
@@ -169,6 +173,11 @@ fn page_folder(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply>
 
 fn built_in(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     Some(cx.built_in_reply(request))
+}
+
+/// X1.9
+fn refuse_upgrade(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
+    Some(Reply::Last(from_bytes(cx.built_in(request))))
 }
 
 /// Even on a server without push, this path must not lead to a channel (N1.5).

@@ -4,6 +4,7 @@
 //! `comparison` finds the first difference. The reference is a separate program, so the tester
 //! shares no code with it.
 
+mod clauses;
 mod clients;
 mod comparison;
 mod generator;

@@ -85,36 +85,63 @@ fn a_base_run_needs_only_what_is_required() {
 #[test]
 #[ignore = "needs Python: run by .ci/run"]
 fn a_port_that_is_wrong_in_one_point_is_caught() {
-    for (old, new, options) in [
+    for (old, new, options, clause) in [
         (
             "len(alike) > self.limit:",
             "len(alike) > self.limit + 1:",
             "",
-        ), // M3.3
+            "M3.3",
+        ),
         (
             "self.time + 5 * SECOND",
             "self.time + 5 * SECOND + 1000",
             "",
-        ), // J1.3
-        ("if newcomer.alive:", "if False:", ""), // J1.4
-        ("member.pings == 3", "member.pings == 4", ""), // K1.2
-        (" and not member.lagging", "", ""),     // L2.4
-        ("connection.unread.append((kind, payload))", "pass", ""), // H2.3
-        ("30 * 24 * HOUR", "32 * 24 * HOUR", ""), // L1.3
-        ("reader and reader.has(entry)", "False", "--with entries"), // E2.1
-        ("self.wake(channel)", "pass", "--with links"), // S1.2
+            "J1.4",
+        ),
+        ("if newcomer.alive:", "if False:", "", "J1.4"),
+        ("member.pings == 3", "member.pings == 4", "", "K1.2"),
+        (" and not member.lagging", "", "", "L2.4"),
+        (
+            "connection.unread.append((kind, payload))",
+            "pass",
+            "",
+            "H2.3",
+        ),
+        ("30 * 24 * HOUR", "32 * 24 * HOUR", "", "L1.3"),
+        (
+            "reader and reader.has(entry)",
+            "False",
+            "--with entries",
+            "E2.1",
+        ),
+        (
+            "[] if member.reader else again",
+            "[]",
+            "--with links",
+            "J3.10",
+        ),
+        (
+            "max(self.now, last + 1)",
+            "self.now",
+            "--with entries",
+            "M3.1",
+        ),
+        ("self.wake(channel)", "pass", "--with links", "S1.2"),
         (
             "self.time + 2 * SECOND",
             "self.time + 3 * SECOND",
             "--with upstream",
-        ), // W1.1
+            "W1.1",
+        ),
     ] {
         let (status, report) = compare(
             &changed_model(old, new),
             &format!("--steps 2000 --runs 10 {options}"),
         );
         assert!(
-            status == 1 && report.contains("Actions of the port"),
+            status == 1
+                && report.contains("Actions of the port")
+                && report.contains(&format!("\n  {clause} ")),
             "{old}: {report}"
         );
     }

@@ -29,7 +29,7 @@ pub(super) enum Mismatch {
 
 /// What the other end of a connection can observe.
 #[derive(Debug, PartialEq)]
-enum Effect {
+pub(super) enum Effect {
     Message {
         is_binary: bool,
         envelope: Option<Value>,
@@ -106,7 +106,7 @@ fn sort_by_channel(actions: &mut Vec<Value>) {
     actions.extend(placed.into_iter().map(|(_, action)| action));
 }
 
-fn effect(action: &Value, has_envelopes: bool) -> Effect {
+pub(super) fn effect(action: &Value, has_envelopes: bool) -> Effect {
     let has = |field| action.get(field).is_some();
     if has("send") && has("frame") {
         Effect::LinkFrame(action["frame"].clone())

@@ -3,8 +3,9 @@
 use clap::ValueEnum as _;
 use serde_json::Value;
 
-use super::Options;
 use super::comparison::Mismatch;
+use super::{Options, clauses};
+use crate::clause::{self, Clause};
 
 /// How many earlier events the report shows.
 const CONTEXT: usize = 5;
@@ -48,12 +49,14 @@ impl Difference {
                     let title = format!("Actions of the {who} for {connection}:");
                     sections.push(section(&title, actions(all, Some(*index))));
                 }
+                sections.extend(self.clauses([expected.get(*index), actual.get(*index)]));
             }
             Mismatch::Failure { expected, problem } => {
                 sections.push(section(
                     "Actions of the reference:",
                     actions(expected, None),
                 ));
+                sections.extend(self.clauses([expected.first(), None]));
                 sections.push(format!("The port {problem}"));
             }
         }
@@ -68,6 +71,13 @@ impl Difference {
             commands(options, port, seed, line - 1),
         ));
         sections.join("\n\n")
+    }
+
+    fn clauses(&self, actions: [Option<&Value>; 2]) -> Option<String> {
+        let ids = clauses::of_difference(&self.inputs, actions);
+        let line = |clause: &Clause| format!("{:<6} {}", clause.id, printable(&clause.text));
+        let lines = Vec::from_iter(ids.into_iter().filter_map(clause::find).map(line));
+        (!lines.is_empty()).then(|| section("The clauses that govern these actions:", lines))
     }
 
     fn last_inputs(&self) -> Vec<String> {

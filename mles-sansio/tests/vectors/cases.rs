@@ -379,7 +379,9 @@ fn cases() {
         server.takes_peers = limit > 0;
         let mut played = 0;
         for script in &scripts {
-            if script.unmet(&server).unwrap().is_some() {
+            let head = &script.head.members;
+            let needs_runtime = head["needs"]["extensions"].is_array() || head["rules"].is_array();
+            if needs_runtime || script.unmet(&server).unwrap().is_some() {
                 continue;
             }
             let steps = script.steps(&server).unwrap();

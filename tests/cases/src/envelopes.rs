@@ -44,7 +44,7 @@ pub struct Awaited<'a> {
 pub fn extended(header: &str, join: &Item, values: &mut Values) -> Result<String, String> {
     let mut text = header.strip_suffix('}').unwrap_or(header).to_owned();
     for (name, value) in join.members["with"].as_object().into_iter().flatten() {
-        let value = match value.as_str() {
+        let value = match value.as_str().filter(|text| text.contains(' ')) {
             Some(words) => {
                 let word = |word| {
                     let value = values.resolve(&json!(word))?;

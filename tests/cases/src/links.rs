@@ -19,7 +19,7 @@ const ORDER: &str = "uid channel auth node peer have done path turn seq ts max p
 pub enum Kind {
     /// The header of a message.
     Message,
-    /// A path.
+    /// A path, or a frame of an extension that has no `channel`.
     Path,
     /// A path that turns the link.
     Turn,
@@ -61,7 +61,7 @@ impl Kind {
     pub fn named_by(item: &Item) -> Result<Self, String> {
         Ok(match item.text("is").unwrap_or_default() {
             "message" => Self::Message,
-            "path" => Self::Path,
+            "path" | "extension" => Self::Path,
             "turn" => Self::Turn,
             "leave" => Self::Leave,
             "join" => Self::Join,
@@ -138,6 +138,7 @@ impl Links {
             Kind::Handshake => json!({
                 "uid": uid, "channel": "conformance", "peer": true, "path": [], "ts": now, "max": 16 << 20,
             }),
+            Kind::Path if said.text("is") == Some("extension") => json!({"uid": uid, "peer": true}),
             Kind::Path => json!({"uid": uid, "peer": true, "path": []}),
             Kind::Turn => json!({"uid": uid, "peer": true, "path": [], "turn": true}),
             Kind::Join => json!({"uid": uid, "channel": channel, "peer": true, "have": {}}),

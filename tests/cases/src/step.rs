@@ -171,7 +171,9 @@ fn list(scope: &Scope, source: &Value) -> Result<Vec<Value>, String> {
 }
 
 /// The verbs that open the connection that they name.
-const OPENING: &[&str] = &["opened", "join", "request", "connects", "dial", "probed"];
+const OPENING: &[&str] = &[
+    "opened", "join", "request", "connects", "dial", "probed", "feed", "query", "call", "device",
+];
 
 /// How many connections the steps name. It is an error to use a name that no earlier event has opened.
 pub fn connections(steps: &[Step]) -> Result<usize, String> {

@@ -1,9 +1,10 @@
 //! The cases. Most are data ([`files`]); those that need code have a module for each part of the specification.
 
-mod access;
-mod archive;
+pub(crate) mod access;
+pub(crate) mod archive;
 mod auth;
 pub mod basics;
+mod certificates;
 mod clients;
 mod closing;
 mod devices;
@@ -17,8 +18,9 @@ pub mod needs;
 pub mod order;
 pub mod original;
 mod peering;
-mod plain_http;
+pub(crate) mod plain_http;
 mod push;
+pub mod send_rate;
 mod slow;
 mod transport;
 mod unjudged;
@@ -47,6 +49,7 @@ pub fn all() -> Vec<Case> {
         closing::cases(),
         peering::cases(),
         clients::cases(),
+        certificates::cases(),
         access::cases(),
         plain_http::cases(),
         archive::cases(),

@@ -11,13 +11,16 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::case::{Case, Judged, Stop};
-use crate::process::{Dial, Process};
+use crate::process::{Accepted, Dial, Process};
 use crate::server_test::random_digits;
 use crate::session::{Message, Session};
 use crate::subject::Program;
 use crate::transcript::{Transcript, Way, shown};
 
 pub(crate) use secret::Secret;
+
+/// A client may need so many times the patience to start.
+pub(crate) const STARTUP_FACTOR: u32 = 3;
 
 /// What a case about a client works with.
 #[derive(Debug)]
@@ -114,12 +117,24 @@ impl ClientTest {
         printed.map(|line| line.what).find(|it| it.contains(text))
     }
 
+    /// The next connection of the client. No clause says how quickly a program starts, so the
+    /// first connection may take longer, and the case is unclear without it.
+    pub(crate) fn connection(&self, within: Duration) -> Judged<Accepted> {
+        if self.process.has_connected() {
+            return self.process.connects(within, "the client connects");
+        }
+        let within = within * STARTUP_FACTOR;
+        self.process.accept(within)?.ok_or_else(|| {
+            Stop::Inconclusive(format!(
+                "the client has not connected within {:.1} s of its start; if it starts slowly, raise --patience",
+                within.as_secs_f32()
+            ))
+        })
+    }
+
     /// The next request of the client.
     pub fn dial(&self, within: Duration) -> Judged<Dial> {
-        self.process
-            .connects(within, "the client connects")?
-            .shake()?
-            .request()
+        self.connection(within)?.shake()?.request()
     }
 
     /// The next session of the client and its header.
@@ -154,8 +169,10 @@ impl ClientTest {
     /// The same, but lines for which this holds may come first.
     pub fn prints_after(&self, line: &str, is_skipped: fn(&str) -> bool) -> Judged {
         let lines = self.lines.as_ref().ok_or_else(not_running)?;
+        // A second more for each MiB.
+        let patience = self.patience() + Duration::from_secs(line.len() as u64 >> 20);
         let came = loop {
-            match lines.recv_timeout(self.patience()) {
+            match lines.recv_timeout(patience) {
                 Ok(printed) if printed == line => return Ok(()),
                 Ok(printed) if is_skipped(&printed) => {}
                 Ok(printed) => break shown(printed.as_bytes()),

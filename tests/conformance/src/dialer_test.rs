@@ -1,5 +1,6 @@
 //! The harness of test cases for a server that dials: its process, and fake peers and bridged servers.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::process::{Child, Stdio};
@@ -39,6 +40,8 @@ pub struct DialerTest {
     pub key: Option<String>,
     /// Whether the server is told the file of keys.
     pub(crate) has_rules: bool,
+    /// Further environment variables of the server.
+    pub(crate) variables: BTreeMap<&'static str, String>,
 }
 
 impl DialerTest {
@@ -51,6 +54,7 @@ impl DialerTest {
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             key: None,
             has_rules: false,
+            variables: BTreeMap::new(),
         }
     }
 
@@ -82,11 +86,14 @@ impl DialerTest {
         ];
         let file = self.process.keys_file().display().to_string();
         let keys = self.has_rules.then_some(("MLES_KEYS", &*file));
-        let variables = [&variables[..], keys.as_slice()].concat();
+        let mut variables = [&variables[..], keys.as_slice()].concat();
+        variables.extend(self.variables.iter().map(|(name, value)| (*name, &**value)));
         self.process
             .start("server", &variables, self.key.as_deref(), Stdio::null())?;
         self.wait_for(address)?;
-        let url = format!("wss://{address}");
+        // The cases about rules test the connections of clients, so those take the detour.
+        let via = self.process.program.via.as_ref().filter(|_| self.has_rules);
+        let url = format!("wss://{}", via.map_or(address, |via| via(address)));
         let mut target = Target::new(&url, Trust::Anyone).map_err(Stop::Inconclusive)?;
         target.key.clone_from(&self.key);
         target.peer_key = Some(PEER_KEY.into());

@@ -35,6 +35,8 @@ pub struct Link {
     pub is_upper: bool,
     /// Whether the tester has asked for a turn, and the server has not answered yet.
     awaits_turn: bool,
+    /// Whether the tester has sent a header without its payload. It answers no joins meanwhile (F1.3).
+    pub(crate) owes_payload: bool,
     /// Whether a lower end hears of the server's path. If not, such frames are passed over: they may come at any time.
     pub hears_paths: bool,
     /// Whether messages are heard that announce a join.
@@ -68,6 +70,7 @@ impl Link {
             ahead: 0,
             is_upper: false,
             awaits_turn: false,
+            owes_payload: false,
             hears_paths: false,
             hears_announcements: false,
             mine: vec![channel.to_owned()],
@@ -301,7 +304,7 @@ impl Link {
         if self.is_minded(&heard) {
             return Ok(Some(heard));
         }
-        if kind == Kind::Join && self.is_upper {
+        if kind == Kind::Join && self.is_upper && !self.owes_payload {
             // As one who has all that the server has.
             self.serve(heard.channel(), &heard.head["have"])?;
             self.served += 1;
@@ -316,7 +319,11 @@ impl Link {
         let channel = heard.channel();
         let of_a_channel = match heard.kind {
             Kind::Message | Kind::Leave | Kind::Join | Kind::Done => true,
-            Kind::Path | Kind::Turn | Kind::Handshake => false,
+            // The frames of V5.2 and V5.3 have no kind of their own.
+            Kind::Handshake => ["deleted", "lost"]
+                .iter()
+                .any(|name| heard.head.get(name).is_some()),
+            Kind::Path | Kind::Turn => false,
         };
         !of_a_channel || self.minds_all || self.mine.iter().any(|mine| mine == channel)
     }

@@ -1,9 +1,12 @@
 //! Plays a case of `spec/vectors/cases` over the network: its steps and their events.
 
 mod actions;
+mod extensions;
 mod frames;
 mod http;
 mod links;
+mod objects;
+mod push;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,6 +16,7 @@ use mles_cases::links::Links;
 use mles_cases::{Item, Script, Server, Step};
 
 use crate::case::holds;
+use crate::cases::access;
 use crate::wire::Request;
 use crate::{
     Connection, DialerTest, Judged, Limits, Link, ServerTest, Session, Stop, lasted, random_digits,
@@ -28,6 +32,8 @@ struct Player<'a> {
     dialer: Option<&'a mut DialerTest>,
     /// Connections that wait for the response to a request.
     requests: BTreeMap<String, (Connection, Request)>,
+    /// The browsers that can be notified.
+    devices: BTreeMap<String, push::Device>,
     /// What the step sends in its next write.
     unsent: Option<Write>,
     /// The latest write, if the step repeats it, and the interval.
@@ -83,11 +89,15 @@ pub(crate) fn play(test: &mut ServerTest, script: &Script) -> Judged {
     result
 }
 
-/// Starts a server with the `lists` of a case, and plays the case.
+/// Starts a server with the `lists` or the `rules` of a case, and plays the case.
 pub(crate) fn play_dialer(dialer: &mut DialerTest, script: &Script) -> Judged {
     let lists = Item::new("", script.head.members["lists"].clone());
     let count = |name| lists.small::<u8>(name).map_or(0, usize::from);
-    let mut test = dialer.start(count("peers"), count("bridges"))?;
+    extensions::enable(dialer, script)?;
+    let mut test = match script.head.members.get("rules") {
+        Some(_) => access::start_with(dialer, &script.head.texts("rules"))?,
+        None => dialer.start(count("peers"), count("bridges"))?,
+    };
     play_once(&mut test, Some(dialer), script)
 }
 
@@ -107,6 +117,7 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
     if let Some(why) = script.unmet(&server).map_err(Stop::Inconclusive)? {
         return Err(Stop::Skip(why));
     }
+    extensions::detect(test, script)?;
     let needs_root = script.head.members["needs"]["root"] == true;
     if needs_root {
         test.is_root()?;
@@ -118,6 +129,7 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
         envelopes: Envelopes::default(),
         dialer,
         requests: BTreeMap::new(),
+        devices: BTreeMap::new(),
         unsent: None,
         repeated: None,
         patience: test.patience(),
@@ -125,7 +137,11 @@ fn play_once(test: &mut ServerTest, dialer: Option<&mut DialerTest>, script: &Sc
         after: None,
         test,
     };
-    let result = player.steps(&script.steps(&server).map_err(Stop::Inconclusive)?);
+    let steps = script.steps(&server).map_err(Stop::Inconclusive)?;
+    let result = player.steps(&steps);
+    if matches!(result, Err(Stop::Fail { .. })) {
+        player.skip_if_another_api_answers(&steps)?;
+    }
     match needs_root {
         true => result.and(player.restore_root()),
         false => result,
@@ -204,12 +220,11 @@ impl Player<'_> {
                 let joined = self.members(&event.texts("members"), &channel);
                 joined.map_err(Stop::on_the_way)?;
             }
-            "opened" | "join" => {
+            "opened" | "join" | "feed" | "query" => {
                 self.open(who, &channel)?;
                 self.set(event)?;
-                if event.verb == "join" {
-                    let uid = event.text("uid").unwrap_or(who);
-                    let header = self.test.header_on(uid, &channel);
+                if event.verb != "opened" {
+                    let header = extensions::first_frame(self.test, event, &channel);
                     let header = envelopes::extended(&header, event, &mut self.peers.values);
                     self.join(who, &header.map_err(Stop::Inconclusive)?)?;
                 }
@@ -219,6 +234,12 @@ impl Player<'_> {
             "lost" if event.is("orderly") => self.take(who)?.connection().stream.finish(),
             "lost" => self.take(who)?.vanish(),
             "passes" => std::thread::sleep(event.millis("passes").unwrap_or_default()),
+            "device" => self.device(event)?,
+            "rules" => {
+                let rules = event.texts("rules");
+                self.test.note(format!("the new rules: {rules:?}"));
+                access::replace(self.dialer()?, &rules)?;
+            }
             "request" => self.request(event)?,
             verb => return Err(no_player(verb)),
         }
@@ -309,6 +330,13 @@ impl Player<'_> {
             .ok_or_else(|| not_open(who))?;
         session.connection().patience = self.patience;
         Ok(session)
+    }
+
+    fn dialer(&self) -> Judged<&DialerTest> {
+        let why = "the case is wrong: without \"rules\" the tester does not start the server";
+        self.dialer
+            .as_deref()
+            .ok_or_else(|| Stop::Inconclusive(why.into()))
     }
 
     fn take(&mut self, who: &str) -> Judged<Session> {

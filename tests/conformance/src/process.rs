@@ -7,13 +7,14 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
-use rustls::ServerConnection;
+use rustls::{ServerConfig, ServerConnection};
 
 use crate::case::{Judged, Stop, holds};
 use crate::connection::Connection;
@@ -33,6 +34,9 @@ pub(crate) struct Process {
     pub(crate) child: Option<Child>,
     /// Each with the name of its connections in the transcript.
     listeners: Vec<(String, TcpListener)>,
+    /// The certificate that the process is told to trust, in PEM.
+    pub(crate) trusted: String,
+    has_connected: AtomicBool,
 }
 
 /// A connection of the process, and the request on it.
@@ -44,6 +48,8 @@ pub struct Dial {
     pub at: Instant,
     /// What it asks for.
     pub request: Request,
+    /// The body, if the request declares its length.
+    pub(crate) body: Vec<u8>,
     pub(crate) connection: Connection,
 }
 
@@ -68,7 +74,17 @@ impl Process {
             ca: std::env::temp_dir().join(format!("mles-conformance-{}.pem", random_digits())),
             child: None,
             listeners: Vec::new(),
+            trusted: certificate(),
+            has_connected: AtomicBool::new(false),
         }
+    }
+
+    pub(crate) fn has_exited(&mut self) -> bool {
+        matches!(self.child.as_mut().map(Child::try_wait), Some(Ok(Some(_))))
+    }
+
+    pub(crate) fn has_connected(&self) -> bool {
+        self.has_connected.load(Relaxed)
     }
 
     /// The file for the rules of a server.
@@ -96,7 +112,7 @@ impl Process {
         key: Option<&str>,
         stdin: Stdio,
     ) -> Judged<Receiver<String>> {
-        std::fs::write(&self.ca, certificate()).map_err(broken(&self.ca.to_string_lossy()))?;
+        std::fs::write(&self.ca, &self.trusted).map_err(broken(&self.ca.to_string_lossy()))?;
         let mut command = Command::new("sh");
         command.args(["-c", &self.program.command]).process_group(0);
         command
@@ -146,6 +162,7 @@ impl Process {
         };
         let (who, listener) = &self.listeners[which];
         let (tcp, _) = listener.accept().map_err(broken("accept"))?;
+        self.has_connected.store(true, Relaxed);
         let _ = tcp.set_nodelay(true);
         self.transcript.add(who, Way::Note, "a new connection");
         let connection = Connection {
@@ -195,10 +212,27 @@ impl Drop for Process {
 }
 
 impl Accepted {
+    /// Waits for the first bytes, and leaves them unread.
+    pub(crate) fn begins_with_tls(&self) -> Judged {
+        const HANDSHAKE_RECORD: u8 = 0x16;
+        let (tcp, mut first) = (self.connection.stream.tcp(), [0; 64]);
+        tcp.set_read_timeout(Some(self.connection.patience))
+            .map_err(broken("no timeout"))?;
+        let came = match tcp.peek(&mut first).unwrap_or(0) {
+            0 => "it says nothing".to_owned(),
+            count => shown(&first[..count]),
+        };
+        holds(first[0] == HANDSHAKE_RECORD, "the client speaks TLS", came)
+    }
+
     /// Completes the TLS handshake.
-    pub(crate) fn shake(mut self) -> Judged<Self> {
+    pub(crate) fn shake(self) -> Judged<Self> {
         let config = server_config(rustls::ALL_VERSIONS, &["http/1.1"]);
-        let tls = config.and_then(|config| ServerConnection::new(config.into()));
+        self.shake_with(config.map_err(broken("TLS"))?)
+    }
+
+    pub(crate) fn shake_with(mut self, config: ServerConfig) -> Judged<Self> {
+        let tls = ServerConnection::new(config.into());
         let tcp = self.connection.stream.into_tcp();
         self.connection.stream = Stream::tls(tcp, tls.map_err(broken("TLS"))?);
         let expected = format!("{} speaks TLS", self.connection.who);
@@ -209,10 +243,12 @@ impl Accepted {
 
     /// Reads the request, behind the TLS handshake.
     pub(crate) fn request(mut self) -> Judged<Dial> {
+        let (request, body) = request(&mut self.connection)?;
         Ok(Dial {
             which: self.which,
             at: self.at,
-            request: request(&mut self.connection)?,
+            request,
+            body,
             connection: self.connection,
         })
     }
@@ -280,11 +316,20 @@ fn each_line(
     });
 }
 
-/// The request on a connection that the tester has accepted.
-fn request(connection: &mut Connection) -> Judged<Request> {
+/// The declared length of a request's body, up to the limit of what the tester reads.
+fn body_length(head: &[u8]) -> usize {
+    const BODY_MAX: usize = 1 << 16;
+    let declared =
+        |(request, _): (Request, _)| request.all("Content-Length").next()?.trim().parse().ok();
+    let length = Request::parse(head).ok().flatten().and_then(declared);
+    length.unwrap_or(0).min(BODY_MAX)
+}
+
+/// The request on a connection that the tester has accepted, and its body.
+fn request(connection: &mut Connection) -> Judged<(Request, Vec<u8>)> {
     let deadline = Instant::now() + connection.patience;
     let (mut bytes, mut buffer) = (Vec::new(), [0; 4096]);
-    while complete(&bytes).is_none() {
+    while complete(&bytes).is_none_or(|head| bytes.len() - head < body_length(&bytes)) {
         let left = deadline.saturating_duration_since(Instant::now());
         match connection.stream.read(&mut buffer, left) {
             wire::Read::Bytes(count) => bytes.extend(&buffer[..count]),
@@ -293,11 +338,12 @@ fn request(connection: &mut Connection) -> Judged<Request> {
             wire::Read::End(end) => return Err(Stop::fail("a request", end.to_string())),
         }
     }
+    let body = bytes.split_off(complete(&bytes).unwrap_or(0));
     let head = String::from_utf8_lossy(&bytes);
     let told = head.trim_end().replace("\r\n", "; ");
     connection.transcript.add(&connection.who, Way::Came, told);
     match Request::parse(&bytes) {
-        Ok(Some((request, _))) => Ok(request),
+        Ok(Some((request, _))) => Ok((request, body)),
         _ => Err(Stop::fail("a request in HTTP/1.1", shown(&bytes))),
     }
 }

@@ -36,6 +36,8 @@ pub struct Report {
     left_out: Option<Goal>,
     /// Whether the run has left out a case of the verdict *original*.
     is_original_incomplete: bool,
+    /// Whether the subject is a running server without a key.
+    is_key_untested: bool,
 }
 
 /// Why `--first` has not tried a case.
@@ -150,6 +152,7 @@ impl Report {
         Self {
             left_out: left_out.iter().map(Goal::of).min(),
             is_original_incomplete: left_out.iter().any(cases::original::includes),
+            is_key_untested: matches!(subject, Subject::Server(target) if target.key.is_none()),
             subject: subject.name().to_owned(),
             verdicts,
             took,

@@ -24,6 +24,18 @@ pub(crate) fn spell_out(item: Item, random: &str) -> Vec<Item> {
     };
     let channel = || json!(with.get("channel").map(|name| json!({"channel": name})));
     match &*item.verb {
+        // Repeating the server's digest spares the link its deletion log (V5.2).
+        "link" if with["history"] == 1 => {
+            let digest = said("extension", &json!({"deletions": "@awaited.deletions"}));
+            [
+                link(),
+                vec![
+                    awaited("extension", &json!({"path": null, "repair": null})),
+                    digest,
+                ],
+            ]
+            .concat()
+        }
         "link" => link(),
         "upstream" => {
             let turn = said("turn", &json!({"path": item.texts("path")}));

@@ -42,7 +42,16 @@ impl Values {
 
     /// Replaces each `@…`, also in the names of members. A list within a list is spliced.
     pub fn resolve(&mut self, value: &Value) -> Result<Value, String> {
-        if let Some(expression) = value.as_str().and_then(|text| text.strip_prefix('@')) {
+        if let Some((before, rest)) = value.as_str().and_then(|text| text.split_once("@(")) {
+            let (expression, after) = rest.split_once(')').ok_or(format!("{value} lacks a )"))?;
+            let inner = self.resolve(&json!(format!("@{expression}")))?;
+            let text = |part: Value| part.as_str().map_or_else(|| part.to_string(), Into::into);
+            Ok(json!(format!(
+                "{before}{}{}",
+                text(inner),
+                text(self.resolve(&json!(after))?)
+            )))
+        } else if let Some(expression) = value.as_str().and_then(|text| text.strip_prefix('@')) {
             self.evaluate(expression)
                 .ok_or(format!("{value} has no value"))
         } else if let Some(list) = value.as_array() {

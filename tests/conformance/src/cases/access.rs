@@ -14,7 +14,7 @@ use crate::{DialerTest, Event, Message, ServerTest, Session, hash, listed};
 pub(super) fn cases() -> Vec<Case> {
     let cases = CASES.map(|(name, title, procedure)| {
         let run = move |dialer: &mut DialerTest| {
-            let test = start(dialer)?;
+            let test = start(dialer, RULES)?;
             procedure(&Guarded::check(&test, Some(dialer.process.keys_file()))?)
         };
         dialer_case(name, run).title(title).connections(6)
@@ -32,6 +32,7 @@ pub fn with_rules() -> Vec<Case> {
     let cases = unchanged.map(|(name, title, procedure)| {
         let run = move |test: &mut ServerTest| {
             test.channel = CHANNEL.into();
+            note(test, RULES);
             procedure(&Guarded::check(test, None)?)
         };
         // The rules fix the names and channels, so the cases cannot share the server.
@@ -132,7 +133,7 @@ struct Guarded<'a> {
 fn with_keys(rules: &str) -> String {
     let line = |line: &str| {
         let who = line.split(' ').next().unwrap_or_default();
-        line.replace("KEY", &format!("{who}{KEY_END}")) + "\n"
+        line.replace("KEY", &key_of(who)) + "\n"
     };
     rules.lines().map(line).collect()
 }
@@ -145,18 +146,49 @@ fn write(file: &Path, rules: &str) -> Judged {
     replaced.map_err(broken("the file of keys cannot be written"))
 }
 
-/// Starts a server with [`RULES`]. Its shared key makes it refuse their keys if it ignores the file.
-fn start(dialer: &mut DialerTest) -> Judged<ServerTest> {
-    write(&dialer.process.keys_file(), RULES)?;
+/// The key of the rules with this label.
+pub(crate) fn key_of(label: &str) -> String {
+    format!("{label}{KEY_END}")
+}
+
+/// The rules of a case from a file, after the rule with which the tester detects extensions.
+fn of_case(lines: &[&str]) -> String {
+    format!("member KEY read+write *\n{}", lines.join("\n"))
+}
+
+/// Starts a server with the rules of a case from a file, or skips the case.
+pub(crate) fn start_with(dialer: &mut DialerTest, lines: &[&str]) -> Judged<ServerTest> {
+    let rules = of_case(lines);
+    let test = start(dialer, &rules).map_err(|stop| match dialer.process.has_exited() {
+        true => {
+            Stop::Skip("the server lacks a part of the case's rules: it exits at its start".into())
+        }
+        false => stop,
+    })?;
+    Guarded::check(&test, Some(dialer.process.keys_file()))?;
+    Ok(test)
+}
+
+/// Replaces the rules of [`start_with`].
+pub(crate) fn replace(dialer: &DialerTest, lines: &[&str]) -> Judged {
+    write(&dialer.process.keys_file(), &of_case(lines))
+}
+
+/// Starts a server with these rules. Its shared key makes it refuse their keys if it ignores the file.
+fn start(dialer: &mut DialerTest, rules: &str) -> Judged<ServerTest> {
+    write(&dialer.process.keys_file(), rules)?;
     (dialer.has_rules, dialer.channel) = (true, CHANNEL.into());
     dialer.key = Some("the shared key of the clients".into());
-    dialer.start(0, 0)
+    dialer.start(0, 0).inspect(|test| note(test, rules))
+}
+
+fn note(test: &ServerTest, rules: &str) {
+    test.note(format!("the rules: {}", rules.trim().replace('\n', "; ")));
 }
 
 impl<'a> Guarded<'a> {
     /// Skips the case if the server refuses a key of the rules.
     fn check(test: &'a ServerTest, file: Option<PathBuf>) -> Judged<Self> {
-        test.note(format!("the rules: {}", RULES.trim().replace('\n', "; ")));
         let refused = match file {
             Some(_) => {
                 "the server lacks rules, an optional extension: it refuses a key from the file in MLES_KEYS"
@@ -166,7 +198,7 @@ impl<'a> Guarded<'a> {
             }
         };
         let server = Self { test, file };
-        let probe = server.ask("member", "probe", "probe", json!({}));
+        let probe = server.ask("member", "probe", "detection", json!({}));
         let mut probe = probe.map_err(Stop::on_the_way)?;
         match probe.next_that(server.test.patience(), Event::is_news) {
             Ok(Some(event)) if event.is_last() => Err(Stop::Skip(refused.into())),

@@ -43,11 +43,17 @@ fn history_case(name: &str, run: fn(&mut ServerTest) -> Judged) -> Case {
 /// A case that is skipped unless the server archives the tester's channels. It gets the retention.
 fn archive_case(name: &str, run: fn(&mut ServerTest, &str) -> Judged) -> Case {
     case(name, move |test| {
-        let answer = detect(test)?;
-        let retention = answer["keep"].as_str().unwrap_or("off");
-        skip_if(matches!(retention, "off" | "latest"), NO_ARCHIVE)?;
-        run(test, retention)
+        let retention = retention(test)?;
+        run(test, &retention)
     })
+}
+
+/// The retention of the tester's channels. Skips the case unless the server archives them.
+pub(crate) fn retention(test: &ServerTest) -> Judged<String> {
+    let answer = detect(test)?;
+    let retention = answer["keep"].as_str().unwrap_or("off");
+    skip_if(matches!(retention, "off" | "latest"), NO_ARCHIVE)?;
+    Ok(retention.to_owned())
 }
 
 /// The cases that expect a server to lose interest in a channel without members.
@@ -69,7 +75,7 @@ pub(super) fn skip_if_it_stays_joined(test: &ServerTest, case: &str) -> Judged {
 }
 
 /// Returns the answer to a header with `last` (V1.4), or skips the case.
-fn detect(test: &ServerTest) -> Judged<Value> {
+pub(crate) fn detect(test: &ServerTest) -> Judged<Value> {
     let upgraded = test.upgrade(test.tls("detector")?, &test.upgrade_request());
     let (session, response) = upgraded.map_err(Stop::on_the_way)?;
     skip_if(!response.lists("Mles-Entries", "1"), NO_EXTENSION)?;

@@ -1,6 +1,7 @@
 //! Clients: the tester plays the server.
 
 mod entries;
+mod pitfalls;
 mod private;
 mod sending;
 mod server;
@@ -11,11 +12,9 @@ use data_encoding::BASE64;
 
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::{ClientTest, header_of};
-use crate::process::broken;
 use crate::server_test::random_digits;
 use crate::session::{Event, Message, Session};
 use crate::target::hash;
-use crate::transcript::shown;
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -73,7 +72,14 @@ pub(super) fn cases() -> Vec<Case> {
         let title = format!("a client does not connect again by itself after {code}");
         cases.push(case.title(title).lasts(|_| AWAY));
     }
-    [cases, entries::cases(), sending::cases(), private::cases()].concat()
+    [
+        cases,
+        entries::cases(),
+        sending::cases(),
+        pitfalls::cases(),
+        private::cases(),
+    ]
+    .concat()
 }
 
 /// For how long a client is seen to stay away.
@@ -92,17 +98,9 @@ fn expecting(expected: impl Into<String>) -> impl FnOnce(Stop) -> Stop {
 
 fn tls(client: &mut ClientTest) -> Judged {
     client.start()?;
-    let patience = client.patience();
-    let accepted = client.process.connects(patience, "the client connects")?;
-    let (tcp, mut first) = (accepted.connection.stream.tcp(), [0; 64]);
-    tcp.set_read_timeout(Some(patience))
-        .map_err(broken("no timeout"))?;
-    match tcp.peek(&mut first).unwrap_or(0) {
-        0 => Err(Stop::fail("the client speaks TLS", "it says nothing")),
-        // A record of the handshake.
-        _ if first[0] == 0x16 => accepted.shake()?.request().map(drop),
-        count => Err(Stop::fail("the client speaks TLS", shown(&first[..count]))),
-    }
+    let accepted = client.connection(client.patience())?;
+    accepted.begins_with_tls()?;
+    accepted.shake()?.request().map(drop)
 }
 
 fn upgrade(client: &mut ClientTest) -> Judged {
@@ -207,7 +205,12 @@ fn reserved(client: &mut ClientTest) -> Judged {
 fn auth(client: &mut ClientTest) -> Judged {
     client.key = Some("the key of the channel's clients".into());
     client.uid = "Zoë".into();
-    let value = header_of(&header(client)?)?;
+    let message = header(client)?;
+    has_auth(client, &message)
+}
+
+fn has_auth(client: &ClientTest, header: &Message) -> Judged {
+    let value = header_of(header)?;
     let right = expected_auth(client);
     let came = value["auth"].as_str().unwrap_or_default();
     let is_digits = (1..=16).contains(&came.len()) && came.bytes().all(|c| c.is_ascii_hexdigit());

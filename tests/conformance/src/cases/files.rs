@@ -59,7 +59,7 @@ fn checked(script: Script) -> Result<Case, String> {
     let connections = connections(&script)?;
     let script = Arc::new(script);
     let played = script.clone();
-    let case = match head.members.get("lists") {
+    let case = match head.members.get("lists").or(head.members.get("rules")) {
         Some(_) => dialer_case(script.id(), move |dialer| {
             player::play_dialer(dialer, &played)
         }),

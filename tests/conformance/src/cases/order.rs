@@ -58,7 +58,7 @@ pub const STEPS: &[Step] = &[
         name: "connect",
         goal: Interoperable,
         title: "Open a WebSocket over TLS",
-        cases: "T1.1/client-tls T1.5/upgrade T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1",
+        cases: "T1.1/client-tls T1.5/upgrade T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1 T1.7",
     },
     Step {
         name: "header",
@@ -202,14 +202,15 @@ pub const STEPS: &[Step] = &[
         name: "access",
         goal: Interoperable,
         title: "Give each key its own rights",
-        cases: "A4 A5 A6",
+        cases: "A4 A5 A6 A8",
     },
     Step {
         name: "dial",
         goal: Interoperable,
         title: "Dial one peer",
         cases: "U1.1/dials O1.1/dialer-is-a-client O1.1/dialer-nonce O1.1/dialer-gets-no-nonce O1.2/dialer-handshake \
-                O1.4/dialer-proves O1.3/dialer-is-the-lower-end O1.2/dialer-waits S1.2/dialer-both-ways W1.1/only-dialing",
+                O1.4/dialer-proves O1.3/dialer-is-the-lower-end O1.2/dialer-waits S1.2/dialer-both-ways W1.1/only-dialing \
+                O1.12",
     },
     Step {
         name: "network",
@@ -274,6 +275,24 @@ pub const STEPS: &[Step] = &[
         goal: Interoperable,
         title: "Let one person use a name on several devices",
         cases: "Y",
+    },
+    Step {
+        name: "feeds",
+        goal: Interoperable,
+        title: "Serve many channels over one connection",
+        cases: "Z",
+    },
+    Step {
+        name: "introspection",
+        goal: Interoperable,
+        title: "Tell a client what its key allows",
+        cases: "A10 A11",
+    },
+    Step {
+        name: "repair",
+        goal: Interoperable,
+        title: "Copy missing messages between archives",
+        cases: "V9",
     },
 ];
 

@@ -1,11 +1,11 @@
 //! Publishing and reading with plain HTTP (http.md).
 
 mod addresses;
-pub(super) mod call;
+pub(crate) mod call;
 mod content;
-pub(super) mod formats;
+pub(crate) mod formats;
 mod keys;
-pub(super) mod member;
+pub(crate) mod member;
 mod publishing;
 mod reading;
 mod watchers;
@@ -41,17 +41,17 @@ fn http_case(name: &str, run: impl Fn(&mut ServerTest) -> Judged + Send + Sync +
 }
 
 /// A new channel for detecting an extension, so that the channel of the case stays empty.
-pub(super) fn detection_channel() -> String {
+pub(crate) fn detection_channel() -> String {
     format!("conformance detection {}", random_digits())
 }
 
 /// Skips the case unless the server has plain HTTP.
-pub(super) fn has_http(test: &ServerTest) -> Judged {
+pub(crate) fn has_http(test: &ServerTest) -> Judged {
     detect(test, &detection_channel()).map(drop)
 }
 
 /// Skips the case unless the server serves and deletes single messages (V6.4, V6.5).
-pub(super) fn has_deletion(test: &ServerTest) -> Judged {
+pub(crate) fn has_deletion(test: &ServerTest) -> Judged {
     let channel = detection_channel();
     let id = detect(test, &channel)?;
     has_history(test, 1, 100)?;
@@ -75,7 +75,7 @@ fn detect(test: &ServerTest, channel: &str) -> Judged<String> {
 }
 
 /// Skips the case unless a history keeps so many messages and bytes while other cases run.
-pub(super) fn has_history(test: &ServerTest, messages: u64, bytes: u64) -> Judged {
+pub(crate) fn has_history(test: &ServerTest, messages: u64, bytes: u64) -> Judged {
     test.keeps(messages, bytes)?;
     let why = "the histories of the server are so small that other cases may evict a message";
     skip_if(test.keeps_little(), why)

@@ -53,13 +53,16 @@ impl Player<'_> {
             }
             "close" | "refused" => self.closed(action),
             "end" => self.ends(action),
+            "object" => self.object(action),
+            "call" => self.call(action),
+            "notified" => self.notified(action),
             "response" => self.response(action),
             verb => Err(no_player(verb)),
         }
     }
 
     /// The next event of a session. The step's write is repeated meanwhile, if the step says so.
-    fn next(&mut self, who: &str, deadline: Instant, expected: &str) -> Judged<Event> {
+    pub(super) fn next(&mut self, who: &str, deadline: Instant, expected: &str) -> Judged<Event> {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let pause = self
@@ -194,6 +197,12 @@ impl Player<'_> {
         }
         let came = close.to_string();
         holds(code.is_none() || code == close.code, expected, &*came)?;
+        let reason = action.text("reason").unwrap_or_default();
+        holds(
+            close.reason.starts_with(reason),
+            format!("a reason that begins with {reason:?}"),
+            &*came,
+        )?;
         if let Some(part) = action.forbidden_in(came.as_bytes()) {
             return Err(Stop::fail(format!("a close frame without {part:?}"), came));
         }

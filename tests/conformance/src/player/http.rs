@@ -1,11 +1,13 @@
 //! The event `request` and the action `response`.
 
-use mles_cases::Item;
+use mles_cases::{Item, Step};
 use serde_json::Value;
 
 use super::{Player, not_open};
 use crate::case::holds;
+use crate::cases::plain_http::call::{Call, object_in};
 use crate::cases::sentence;
+use crate::server_test::skip_if;
 use crate::wire::{Request, Response};
 use crate::{Judged, Stop};
 
@@ -48,12 +50,31 @@ impl Player<'_> {
         )
     }
 
+    /// Skips a failed case that expects 404 or 405 from a server whose paths belong to ntfy's API.
+    pub(super) fn skip_if_another_api_answers(&mut self, steps: &[Step]) -> Judged {
+        let actions = steps.iter().flat_map(|step| &step.expect);
+        let responses = actions.filter(|action| action.verb == "response");
+        let mut statuses = responses.flat_map(|action| values(&action.members["status"]));
+        if !statuses.any(|status| status == "404" || status == "405") {
+            return Ok(());
+        }
+        self.requests.clear();
+        let health = Call::new("GET", "/v1/health")
+            .by("detector")
+            .send(self.test);
+        let health = health.and_then(|response| object_in(&response.body));
+        let why = "the server serves the API of ntfy, which answers requests for unknown paths";
+        skip_if(health.is_ok_and(|health| health["healthy"] == true), why)
+    }
+
     pub(super) fn response(&mut self, action: &Item) -> Judged {
         let who = action.who.clone();
         let (mut connection, request) = self.requests.remove(&who).ok_or_else(|| not_open(&who))?;
         let response = connection.response(self.patience)?;
         self.test.has_room(&response)?;
-        if action.is("unless_served") && (200..400).contains(&response.status) {
+        let is_html = |kind: &str| kind.starts_with("text/html");
+        let is_error_page = response.status == 404 && response.all("Content-Type").any(is_html);
+        if action.is("unless_served") && ((200..400).contains(&response.status) || is_error_page) {
             let why = format!(
                 "the server serves something at any path: {}",
                 response.status
@@ -136,7 +157,7 @@ fn check(action: &Item, response: &Response) -> Judged {
 }
 
 /// The names of fields, each with its lines.
-fn fields<'a>(item: &'a Item, member: &str) -> Vec<(&'a str, Vec<String>)> {
+pub(super) fn fields<'a>(item: &'a Item, member: &str) -> Vec<(&'a str, Vec<String>)> {
     let fields = item.members[member].as_object().into_iter().flatten();
     fields
         .map(|(name, lines)| (&**name, values(lines)))
@@ -144,7 +165,7 @@ fn fields<'a>(item: &'a Item, member: &str) -> Vec<(&'a str, Vec<String>)> {
 }
 
 /// Null, a value or a list of values, as texts.
-fn values(value: &Value) -> Vec<String> {
+pub(super) fn values(value: &Value) -> Vec<String> {
     match value {
         Value::Null => Vec::new(),
         Value::String(text) => vec![text.clone()],

@@ -23,7 +23,9 @@ impl Player<'_> {
             "stays" if self.links.contains_key(&item.who) && item.flag("pings").is_none() => {
                 Self::link_stays
             }
-            "frame" | "closes" if self.dialer.is_some() => Self::sends,
+            "frame" | "closes" if self.dialer.as_ref().is_some_and(|dialer| !dialer.has_rules) => {
+                Self::sends
+            }
             _ => return None,
         })
     }
@@ -67,6 +69,7 @@ impl Player<'_> {
         if Kind::named_by(event) == Ok(Kind::Turn) {
             link.turned();
         }
+        link.owes_payload = Kind::named_by(event) == Ok(Kind::Message) && !event.has_payload();
         match event.has_payload() {
             true => link
                 .session

@@ -4,8 +4,17 @@ use super::{Report, Status};
 use crate::Stop;
 
 /// The extensions, by the names of their pages in `spec/`.
-const EXTENSIONS: [&str; 7] = [
-    "entries", "access", "http", "history", "push", "private", "devices",
+const EXTENSIONS: [&str; 10] = [
+    "entries",
+    "access",
+    "http",
+    "history",
+    "push",
+    "private",
+    "devices",
+    "feeds",
+    "introspection",
+    "repair",
 ];
 
 /// How the reason begins if a case is skipped because the implementation lacks its extension.
@@ -21,6 +30,8 @@ impl Report {
         let found = |name: &'static str| {
             let is_about_it = |page: &str| page.strip_suffix(".md") == Some(name);
             let verdicts = self.verdicts.iter();
+            // Any client with entries can pass the cases of V1.5.
+            let verdicts = verdicts.filter(|verdict| verdict.case.clause_id() != "V1.5");
             let mut verdicts = verdicts.filter(|it| is_about_it(it.case.clause().document));
             let mut statuses = verdicts.clone().map(|it| it.status());
             let has = statuses.any(|it| matches!(it, Status::Pass | Status::Fail));

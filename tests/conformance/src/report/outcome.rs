@@ -77,7 +77,16 @@ impl Report {
                 Goal::Complete => "every MUST that was tried is kept",
             };
             let status = self.reached(goal);
-            lines.push(line(goal.word(), meaning, status, self.musts(goal)));
+            let word = match status == Status::Pass && self.is_key_untested {
+                true => format!("{} without a key", goal.word()),
+                false => goal.word().to_owned(),
+            };
+            lines.push(line(&word, meaning, status, self.musts(goal)));
+        }
+        if self.is_key_untested && self.reached(Goal::Interoperable) == Status::Pass {
+            let advice =
+                "keys were not tested: give the server a key, and run again with --key-file";
+            lines.push((Status::Skip, advice.to_owned()));
         }
         lines
     }
@@ -109,6 +118,28 @@ mod tests {
     use crate::report::Status::{Fail, Inconclusive, Pass, Skip};
     use crate::wire::Trust;
     use crate::{Stop, Subject, Target, cases, untried};
+
+    #[test]
+    fn a_verdict_says_if_no_key_was_tested() {
+        for (key, start) in [
+            (None, "interoperable without a key:"),
+            (Some("key"), "interoperable:"),
+        ] {
+            let mut target = Target::new("wss://127.0.0.1:1", Trust::Anyone).expect("a URL");
+            target.key = key.map(Into::into);
+            let passed = |case| Verdict {
+                result: Ok(()),
+                ..untried(&case, Stop::Skip(String::new()))
+            };
+            let verdicts = cases::all().into_iter().map(passed).collect();
+            let report = Report::new(&Subject::Server(target.into()), verdicts, Duration::ZERO);
+            let lines = report.outcome();
+            assert!(
+                lines.iter().any(|(_, line)| line.starts_with(start)),
+                "{lines:?}"
+            );
+        }
+    }
 
     #[test]
     fn a_clause_decides_its_goal_and_the_higher_one() {

@@ -221,3 +221,36 @@ pub(crate) fn names(frame: &Frame) -> Option<(String, String)> {
 pub(crate) fn announces(frame: &Frame, uid: &str) -> bool {
     names(frame).is_some_and(|(of, _)| of == uid)
 }
+
+/// Whether a frame is a message with this text in it, on a connection that detects no extension.
+fn contains(frame: &Frame, part: &str, wires: &Wires) -> bool {
+    is_data(frame)
+        && String::from_utf8_lossy(&frame.payload).contains(part)
+        && !http::is_detection(&wires.header.to_string())
+}
+
+/// Messages pass with this text replaced.
+pub(crate) fn replaces(to: Direction, old: &'static str, new: &'static str) -> Hooks {
+    changes(to, move |frame, wires| {
+        if contains(frame, old, wires) {
+            frame.payload = String::from_utf8_lossy(&frame.payload)
+                .replace(old, new)
+                .into();
+        }
+    })
+}
+
+/// Messages with this text in them do not pass.
+pub(crate) fn drops(to: Direction, part: &'static str) -> Hooks {
+    loses(to, move |frame, wires| contains(frame, part, wires))
+}
+
+/// The connection breaks at a message with this text in it.
+pub(crate) fn breaks_at(to: Direction, part: &'static str) -> Hooks {
+    frames(to, move |frame, wires| {
+        match contains(&frame, part, wires) {
+            true => wires.cut(Down),
+            false => wires.send(to, frame),
+        }
+    })
+}

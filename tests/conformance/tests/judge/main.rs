@@ -22,6 +22,7 @@ mod program;
 mod proxy;
 mod right;
 mod servers;
+mod settings;
 mod silent;
 mod turn;
 mod tutor;

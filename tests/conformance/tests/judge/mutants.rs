@@ -11,6 +11,7 @@ mod closing;
 mod devices;
 pub(crate) mod dialers;
 mod entries;
+mod feeds;
 mod general;
 mod header;
 mod history;
@@ -21,8 +22,10 @@ mod links;
 pub(crate) mod messages;
 mod original;
 mod pair;
+mod pitfalls;
 mod plain_http;
 mod push;
+mod repair;
 mod replay;
 mod slow;
 pub(crate) mod transport;
@@ -127,6 +130,9 @@ pub(crate) fn servers() -> Vec<Mutant> {
         original::mutants,
         push::mutants,
         devices::mutants,
+        feeds::mutants,
+        pitfalls::mutants,
+        repair::mutants,
     ];
     parts.iter().flat_map(|part| part()).collect()
 }

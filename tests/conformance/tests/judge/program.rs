@@ -32,7 +32,7 @@ pub(crate) struct Kind {
 pub(crate) const CLIENTS: Kind = Kind {
     is_about: Case::is_about_clients,
     right: |binary| {
-        let options = r#""$MLES_URL" --uid "$MLES_UID" --channel "$MLES_CHANNEL" --insecure"#;
+        let options = r#""$MLES_URL" --uid "$MLES_UID" --channel "$MLES_CHANNEL" --ca "$MLES_CA""#;
         format!("{} talk {options}", binary.path().display())
     },
     mutants: clients::mutants,
@@ -61,6 +61,12 @@ pub(crate) const DIALERS: Kind = Kind {
 /// The certificates that servers make for themselves.
 static FILES: LazyLock<TempDir> = LazyLock::new(TempDir::new);
 
+/// The file with the certificate of the proxies.
+static PROXY_CERTIFICATE: LazyLock<String> = LazyLock::new(|| {
+    FILES.file("proxy.pem", mles_conformance::wire::certificate());
+    FILES.path().join("proxy.pem").display().to_string()
+});
+
 #[test]
 fn verdicts_on_clients_are_right() {
     CLIENTS.judge();
@@ -79,10 +85,29 @@ fn rules_are_judged_only_if_the_server_reads_them() {
     assert_eq!(verdict.status(), Status::Skip, "{:?}", verdict.result);
 }
 
+#[test]
+fn a_client_that_starts_late_fails_no_case() {
+    let late = run_wrong("starts late", "sleep 600; RIGHT");
+    let subject = CLIENTS.subject(STD, late, Duration::from_millis(5));
+    for case in cases_that(Case::is_about_clients) {
+        assert_eq!(
+            run_one(&subject, &case).status(),
+            Status::Inconclusive,
+            "{case:?}"
+        );
+    }
+}
+
 /// Whether a case is about entries in clients.
 fn needs_entries(case: &Case) -> bool {
     case.is_about_clients()
-        && (case.clause().document == "entries.md" || case.name == "J2.6/client-changes-servers")
+        && (case.clause().document == "entries.md"
+            || [
+                "J2.6/client-changes-servers",
+                "V1.5/client-start",
+                "X2.4/client-too-large",
+            ]
+            .contains(&&*case.name))
 }
 
 /// Whether a case is about private channels in clients.
@@ -191,7 +216,7 @@ impl Kind {
         }
         for case in slice(cases_that(self.is_about), |case| (case, lasts(case))) {
             // The silent dialers are right towards clients.
-            if case.clause().document != "access.md" {
+            if case.is_about_clients() || case.clause().document == "peering.md" {
                 trials.extend(self.silent.map(|it| (case.clone(), Whom::Silent(it))));
             }
         }
@@ -208,6 +233,15 @@ impl Kind {
     fn wrong(&self, case: &Case, whom: Whom) -> Option<Wrong> {
         let run = |binary, mutant, patience| run_one(&self.subject(binary, mutant, patience), case);
         match whom {
+            // The proxy would hide the certificate of the case.
+            Whom::Right(binary) if ["T1.7", "O1.12"].contains(&case.clause_id()) => {
+                let mut program = Program::new(&(self.right)(&binary));
+                program.patience = CALM;
+                not_passed(
+                    &run_one(&(self.subject)(Arc::new(program)), case),
+                    binary.name,
+                )
+            }
             Whom::Right(binary) => {
                 let verdict = until_right(|| run(binary, mutant("is right", Hooks::default), CALM));
                 not_passed(&verdict, binary.name)
@@ -225,7 +259,10 @@ impl Kind {
 
     /// The mutant of this program, with its proxy between it and the tester.
     fn subject(&self, binary: Binary, mutant: Mutant, patience: Duration) -> Subject {
-        let mut program = Program::new(&mutant.command.replace("RIGHT", &(self.right)(&binary)));
+        let command = mutant
+            .command
+            .replace("PROXY_CERTIFICATE", &PROXY_CERTIFICATE);
+        let mut program = Program::new(&command.replace("RIGHT", &(self.right)(&binary)));
         program.patience = patience;
         let proxies = Mutex::new(Vec::new());
         program.via = Some(Box::new(move |tester| {

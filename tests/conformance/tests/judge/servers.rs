@@ -92,7 +92,7 @@ fn both_servers_pass_with_the_program() {
 
 /// Runs the program: no case fails, of whatever level, and none is unclear. A busy machine may upset a few, which then
 /// have to pass twice in a row.
-fn is_right(tester: &Tester, args: &str, only: &str, verdict: &str) {
+pub(crate) fn is_right(tester: &Tester, args: &str, only: &str, verdict: &str) {
     const FEW: usize = 10;
     let run = |only: &str| {
         let said = tester.run(&format!("{args} {only} --json report"));

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use mles_conformance::cases::basics::BASICS;
 use mles_conformance::cases::order::{self, STEPS};
+use mles_conformance::cases::send_rate;
 use mles_conformance::report::terminal::{Screen, Style};
 use mles_conformance::report::{NOT_REACHED, Report, Status};
 use mles_conformance::{
@@ -14,6 +15,9 @@ use mles_conformance::{
 use crate::options::Options;
 use crate::selection::{needed_for, no_such_case};
 use crate::{print, progress};
+
+/// So many cases may fit into a send rate. A longer run looks for a send rate before it begins.
+const FEW_CASES: usize = 10;
 
 pub(crate) struct Job {
     subject: Subject,
@@ -58,7 +62,7 @@ impl Job {
         let is_basic = |case: &Case| BASICS.iter().any(|basic| basic.case == case.name);
         let is_first = |case: &Case| options.begins_with_basics() && is_basic(case);
         let (basics, rest): (Vec<_>, _) = cases.into_iter().partition(is_first);
-        let mut verdicts = self.judge_some(&basics);
+        let mut verdicts = self.judge_some(&basics)?;
         if !basics.is_empty() {
             let report = self.report(verdicts.clone());
             self.tell(|screen| screen.basics(&report))?;
@@ -68,14 +72,17 @@ impl Job {
                 return Ok(report);
             }
         }
-        verdicts.extend(self.judge_some(&rest));
+        if rest.len() > FEW_CASES {
+            send_rate::check(&self.subject)?;
+        }
+        verdicts.extend(self.judge_some(&rest)?);
         let report = self.report(verdicts);
         self.tell(|screen| screen.report(&report))?;
         Ok(report)
     }
 
     /// Tries these cases, and shows how far it is.
-    fn judge_some(&self, cases: &[Case]) -> Vec<Verdict> {
+    fn judge_some(&self, cases: &[Case]) -> Result<Vec<Verdict>, String> {
         let (done, failed) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let state = || {
             let (done, failed) = (done.load(Relaxed), failed.load(Relaxed));
@@ -89,7 +96,18 @@ impl Job {
                 verdicts.push(verdict);
             });
         });
-        verdicts
+        self.rule_out_send_rate(&verdicts)?;
+        Ok(verdicts)
+    }
+
+    /// Ends the run if a case has not passed, and a send rate may be the cause.
+    fn rule_out_send_rate(&self, verdicts: &[Verdict]) -> Result<(), String> {
+        let is_bad =
+            |verdict: &Verdict| verdict.status() > Status::Pass && !self.known.excuses(verdict);
+        match verdicts.iter().any(is_bad) {
+            true => send_rate::check(&self.subject),
+            false => Ok(()),
+        }
     }
 
     /// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
@@ -111,6 +129,7 @@ impl Job {
                 || format!("step {} is running", number + 1),
                 || run_step(&self.subject, of_step, self.how, &self.known),
             );
+            self.rule_out_send_rate(&walked.verdicts)?;
             let title = STEPS.get(number).map_or("", |step| step.title);
             self.tell(|screen| screen.step(number + 1, title, &walked))?;
             stopped = walked.stopped.map(|nth| walked.verdicts[nth].clone());

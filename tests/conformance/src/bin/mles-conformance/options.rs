@@ -173,7 +173,9 @@ impl Options {
         }
         if all.is_empty() {
             let none = "--cases: no case in the file is for this subject";
-            return Err(format!("{none}; those with \"lists\" need --dialer"));
+            return Err(format!(
+                "{none}; those with \"lists\" or \"rules\" need --dialer"
+            ));
         }
         let mut meant = HashSet::new();
         for selection in &self.only {

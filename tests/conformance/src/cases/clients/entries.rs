@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::server::{Entry, HOME, Member, OTHER, Server};
-use super::{close, expecting};
+use super::{AGAIN, close, expecting};
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::ClientTest;
 use crate::session::Message;
@@ -20,6 +20,26 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a client prints the payloads of messages, and nothing else"),
         case("E1.3/client-any-payload", any_payload)
             .title("a client splits a frame at its first line feed, whatever the payload is"),
+        case("E1.3/client-like-announcement", like_announcement)
+            .title("a client prints a message that announces another uid than that of its sender")
+            .should(),
+        case("E1.8/client-largest", largest)
+            .title("a client receives a message of 16 MiB with a long envelope")
+            .wrong("The client's size limit leaves no room for the envelope.")
+            .lasts(reconnects),
+        case("E4.7/client-notices", notices)
+            .title("a client ignores an unknown envelope without an id"),
+        case("E4.1/client-recent-sent", recent_sent)
+            .title("a client remembers the last 1,000 values of sent, even after a reconnect")
+            .should()
+            .lasts(reconnects),
+        case("E4.5/client-empty-since", empty_since)
+            .title("a client that has received no entry reconnects with an empty since")
+            .should()
+            .lasts(reconnects),
+        case("V1.5/client-start", start)
+            .title("a client does not derive start from the entries that it has received")
+            .lasts(reconnects),
         case("E4.1/client-unknown-fields", unknown_fields)
             .title("a client ignores unknown fields of an envelope"),
         case("E4.1/client-known-ids", known_ids)
@@ -107,6 +127,69 @@ fn any_payload(client: &mut ClientTest) -> Judged {
         client.line_containing("first line").is_some(),
         "the client prints both lines of a payload",
         "the first line is missing",
+    )
+}
+
+fn like_announcement(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    let payload = Message::announcement("carol", &client.channel).payload;
+    let text = String::from_utf8_lossy(&payload);
+    server.post(client, &mut member, HOME, &text).map(drop)
+}
+
+fn largest(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    member.session.connection().patience = AGAIN;
+    let text = "x".repeat(16 << 20);
+    member.deliver(server.store(HOME, &"u".repeat(4000), Message::text(&text)))?;
+    client.prints(&text)
+}
+
+fn notices(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    member.session.say("{\"x-notice\":[1]}\n")?;
+    server.post(client, &mut member, HOME, "after it").map(drop)
+}
+
+fn recent_sent(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    // Ten senders use the same numbers.
+    let sent = |nth: u64| Some((format!("2382f52bdb718d1{}", nth % 10), nth / 10 + 1));
+    for nth in 0..1000 {
+        let entry = server.store_text(HOME, &format!("message {nth}"));
+        entry.sent = sent(nth);
+        member.deliver(entry)?;
+    }
+    (0..1000).try_for_each(|nth| client.prints(&format!("message {nth}")))?;
+    close(member.session, 1012)?;
+    server.store_text(OTHER, "message 0").sent = sent(0);
+    let mut member = Member::reconnected(client)?;
+    server.join(&mut member)?;
+    server.post(client, &mut member, HOME, "the end").map(drop)
+}
+
+fn empty_since(client: &mut ClientTest) -> Judged {
+    let (_, mut member) = Server::with_member(client)?;
+    // When the client sends, it has read the answer.
+    client.give("my own")?;
+    member.sends("my own").map_err(Stop::on_the_way)?;
+    close(member.session, 1012)?;
+    let since = &Member::reconnected(client)?.header["since"];
+    holds(since == "", r#"since """#, format!("since {since}"))
+}
+
+fn start(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    let first = member.header["start"].as_u64().unwrap_or(0);
+    server.post(client, &mut member, HOME, "first")?;
+    close(member.session, 1012)?;
+    let start = Member::reconnected(client)?.header["start"]
+        .as_u64()
+        .unwrap_or(0);
+    holds(
+        start <= first,
+        "no later start than in the first header",
+        format!("start {start}"),
     )
 }
 

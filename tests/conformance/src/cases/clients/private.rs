@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::server::{HOME, Member, Server};
 use super::{close, expecting};
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
-use crate::client_test::{ClientTest, Secret};
+use crate::client_test::{ClientTest, STARTUP_FACTOR, Secret};
 use crate::clock;
 use crate::process::Dial;
 use crate::session::Message;
@@ -76,7 +76,7 @@ fn first_dial(client: &mut ClientTest) -> Judged<Dial> {
     for given in [channel.as_str(), ""] {
         given.clone_into(&mut client.channel);
         client.restart()?;
-        if let Some(dial) = client.dial_unless_ended(client.patience())? {
+        if let Some(dial) = client.dial_unless_ended(client.patience() * STARTUP_FACTOR)? {
             return Ok(dial);
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::server::{HOME, Member, OTHER, Server};
-use super::{close, expecting};
+use super::{AWAY, close, expecting};
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::ClientTest;
 use crate::session::{Event, Message};
@@ -24,6 +24,23 @@ pub(super) fn cases() -> Vec<Case> {
             .lasts(reconnects),
         case("E4.4/client-token", token)
             .title("a token is long enough for 64 bits, and differs for each channel"),
+        case("E4.2/client-late-answer", late_answer)
+            .title("a client waits for an answer that takes as long as a probe of its uid")
+            .lasts(|limits| limits.probe_timeout),
+        case("E4.2/client-sends-once", sends_once)
+            .title("a client does not repeat an accepted message whose receipt was lost")
+            .wrong("The client ignores the answer, or generates a new token when it reconnects.")
+            .should()
+            .lasts(reconnects),
+        case("E4.6/client-counts-receipts", counts_receipts)
+            .title("after a close frame, sent is the number of the last receipt")
+            .should()
+            .lasts(reconnects),
+        case("X2.4/client-too-large", too_large)
+            .title("a client that reconnects after 1009 does not repeat the refused message")
+            .lasts(|_| AWAY),
+        case("E4.4/client-each-start", each_start)
+            .title("a client generates a new token at each start, and does not print it"),
         case("E4.4/client-new-token", new_token)
             .title("a client draws a new token after it has used a server without entries")
             .lasts(reconnects),
@@ -137,6 +154,74 @@ fn token(client: &mut ClientTest) -> Judged {
         "another token for another channel",
         format!("{token:?} again"),
     )
+}
+
+fn each_start(client: &mut ClientTest) -> Judged {
+    let (mut server, mut first) = Server::with_member(client)?;
+    server.post(client, &mut first, HOME, "hello")?;
+    let token = first.field("entries");
+    holds(
+        first.field("live") != token,
+        "a mark that differs from the token",
+        token,
+    )?;
+    if let Some(line) = client.line_containing(token) {
+        return Err(Stop::fail("the client does not print its token", line));
+    }
+    let is_new = Member::start(client)?.field("entries") != token;
+    holds(is_new, "a new token", format!("{token:?} again"))
+}
+
+fn too_large(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    let line = "x".repeat(5000);
+    client.give(&line)?;
+    member.sends(&line).map_err(Stop::on_the_way)?;
+    close(member.session, 1009)?;
+    let Some(dial) = client.dial_unless_ended(AWAY)? else {
+        return Ok(());
+    };
+    let mut member = Member::upgrade(dial)?;
+    server.join(&mut member)?;
+    server.take_line(client, &mut member, "short").map(drop)
+}
+
+fn late_answer(client: &mut ClientTest) -> Judged {
+    let mut member = start_counting(client)?;
+    client.give("early")?;
+    member
+        .session
+        .hears_nothing(client.process.program.limits.probe_timeout)?;
+    Server::new().join(&mut member)?;
+    member.sends("early")
+}
+
+fn sends_once(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    client.give("first")?;
+    member.sends("first")?;
+    server.accept(&mut member, Message::text("first"));
+    member.session.vanish();
+    let mut member = Member::reconnected(client)?;
+    server.join(&mut member)?;
+    server.take_line(client, &mut member, "second")?;
+    server.post(client, &mut member, HOME, "a reply").map(drop)
+}
+
+fn counts_receipts(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    server.take_line(client, &mut member, "first")?;
+    let second = server.take_line(client, &mut member, "second")?;
+    client.give("third")?;
+    member.sends("third")?;
+    // A repeated receipt confirms nothing more.
+    member.session.send(&second.receipt(2))?;
+    server.post(client, &mut member, HOME, "a reply")?;
+    close(member.session, 1012)?;
+    let sent = &Member::reconnected(client)?.header["sent"];
+    holds(sent == 2, "sent 2", format!("sent {sent}"))
 }
 
 fn new_token(client: &mut ClientTest) -> Judged {

@@ -49,7 +49,7 @@ impl Entry {
         frame
     }
 
-    fn receipt(&self, number: u64) -> Frame {
+    pub(super) fn receipt(&self, number: u64) -> Frame {
         let empty = Self {
             message: Message::text(""),
             ..self.clone()
@@ -73,7 +73,7 @@ impl Member {
         Self::upgrade_with(dial, &["Mles-Live", "Mles-Entries"])
     }
 
-    fn upgrade_with(mut dial: Dial, features: &[&str]) -> Judged<Self> {
+    pub(super) fn upgrade_with(mut dial: Dial, features: &[&str]) -> Judged<Self> {
         let (mut response, mut told) = (Response::upgraded(&dial.request), "101".to_owned());
         for feature in features {
             response = response.with(feature, "1");

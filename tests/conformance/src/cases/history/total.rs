@@ -24,6 +24,9 @@ fn least_active_first(test: &mut ServerTest) -> Judged {
     // Allowance for a channel's own cost and its first entries, in bytes.
     const OVERHEAD: u64 = 2000;
     let bound = bound(test)?;
+    let why =
+        "the server has an archive, which refills a channel that has lost its messages (V4.4)";
+    skip_if(crate::cases::archive::retention(test).is_ok(), why)?;
     let limits = test.limits().clone();
     let (total, messages) = (limits.history_bytes, limits.limit - 6);
     let cost = (bound / (2 * limits.limit)).min(limits.max_message); // M3.12

@@ -1,12 +1,19 @@
 //! Clients.
 
 mod entries;
+mod pitfalls;
 mod private;
 
 use super::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
-    [base(), entries::mutants(), private::mutants()].concat()
+    [
+        base(),
+        pitfalls::mutants(),
+        entries::mutants(),
+        private::mutants(),
+    ]
+    .concat()
 }
 
 /// The envelope and the payload of a frame from a server with entries.

@@ -4,7 +4,13 @@
 use super::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
-    let others = [bridges::mutants(), access::mutants()].concat();
+    let others = [
+        bridges::mutants(),
+        access::mutants(),
+        feeds::with_rules(),
+        push::with_service(),
+    ]
+    .concat();
     [choosing(), opening(), lower_end(), merging(), others].concat()
 }
 
@@ -42,6 +48,12 @@ fn choosing() -> Vec<Mutant> {
 
 fn opening() -> Vec<Mutant> {
     vec![
+        // The proxy accepts any certificate.
+        run_wrong(
+            "verifies no certificate",
+            "MLES_PEER_CA=PROXY_CERTIFICATE; RIGHT",
+        )
+        .noticed_by("O1.12"),
         mutant("closes nothing", || never_closes(Up)).noticed_by("O1 G1.3 R1"),
         mutant("asks for neither a nonce nor a subprotocol", || {
             request(|request, _| {
@@ -145,6 +157,10 @@ fn empties_have(to: Direction) -> Hooks {
 
 fn merging() -> Vec<Mutant> {
     vec![
+        mutant("does not recognise a backbone", || {
+            replaces(Down, "ffffffffffffffff", "eeeeeeeeeeeeeeee")
+        })
+        .noticed_by("G2"),
         mutant("dials every peer to stay", || {
             link::rewrites(Up, Passing::is_handshake, links::no_probe)
         })

@@ -19,6 +19,11 @@ pub(super) fn mutants() -> Vec<Mutant> {
 
 fn addresses() -> Vec<Mutant> {
     vec![
+        mutant("ignores the title of an alert", || ignores_field("Title")).noticed_by("Q3.11"),
+        mutant("publishes the body of a webhook as it is", || {
+            retargets("/webhook", "")
+        })
+        .noticed_by("Q3.12"),
         mutant("decodes a channel twice", || retargets("%25", "%"))
             .noticed_by("Q1.1/percent-encoding"),
         mutant("takes a plus sign for a space", || retargets("+", "%20"))

@@ -31,7 +31,8 @@ impl Plain {
         let is_ours = ["/mles", "/%23"]
             .iter()
             .any(|it| request.target.starts_with(it));
-        is_ours && request.all("Upgrade").next().is_none()
+        let is_notification = request.all("TTL").next().is_some();
+        (is_ours || is_notification) && request.all("Upgrade").next().is_none()
     }
 
     pub(super) fn pass_request(&mut self, bytes: &[u8], wires: &mut Wires) {

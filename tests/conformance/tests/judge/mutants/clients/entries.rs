@@ -241,7 +241,7 @@ fn sending() -> Vec<Mutant> {
         mutant("always has the same token", || {
             has_token("5e1f07c2a9b3d846")
         })
-        .noticed_by("E4.4/client-token E4.4/client-new-token"),
+        .noticed_by("E4.4/client-token E4.4/client-new-token E4.4/client-each-start"),
         mutant("counts a message as accepted once it is written", || {
             on_later_header(|header, _| {
                 header["sent"] = (header["sent"].as_u64().unwrap() + 1).into();

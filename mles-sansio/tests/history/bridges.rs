@@ -26,6 +26,7 @@ fn after_deletion(texts: &[&str], is_bridge_open: bool) -> (Net, usize) {
     (net, eve)
 }
 
+/// V3.5
 #[test]
 fn a_comparison_does_not_send_a_deleted_payload() {
     let (mut net, eve) = after_deletion(&["secret", "plain", "secret"], false);

@@ -10,6 +10,7 @@ fn held(item: Option<Item>) -> usize {
     Vec::from(frame.payload).capacity()
 }
 
+/// M4.3
 #[test]
 fn a_declared_length_reserves_nothing() {
     for first in [0x82, 0x02] {

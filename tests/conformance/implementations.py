@@ -71,6 +71,7 @@ def main():
         for clause in of_run.values():
             clauses.setdefault(clause["clause"], clause)
     pages = ("client", "peering", "entries", "access", "http", "history", "push")
+    pages += ("introspection", "repair", "devices", "feeds")
     text = "".join((DOCUMENT.parent / f"{page}.md").read_text() for page in pages)
     for line in text.splitlines():
         if line.startswith("**") and line[2:].split("**")[0] in clauses:

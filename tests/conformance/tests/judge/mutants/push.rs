@@ -35,14 +35,15 @@ pub(super) fn with_service() -> Vec<Mutant> {
             replaces(Up, "127.0.0.1", "localhost")
         })
         .noticed_by("N1.3/unknown-host"),
-        mutant("tries again after a redirect, or after 410", || {
-            answers(|_, response| {
-                if matches!(response.status, 307 | 410) {
-                    *response = Response::refusal(503, "").with("Retry-After", "0");
+        mutant("follows a redirect", || {
+            answers(|request, response| {
+                if response.status == 307 {
+                    std::net::TcpStream::connect(request.all("Host").next().unwrap()).unwrap();
                 }
             })
         })
-        .noticed_by("N1.3/redirect N3.3"),
+        .noticed_by("N1.3/redirect"),
+        mutant("ignores status 410", || http::changes_status(410, 201)).noticed_by("N3.3"),
         mutant("announces the field `push`", || {
             replaces(
                 Down,

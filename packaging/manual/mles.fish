@@ -128,7 +128,7 @@ complete -c mles -n "__fish_mles_using_subcommand pub" -l key-file -d 'File whos
 complete -c mles -n "__fish_mles_using_subcommand pub" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
-complete -c mles -n "__fish_mles_using_subcommand pub" -s u -l name -d 'Sender\'s name. The default is the key\'s name or USER@HOST, plus -2, -3 … if the name is in use' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -s u -l name -d 'Sender\'s name. By default, the key\'s name or USER@HOST, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s m -l message -d 'Send this message, which may begin with a hyphen' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s f -l file -d 'Send a file as one message. UTF-8 text is sent as text. Members receive any other content as an image or a named file.' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l filename -d 'Send the message as a file with this name, even if it is text' -r
@@ -149,7 +149,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l key-file -d 'File whos
 complete -c mles -n "__fish_mles_using_subcommand sub" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
-complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Name to join with. The default is the key\'s name or USER@HOST, plus -2, -3 … if the name is in use' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Your name. By default, the key\'s name or USER@HOST, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l feed -d 'Read several channels over one connection, in place of --channel.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s n -l count -d 'Exit after this many messages' -r

@@ -64,7 +64,7 @@ pub(super) struct Pub {
     #[arg(value_name = "MESSAGE", group = "source")]
     pub(super) text: Option<OsString>,
 
-    /// Sender's name. The default is the key's name or USER@HOST, plus -2, -3 … if the name is in use.
+    /// Sender's name. By default, the key's name or USER@HOST, plus -2, -3 … if it is in use.
     #[arg(short = 'u', long, alias = "uid", value_name = "NAME")]
     pub(super) name: Option<String>,
 
@@ -138,7 +138,7 @@ pub(super) struct Sub {
     #[command(flatten)]
     pub(super) config: CommandConfig,
 
-    /// Name to join with. The default is the key's name or USER@HOST, plus -2, -3 … if the name is in use.
+    /// Your name. By default, the key's name or USER@HOST, plus -2, -3 … if it is in use.
     #[arg(short = 'u', long, alias = "uid", value_name = "NAME")]
     pub(super) name: Option<String>,
 

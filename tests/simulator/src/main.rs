@@ -277,6 +277,10 @@ impl Simulator {
             return "cargo run --profile simulator -p mles-simulator --".to_owned();
         };
         let program = std::env::args().next().unwrap_or_default();
-        format!("{program} --node '{}'", port.command.replace('\'', r"'\''"))
+        format!(
+            "{program} --node '{}' --patience {}",
+            port.command.replace('\'', r"'\''"),
+            self.options.patience
+        )
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mles_sansio::{Frame, Kind};
 use serde_json::Value;
 
 use crate::ledger::{Violation, number_in};
@@ -18,6 +19,8 @@ struct Session {
     member: usize,
     channel: usize,
     process: usize,
+    /// Null until the server has read it.
+    header: Value,
     /// Whether the server has sent any frame, and has thus admitted the member.
     has_joined: bool,
     received: Vec<usize>,
@@ -68,6 +71,7 @@ impl Traffic {
             member,
             channel,
             process,
+            header: Value::Null,
             has_joined: false,
             received: Vec::new(),
         };
@@ -75,7 +79,12 @@ impl Traffic {
     }
 
     pub(crate) fn server_reads(&mut self, session: usize, frame: &[u8], at: Time) {
-        if let (Some(number), Some(sender)) = (number_in(frame), self.sessions.get(&session)) {
+        let Some(sender) = self.sessions.get_mut(&session) else {
+            return;
+        };
+        if sender.header.is_null() {
+            sender.header = serde_json::from_slice(frame).expect("our client sends a valid header");
+        } else if let Some(number) = number_in(frame) {
             let message = self.messages.entry(number).or_default();
             (message.channel, message.payload) = (sender.channel, frame.to_vec());
             message.submissions.push(Submission { session, at });
@@ -90,13 +99,22 @@ impl Traffic {
     }
 
     /// Checks the properties that hold at all times.
-    pub(crate) fn member_reads(&mut self, index: usize, frame: &[u8]) -> Result<(), Violation> {
+    pub(crate) fn member_reads(&mut self, index: usize, frame: &Frame) -> Result<(), Violation> {
         let session = self
             .sessions
             .get_mut(&index)
             .expect("the member has connected");
         session.has_joined = true;
-        let (envelope, payload) = split_envelope(frame);
+        let (envelope, payload) = split_envelope(&frame.payload);
+        if envelope.is_none() && session.header["entries"].is_string() {
+            let text = String::from_utf8_lossy(&frame.payload);
+            if session.header["entries"] != *text && session.header["live"] != *text {
+                return Err(Violation::new(
+                    "a client that uses entries gets an envelope with each frame (E1.3)",
+                    format!("Member {} got this frame: {text:.400}", session.member),
+                ));
+            }
+        }
         let Some(number) = number_in(payload) else {
             return Ok(());
         };
@@ -108,6 +126,10 @@ impl Traffic {
                 format!("Member {member} got m{number} {what}. Its session got {got}."),
             ))
         };
+        // All simulated messages are text.
+        if frame.kind != Kind::Text {
+            return violates("a message keeps its type (M1.1)", "as a binary frame");
+        }
         let Some(message) = self
             .messages
             .get_mut(&number)

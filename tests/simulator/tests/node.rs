@@ -1,6 +1,7 @@
 //! `--node`, with the Python model and with programs that misbehave.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Command, Stdio};
 
 const VECTORS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../spec/vectors");
 
@@ -47,9 +48,15 @@ fn a_crash_is_reported_with_its_line_status_and_error_output() {
         r#"> {"peers":"#,
         "exit status: 3",
         "Repeat it with",
+        "--patience 20 --seed 1",
         "standard error:\n  oops",
     ];
-    check(&at_peers("echo oops >&2; exit 3"), "--seed 1", 1, &texts);
+    check(
+        &at_peers("echo oops >&2; exit 3"),
+        "--seed 1 --patience 20",
+        1,
+        &texts,
+    );
     check("./no-such-port", "--seed 1", 1, &["exit status: 127"]);
 }
 
@@ -60,6 +67,40 @@ fn a_hang_is_reported() {
         "--seed 1 --patience 1",
         1,
         &["did not answer within 1s", "flush"],
+    );
+}
+
+#[test]
+fn a_hanging_port_ends_with_the_simulator() {
+    // The port and its child inherit descriptor 3, so the output ends only when both have ended.
+    let port = "read -r line; (echo started; sleep 20; echo survived) >&3 & wait";
+    let mut simulator = Command::new("sh")
+        .args(["-c", r#"exec "$0" --seed 1 --patience 60 --node "$1" 3>&1"#])
+        .args([env!("CARGO_BIN_EXE_mles-simulator"), port])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut output = BufReader::new(simulator.stdout.take().unwrap());
+    let mut text = String::new();
+    output.read_line(&mut text).unwrap();
+    simulator.kill().unwrap();
+    simulator.wait().unwrap();
+    output.read_to_string(&mut text).unwrap();
+    assert_eq!(text, "started\n");
+}
+
+#[test]
+fn a_frame_without_its_envelope_is_reported() {
+    let port = r#"while read -r line; do case $line in
+        *alice*) echo '[{"send":"c0","text":"token"},{"send":"c0","text":"mark"}]';;
+        *entries*) name=${line#*:}; echo '[{"send":'${name%%,*}',"text":"bare"}]';;
+        *) echo [];;
+    esac; done"#;
+    check(
+        port,
+        "--seeds 0..3 --keep-going",
+        1,
+        &["(E1.3)", "frame: bare"],
     );
 }
 
@@ -157,6 +198,12 @@ fn each_property_notices_its_bug() {
             "entry.kind, entry.payload,",
             "entry.kind, entry.payload[:-1],",
             "(M1.1)",
+        ),
+        (
+            "links",
+            "entry.kind, entry.payload,",
+            r#""binary", entry.payload,"#,
+            "keeps its type (M1.1)",
         ),
         (
             "links",

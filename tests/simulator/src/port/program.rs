@@ -22,6 +22,8 @@ const LINES_SHOWN: usize = 8;
 /// Dropping it kills the program and its children.
 pub(super) struct Program {
     child: Child,
+    /// Kills them if the simulator ends first. Ctrl-C does not reach their process group.
+    watchdog: Child,
     stdin: ChildStdin,
     stdout: ChildStdout,
     /// `None` after its end.
@@ -41,6 +43,13 @@ impl Program {
             .process_group(0)
             .spawn()
             .expect("the shell starts");
+        let watchdog = Command::new("sh")
+            .args(["-c", &format!("read -r line; kill -9 -{}", child.id())])
+            .stdin(Stdio::piped())
+            .stderr(Stdio::null())
+            .process_group(0)
+            .spawn()
+            .expect("the shell starts");
         let stdin = child.stdin.take().expect("it is piped");
         let stdout = child.stdout.take().expect("it is piped");
         let stderr = child.stderr.take().expect("it is piped");
@@ -50,6 +59,7 @@ impl Program {
             .expect("a pipe can be non-blocking");
         Self {
             child,
+            watchdog,
             stdin,
             stdout,
             stderr: Some(stderr),
@@ -146,5 +156,6 @@ impl Program {
 impl Drop for Program {
     fn drop(&mut self) {
         self.kill();
+        let _ = self.watchdog.kill().and_then(|()| self.watchdog.wait());
     }
 }

@@ -260,9 +260,7 @@ impl World<'_> {
             .filter(|(_, own)| *own == pipe)
             .expect("the pipe is open");
         if let (Some(traffic), Packet::Frame(frame)) = (&mut self.traffic, &packet) {
-            traffic
-                .member_reads(pipe / 2, &frame.payload)
-                .unwrap_or_else(abort);
+            traffic.member_reads(pipe / 2, frame).unwrap_or_else(abort);
         }
         match packet {
             Packet::Frame(_) | Packet::Ping | Packet::Pong => {

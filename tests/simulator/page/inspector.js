@@ -6,6 +6,8 @@ import { arrivalAt, isMarked, secondsOf } from './trace.js';
 
 /** The list contains this many steps on each side of the current one. */
 const REACH = 100;
+/** An input of this many characters is folded. */
+const LONG_INPUT = 1000;
 
 /** @type {(run: Run, stops: number[], position: number, go: (position: number) => void) => void} */
 export function listSteps(run, stops, position, go) {
@@ -52,18 +54,15 @@ export function inspect(run, moment, flight) {
       ? [html('p', {}, `m${flight.message.number} is the simulator's label, and not part of Mles.`)]
       : []),
     ...(clause ? part(`Clause ${clause}`, 'p', [run.clauses[clause]]) : []),
-    ...moment.calls.flatMap(({ actor, input, outputs }) =>
-      outputs.length
-        ? [...part(`Input of ${actor}`, 'pre', [input]), ...part('Outputs', 'pre', outputs)]
-        : [
-            html(
-              'details',
-              {},
-              html('summary', {}, `Input of ${actor}, without outputs`),
-              html('pre', {}, input),
-            ),
-          ],
-    ),
+    ...moment.calls.flatMap(({ actor, input, outputs }) => {
+      const results = outputs.length ? part('Outputs', 'pre', outputs) : [];
+      if (outputs.length && input.length < LONG_INPUT)
+        return [...part(`Input of ${actor}`, 'pre', [input]), ...results];
+      const summary = `Input of ${actor}, ${outputs.length ? 'with' : 'without'} outputs`;
+      return [
+        html('details', {}, html('summary', {}, summary), html('pre', {}, input), ...results),
+      ];
+    }),
   );
   byId('inspector').scrollTop = 0;
 }

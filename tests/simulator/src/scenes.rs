@@ -50,14 +50,16 @@ pub(crate) static SCENES: [Scene; 5] = [
         title: "Alice and Bob",
         chapters: &[
             Chapter {
-                text: "An Mles server passes messages between the members of a channel. This \
-                       server has just started, so its history of the channel is empty.",
+                text: "An Mles server, or node, passes messages between the members of a channel. \
+                       This server has just started, so its history of the channel is empty. Later \
+                       scenes explain “root”, “id” and “path”.",
                 edits: &[AddServer],
                 milliseconds: 1000,
             },
             Chapter {
-                text: "Alice connects. Her first frame is a header with her name and the channel, \
-                       and that makes her a member.",
+                text: "Alice opens a WebSocket connection, which carries data in frames. Her first \
+                       frame is a header with her name and the channel, and that makes her a \
+                       member.",
                 edits: &[AddClient(0, "Alice")],
                 milliseconds: 1000,
             },
@@ -137,30 +139,32 @@ pub(crate) static SCENES: [Scene; 5] = [
                 milliseconds: 125,
             },
             Chapter {
-                text: "A path lists the servers above a server, along the arrows. Each server \
-                       reports its path to the one below. A server that finds itself in that \
-                       report is in a ring. The one with the greatest id closes its upstream \
-                       link, and becomes the root.",
+                text: "A path lists the servers above a server, from the farthest to the nearest. \
+                       Each server reports its path to the server below. The paths grow until each \
+                       server finds itself in the report that it gets, which reveals the ring.",
                 edits: &[],
-                milliseconds: 260,
+                milliseconds: 100,
             },
             Chapter {
-                text: "The links now form a tree. The root dials its peer again, but the peer \
-                       sees the root on its own path and refuses. The ring cannot return.",
+                text: "Only one link has to go. Each server has a random hexadecimal id, shown \
+                       below its name. The server with the greatest id closes its upstream link \
+                       with the code 4010, which means “ring”, and becomes the root.",
                 edits: &[],
+                milliseconds: 160,
+            },
+            Chapter {
+                text: "The links now form a tree, and Alice and Bob join. The root dials its peer \
+                       again, but the peer sees the root on its own path and refuses. The ring \
+                       cannot return.",
+                edits: &[AddClient(1, "Alice"), AddClient(2, "Bob")],
                 milliseconds: 2900,
             },
             Chapter {
                 text: "A tree has only one route between two servers, and a message never returns \
-                       on the link that brought it. Even in a ring it would stop: the first \
-                       server numbers each message, and servers drop the numbers that they have \
-                       seen.",
-                edits: &[
-                    AddClient(1, "Alice"),
-                    AddClient(2, "Bob"),
-                    Say(0, "Only once"),
-                ],
-                milliseconds: 550,
+                       on the link that brought it. Even in a ring it would stop: Alice's server \
+                       numbers her message, and servers drop a number that they have already seen.",
+                edits: &[Say(0, "Only once")],
+                milliseconds: 210,
             },
         ],
     },
@@ -191,15 +195,16 @@ pub(crate) static SCENES: [Scene; 5] = [
                 milliseconds: 400,
             },
             Chapter {
-                text: "Server 0 starts again with an empty disk and a new id. It remembers \
-                       nothing.",
+                text: "A server that restarts can read its history from its disk. Here the disk \
+                       has been wiped, so server 0 starts with no history. It also has a new id.",
                 edits: &[Wipe(0)],
                 milliseconds: 20,
             },
             Chapter {
                 text: "The servers below link again, and join every channel for which they have a \
                        history. The root's reply shows that it has nothing, so they send their \
-                       copies up. The root stores each message once.",
+                       copies up. The root stores each message once and passes it on. A server \
+                       that already has the message drops it.",
                 edits: &[],
                 milliseconds: 3000,
             },

@@ -111,11 +111,22 @@ fn the_greatest_id_breaks_the_ring() {
         .into_iter()
         .max_by_key(|key| run.actor(1, key)["note"].as_str());
     assert!(roots(2).is_empty());
-    assert_eq!(run.arrivals(3, "R1.3").len(), 1);
-    assert_eq!(roots(3), greatest.as_slice());
-    assert_eq!(run.arrivals(4, "R1.1").len(), 1);
-    assert_eq!(run.arrivals(5, "S1.1").len(), 2, "once on each link");
-    assert_eq!(run.messages(5, "Member 1"), ["Only once"]);
+    for (server, above) in [(0, 1), (1, 2), (2, 0)] {
+        let report = format!("Server {above} → Server {server}: path [{server} ");
+        assert!(
+            run.arrivals(3, "R1.4")
+                .iter()
+                .any(|title| title.starts_with(&report))
+        );
+    }
+    assert_eq!(run.arrivals(4, "R1.3").len(), 1);
+    assert_eq!(roots(4), greatest.as_slice());
+    assert_eq!(run.arrivals(5, "R1.1").len(), 1);
+    assert_eq!(run.arrivals(6, "S1.1").len(), 2, "once on each link");
+    assert_eq!(
+        run.arrivals(6, "M1.1"),
+        ["Alice → Server 1: Only once", "Server 2 → Bob: Only once"]
+    );
 }
 
 #[test]

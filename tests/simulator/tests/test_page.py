@@ -140,7 +140,7 @@ class Page(unittest.TestCase):
         for title, chapters, reader, messages in [
             ("Alice and Bob", 5, "Alice", ["Hi Alice!"]),
             ("Two servers link", 4, "Bob", ["Hello?"]),
-            ("A ring becomes a tree", 5, "Bob", ["Only once"]),
+            ("A ring becomes a tree", 6, "Bob", ["Only once"]),
             ("The root gets its history back", 5, "Carol", ["Lunch?", "At noon"]),
             ("A partition heals", 4, "Server 1", ["Lunch?", "Pizza?", "Sushi?"]),
         ]:
@@ -158,7 +158,7 @@ class Page(unittest.TestCase):
     def test_the_mouse_skips_through_every_scene(self) -> None:
         for number in range(1, 6):
             self.choose(number)
-            for _ in range(8):
+            for _ in range(10):
                 if self.each("#next")[0] in ["Next", "Skip ahead"]:
                     self.click("#next")
             self.assertEqual(self.each("#steps .future"), [])
@@ -180,6 +180,11 @@ class Page(unittest.TestCase):
         self.tab_to(".frame")
         self.press("Enter")
         self.assertEqual(self.each("#inspector"), shown)
+
+    def test_a_long_input_is_folded(self) -> None:
+        self.assertNotIn("SetRules", self.each("#inspector", "element.innerText")[0])
+        self.click("#inspector details:first-of-type summary")
+        self.assertRegex(self.each("#inspector", "element.innerText")[0], "(?s)SetRules.*Outputs")
 
     def test_an_edit_in_the_past_replaces_the_future(self) -> None:
         self.choose(5)
@@ -270,5 +275,6 @@ class Page(unittest.TestCase):
         self.assertRegex(self.post([{"action": "cut"}]), "^400 Choose two different")
         self.assertRegex(self.post([{"action": "say", "text": "hi"}]), "^400 Add a client")
         self.assertRegex(self.post([{"action": "add-client", "text": "a\n"}]), "^400 A name must")
+        self.assertRegex(self.post([{"action": "add-client", "text": " "}]), "^400 A name must")
         self.assertRegex(self.post([{"at": 2**64 - 1}]), "^400 .* one hour")
         self.assertRegex(self.post([{"at": at} for at in range(1, 201)]), "^400 .* 200 changes")

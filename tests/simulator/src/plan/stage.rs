@@ -38,7 +38,8 @@ fn require(condition: bool, error: &str) -> Result<(), String> {
 }
 
 fn check_text(what: &str, text: &str, most: usize) -> Result<(), String> {
-    let is_valid = (1..=most).contains(&text.chars().count()) && !text.contains(char::is_control);
+    let is_valid =
+        !text.trim().is_empty() && text.chars().count() <= most && !text.contains(char::is_control);
     require(
         is_valid,
         &format!("{what} must have 1 to {most} printable characters."),

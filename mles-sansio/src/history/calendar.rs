@@ -123,6 +123,18 @@ impl Calendar {
         }
     }
 
+    /// The date that corrected dates have to follow. `latest_date` is that of the newest entry, which can be slightly
+    /// later than the clock was.
+    #[inline]
+    pub(crate) fn raise_floor(&mut self, latest_date: u64) -> u64 {
+        if (self.floor..=self.floor.saturating_add(AHEAD_MAX)).contains(&latest_date)
+            && self.trusted.is_some_and(|trusted| trusted.lead == 0)
+        {
+            self.floor = latest_date;
+        }
+        self.floor
+    }
+
     /// The trusted time, if the clock is far behind it.
     #[inline]
     pub(crate) fn overrides(&self, now: Now) -> Option<u64> {

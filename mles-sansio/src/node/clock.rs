@@ -29,7 +29,7 @@ impl Node {
         let Some(calendar) = &mut cx.calendar else {
             return;
         };
-        let floor = calendar.floor;
+        let floor = calendar.raise_floor(cx.channels.latest_date);
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);

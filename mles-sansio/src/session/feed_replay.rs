@@ -1,5 +1,6 @@
 //! The replay of a feed, and its gaps (spec: Z2.3, Z3).
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::feed::Feed;
@@ -320,16 +321,13 @@ pub(super) fn past_unknown_loss(cx: &Context, cursor: Cursor, has_gap: bool) -> 
     }
 }
 
-/// A refill (V4.4) can restore a message that is newer than others of its window. It must still follow them.
+/// A refill (V4.4) can restore a message that is newer than others of its origin. It must still follow them.
 fn place_refilled(newest_first: &mut [Candidate<'_>]) {
-    let mut latest = Place::Restored(0, 0);
-    for message in newest_first.iter_mut().rev() {
-        latest = latest.max(message.place);
-        if matches!(
-            (message.place, latest),
-            (Place::Restored(..), Place::Accepted(_))
-        ) {
-            message.place = latest;
+    let mut accepted = BTreeMap::new();
+    for Candidate { place, record, .. } in newest_first.iter_mut().rev() {
+        match *place {
+            Place::Accepted(_) => _ = accepted.insert(record.origin, *place),
+            Place::Restored(..) => *place = *accepted.get(&record.origin).unwrap_or(place),
         }
     }
 }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::{Queries, View};
+use super::{Found, Queries, View};
 use crate::api::Record;
 use crate::history::{Archived, Position};
 
@@ -38,13 +38,25 @@ pub struct Page {
 }
 
 impl<A: Queries> View<A> {
+    /// A correction (V8.3) may have given an earlier date to the message at which the previous page began.
+    fn current(&self, position: Position) -> Result<Position, A::Error> {
+        let newest = self.window.messages.last();
+        if position != Position::END
+            && newest.is_none_or(|newest| newest.ts < position.ts)
+            && let Found::Message(message) = self.find(position.id)?
+        {
+            return Ok(position.min(Position::of(&message.record)));
+        }
+        Ok(position)
+    }
+
     /// Walks backwards until the page is full, or the search has done its share of work.
     pub fn page(&self, request: PageRequest<'_>) -> Result<Page, A::Error> {
         let mut page = Page::default();
         let (mut examined, mut examined_bytes, mut oldest) = (0, 0, None);
         // The time of the message before the page.
         let mut previous = 0;
-        let holes = self.scan_back(request.before, &mut |mut message| {
+        let holes = self.scan_back(self.current(request.before)?, &mut |mut message| {
             examined_bytes += message.record.frame.payload.len() as u64;
             let is_match = request
                 .search

@@ -20,9 +20,16 @@ impl CatchUp {
                 (self.plan.floor..first.record.ts).contains(&record.ts)
                     && record.origin != first.record.origin
             });
-            let mut older = Vec::from_iter(older.cloned().map(|record| Archived {
-                follows_hole: first.follows_hole,
-                ..record.into()
+            let mut older = Vec::from_iter(older.cloned().map(|record| {
+                Archived {
+                    follows_hole: first.follows_hole
+                        || channel
+                            .history
+                            .losses
+                            .iter()
+                            .any(|mark| mark.origin == record.origin),
+                    ..record.into()
+                }
             }));
             older.retain(|message| {
                 !self

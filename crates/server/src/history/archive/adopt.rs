@@ -71,6 +71,8 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         // Earlier versions have trimmed the table without recording losses.
         let may_follow_loss = unseen.remove(name) && adds_holes || id.number <= source.lost;
         let previous = std::mem::replace(&mut source.previous, id.number);
+        // A comparison with the node can add a row after newer ones.
+        let previous = if previous > id.number { 0 } else { previous };
         if may_follow_loss && id.number > previous + 1 {
             let ts = (row.get::<_, i64>(4)? as u64).saturating_sub(1);
             let skipped = Loss::new(name.clone(), origin, id.number - 1, ts);

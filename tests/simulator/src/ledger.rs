@@ -231,6 +231,10 @@ impl<'a> Ledger<'a> {
         self.messages[message].channel
     }
 
+    pub(crate) fn ids_of(&self, message: usize) -> impl Iterator<Item = Id> {
+        self.messages[message].copies.iter().map(|copy| copy.id)
+    }
+
     /// Returns whether the message was accepted before.
     pub(crate) fn accept(&mut self, message: usize, id: Id, date: u64, receipt: Receipt) -> bool {
         let copies = &mut self.messages[message].copies;

@@ -298,6 +298,7 @@ impl Ledger<'_> {
                         || self.messages[**number]
                             .copies
                             .iter()
+                            .filter(|copy| copy.deleted.is_none())
                             .flat_map(|copy| other.receipts(copy))
                             .any(|receipt| {
                                 receipt.at < other.connection.1 && !self.may_be_repaired(receipt)

@@ -1,7 +1,7 @@
 //! What the faults of a run may have destroyed, and thus which exceptions apply.
 
 use super::{Amnesia, Deleted, Ledger, Receipt};
-use crate::plan::{Action, SECOND, Time};
+use crate::plan::{Action, HOUR, SECOND, Time};
 
 impl Ledger<'_> {
     /// The earliest time from which a server may not have saved what it has received. It needs `span` with a good disk.
@@ -146,6 +146,14 @@ impl Ledger<'_> {
                     && receipt.at + 2 * SECOND < now
             });
         self.may_trust_wrong_clock |= may_lose_time || !has_message;
+    }
+
+    /// Exception 4: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.
+    pub(crate) fn note_restore(&mut self, server: usize, now: Time) {
+        let mut steps = self.steps.iter();
+        let backup = steps.rfind(|step| step.action == Action::Backup && step.target == server);
+        self.may_trust_wrong_clock |= backup
+            .is_some_and(|backup| backup.at + HOUR < now && self.has_wrong_clock_at(backup.at));
     }
 
     /// Whether a server's settings let nothing of a channel expire in a run.

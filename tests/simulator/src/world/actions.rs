@@ -210,6 +210,7 @@ impl World<'_> {
         empty(folder);
         std::fs::rename(folder.with_extension("backup"), folder).expect("the backup exists");
         self.ledger.forget(server, since, Amnesia::Disk);
+        self.ledger.note_restore(server, self.now());
         self.count(Rare::BackupIsRestored, true);
     }
 }

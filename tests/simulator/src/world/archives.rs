@@ -39,6 +39,23 @@ impl World<'_> {
         Ok(())
     }
 
+    /// Call it when a message is reported as stored, because a peer can supply a missing payload before the audit.
+    pub(super) fn check_payload(&self, server: usize, message: usize) {
+        let may_omit = self.servers[server].machine.has(|state| state.low_space);
+        if !may_omit || self.setup.limits.archive_bytes.is_some() || self.ledger.has_damage() {
+            return;
+        }
+        // A wiped disk has no file, although reports may still be on their way.
+        if let Ok(archives) = self.read_archive(server) {
+            let rows = &archives[self.ledger.channel_of(message)].rows;
+            let is_stub = |id| rows.get(&id).is_some_and(|row| !row.has_payload);
+            assert!(
+                !self.ledger.ids_of(message).all(is_stub),
+                "m{message} is reported as stored without its payload"
+            );
+        }
+    }
+
     fn read_archive(&self, server: usize) -> rusqlite::Result<Vec<Archive>> {
         let mut channels = Vec::from_iter((0..self.setup.channels).map(|_| Archive {
             server,

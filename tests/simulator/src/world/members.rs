@@ -181,10 +181,11 @@ impl World<'_> {
                     .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
             }
             ClientOutput::Stored(range) => {
-                for message in range.filter_map(|number| member.unreported[number as usize].take())
-                {
+                let messages = range.filter_map(|number| member.unreported[number as usize].take());
+                for message in Vec::from_iter(messages) {
                     self.ledger
                         .promise(message, process.server, process.services.is_some());
+                    self.check_payload(process.server, message);
                 }
             }
             ClientOutput::NotStored(range) => {

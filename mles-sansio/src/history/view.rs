@@ -180,10 +180,13 @@ impl<A: Queries> View<A> {
             start = start.max(match self.find(id)? {
                 // The time is that of a later message in the same range.
                 Found::Gone { ts }
-                    if self.find(EntryId {
-                        number: id.number + 1,
-                        ..id
-                    })? == (Found::Gone { ts }) =>
+                    if self
+                        .find(EntryId {
+                            number: id.number + 1,
+                            ..id
+                        })?
+                        .ts()
+                        .is_some_and(|next| next <= ts) =>
                 {
                     Some(self.time_before(id, ts)?)
                 }
@@ -201,13 +204,15 @@ impl<A: Queries> View<A> {
             &mut |Archived { record, .. }| {
                 // Without peers, the messages of other servers are from earlier runs.
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
-                time = if is_earlier || self.window.has_peers {
-                    record.ts
-                } else {
-                    latest
-                };
                 examined += 1;
-                match is_earlier || examined == REPEATED_MAX {
+                let is_last = is_earlier || examined == REPEATED_MAX;
+                time = match (is_earlier || self.window.has_peers, is_last) {
+                    (false, _) => latest,
+                    (true, true) => record.ts,
+                    // Messages may be lost before the oldest one.
+                    (true, false) => 0,
+                };
+                match is_last {
                     true => ControlFlow::Break(()),
                     false => ControlFlow::Continue(()),
                 }

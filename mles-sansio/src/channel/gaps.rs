@@ -59,15 +59,17 @@ impl Comparison<'_> {
         is_before_window || self.losses().next().is_some() || self.is_unplaced() // V4.3
     }
 
-    /// Those of the client's losses that this run has noticed after the client's last entry from it.
-    pub(crate) fn untold(&self) -> impl Iterator<Item = EntryId> {
+    /// Those of the client's losses that this run has noticed after the client's last entry from it. A client that
+    /// may come from a peer has not heard of earlier runs' losses either.
+    pub(crate) fn untold(&self, has_peers: bool) -> impl Iterator<Item = EntryId> {
         let latest_own = self
             .since
             .and_then(|since| since.highest(EntryId::new(self.own, 0).server));
         self.losses()
-            .filter(
-                move |mark| matches!(mark.noticed, Noticed::After(seq) if latest_own <= Some(seq)),
-            )
+            .filter(move |mark| match mark.noticed {
+                Noticed::After(seq) => latest_own <= Some(seq),
+                Noticed::Earlier => has_peers && latest_own.is_none(),
+            })
             .map(Mark::id)
     }
 
@@ -122,7 +124,8 @@ impl Comparison<'_> {
     fn unseen_id(&self) -> Option<EntryId> {
         let (channel, id) = (self.channel, self.since?.first()?);
         let seen = channel.numbers_seen(self.own, id.server);
-        let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number));
+        let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
+            || channel.history.losses.iter().any(|mark| mark.id() == id);
         let deletion = self.deletions.find(&channel.name, id);
         let is_deleted = deletion.is_some_and(|it| it.newest >= channel.known_from);
         (!is_seen && !is_deleted).then_some(id) // V2.3

@@ -117,6 +117,20 @@ fn has_vanished<R: Rows>(rows: &R, fetch: &Fetch) -> Result<bool, R::Error> {
 
 /// Marks each message that follows a hole. `previous` is the time of the message before the first one.
 fn mark_holes(messages: &mut [Archived], holes: &[Hole], mut previous: u64) {
+    // A peer's messages can arrive, and go missing, after the reader has passed their time.
+    for end in holes
+        .iter()
+        .filter(|hole| hole.ts < previous)
+        .filter_map(|hole| hole.id)
+    {
+        let follows = |id: EntryId| id.server == end.server && id > end;
+        if let Some(next) = messages
+            .iter_mut()
+            .find(|message| follows(message.record.id()))
+        {
+            next.follows_hole = true;
+        }
+    }
     for message in messages {
         let between = previous..message.record.ts;
         let id = message.record.id();
@@ -127,7 +141,7 @@ fn mark_holes(messages: &mut [Archived], holes: &[Hole], mut previous: u64) {
                     .id
                     .is_some_and(|end| end.server == id.server && end < id)
         };
-        message.follows_hole = holes
+        message.follows_hole |= holes
             .iter()
             .any(|hole| between.contains(&hole.ts) || precedes(hole));
         previous = between.end;

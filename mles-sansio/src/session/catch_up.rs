@@ -360,7 +360,10 @@ impl Session {
             feed: None,
             repair: None,
             bytes: history::FETCH_BYTES,
-            untold: window.untold().filter(|_| first.is_some()).collect(),
+            untold: window
+                .untold(cx.config.peering.takes_peers())
+                .filter(|_| first.is_some())
+                .collect(),
             is_first: first.is_some(),
             unknown_id: first.and_then(|outlook| outlook.unknown_id),
         };

@@ -108,12 +108,31 @@ fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
+    // No character combines with an ASCII character that follows it, so each run can be normalised alone.
+    let (mut folded, mut rest) = (String::with_capacity(text.len()), text);
+    while !rest.is_empty() {
+        let (ascii, after) = split_run(rest, true);
+        let (other, after) = split_run(after, false);
+        let start = folded.len();
+        folded.push_str(ascii);
+        folded[start..].make_ascii_lowercase();
+        fold_unicode(other, &mut folded);
+        rest = after;
+    }
+    folded
+}
+
+fn split_run(text: &str, is_ascii: bool) -> (&str, &str) {
+    let end = text.bytes().position(|byte| byte.is_ascii() != is_ascii);
+    text.split_at(end.unwrap_or(text.len()))
+}
+
+fn fold_unicode(text: &str, folded: &mut String) {
     // NFKD would turn this substitute for an apostrophe into a space.
     let characters = text.chars().map(|character| match character {
         '\u{b4}' => '\'',
         other => other,
     });
-    let mut folded = String::with_capacity(text.len());
     for character in characters.nfkd().flat_map(char::to_lowercase) {
         if !character.is_ascii()
             && let Some(replacement) = REPLACEMENTS.get(&character)
@@ -123,7 +142,6 @@ fn fold(text: &str) -> String {
             folded.push(character);
         }
     }
-    folded
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use black_box::{
 
 suite! {
     local_certificate,
+    a_session_resumes_without_a_website,
     a_certificate_for_the_network,
     a_certificate_that_cannot_be_kept,
     certificates_by_name,
@@ -44,6 +45,22 @@ fn local_certificate(binary: &Binary) {
     let server = Launch::new(binary).home(&home).start();
     server.assert_serves();
     server.log().wait_for("damaged");
+}
+
+fn a_session_resumes_without_a_website(binary: &Binary) {
+    let server = Launch::new(binary).start();
+    let mut config =
+        rustls::ClientConfig::clone(&tls::config_trusting(tls::certificate(&server.tls())));
+    config.resumption = rustls::client::Resumption::default();
+    let config = Arc::new(config);
+    for expected in [rustls::HandshakeKind::Full, rustls::HandshakeKind::Resumed] {
+        let stream = tls::connect_to(server.tcp(), &config, "localhost").unwrap();
+        assert_eq!(stream.conn.handshake_kind(), Some(expected));
+        assert_eq!(
+            request(stream, b"HEAD / HTTP/1.1\r\nHost: x\r\n\r\n").status,
+            200
+        );
+    }
 }
 
 /// For a phone in the same network: a certificate for the names that it opens, and the server listens where it can connect.

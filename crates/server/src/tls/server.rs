@@ -136,17 +136,16 @@ pub fn server_config(identities: &Arc<CertificateResolver>) -> Arc<ServerConfig>
         .with_no_client_auth()
         .with_cert_resolver(identities.clone());
     config.alpn_protocols = vec![ALPN.to_vec()]; // T1.3
-    // No resumption: tickets cost two messages in each handshake, a cache costs memory, and both keep secrets that
-    // decrypt recorded connections. Mles connections are long-lived, so there is little to gain.
+    // A cache of sessions would cost memory. `with_resumption` adds tickets.
     config.send_tls13_tickets = 0;
     config.session_storage = Arc::new(NoServerSessionStorage {});
-    // Early data could be replayed. Without resumption there is none, but this states it.
+    // Early data could be replayed.
     config.max_early_data_size = 0;
     config.key_log = Arc::new(NoKeyLog);
     Arc::new(config)
 }
 
-/// The same configuration with resumption, for browsers that open many connections to a web site. The tickets need no
+/// The same configuration with resumption, which saves browsers and sensors the certificate check. The tickets need no
 /// memory; their keys change every six hours.
 ///
 /// # Errors

@@ -40,10 +40,7 @@ impl Hosting {
         let (config, admission) = (&ready.config, ready.admission());
         let resolver = ready.certificates.shown();
         let web = Web::new(config, &admission.health)?;
-        let mut tls = tls::server_config(resolver);
-        if web.is_some() {
-            tls = tls::with_resumption(&tls)?;
-        }
+        let mut tls = tls::with_resumption(&tls::server_config(resolver))?;
         let acme = config.acme.as_ref().map(open).transpose()?;
         let challenges = acme.as_ref().map(Acme::challenges).unwrap_or_default();
         let domains = config.acme.iter().flat_map(|acme| acme.domains.clone());

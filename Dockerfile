@@ -8,7 +8,7 @@
 FROM rust:1-slim-bookworm AS build
 WORKDIR /mles
 COPY . .
-RUN cargo build --profile dist --locked
+RUN cargo build --profile dist --locked && strip target/dist/mles
 
 FROM debian:bookworm-slim
 # curl is for the health check: it takes a client that speaks TLS. ca-certificates is for connections to

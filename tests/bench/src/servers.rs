@@ -19,9 +19,11 @@ pub(crate) const FLOOR: &str = "floor";
 pub(crate) const JETSTREAM: &str = "nats-jetstream";
 pub(crate) const NTFY: &str = "ntfy";
 
-/// Folders with servers that are not in everybody's search path. RabbitMQ's program of the same name in /usr/sbin would
-/// change the user.
-const SYSTEM_FOLDERS: [&str; 3] = ["/usr/lib/rabbitmq/bin", "/usr/sbin", "/usr/local/sbin"];
+/// It precedes the search path, because RabbitMQ's program of the same name in /usr/sbin would change the user.
+const RABBITMQ_FOLDER: &str = "/usr/lib/rabbitmq/bin";
+
+/// Folders with servers that are not in everybody's search path.
+const SYSTEM_FOLDERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 
 /// How a server is started.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -199,9 +201,9 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
 
 fn in_search_path(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = SYSTEM_FOLDERS.map(PathBuf::from).into_iter();
-    folders
+    std::iter::once(PathBuf::from(RABBITMQ_FOLDER))
         .chain(std::env::split_paths(&path))
+        .chain(SYSTEM_FOLDERS.map(PathBuf::from))
         .map(|folder| folder.join(program))
         .find(|file| file.is_file())
 }

@@ -133,6 +133,10 @@ impl Platform for Threads {
         })
     }
 
+    fn longest_deferral(&self) -> Duration {
+        Duration::from_secs(20)
+    }
+
     fn scale(&self) -> Scale {
         Scale(self.scale)
     }

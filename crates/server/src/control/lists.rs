@@ -72,6 +72,7 @@ impl Operator {
 
     pub(super) fn list_channels(&self, emit: Emit<'_, ChannelRow>) -> Result<(), String> {
         let file = self.history.file.as_ref();
+        self.history.flush(""); // Deferred messages of all channels count too.
         let mut archived = file.and_then(|(_, reader)| reader.count_messages().ok());
         let is_kept = |name: &str| {
             self.history.remote.is_none() && self.history.retentions.kept(name).is_some()

@@ -113,7 +113,8 @@ impl Archive {
                 // The window may have lost messages of any channel before there was an archive.
                 tables.execute("INSERT OR IGNORE INTO hole SELECT 0, 0, 0, ts, ts, ts FROM lost WHERE channel = ''", [])?;
             }
-            adopt::adopt(tables, true)
+            adopt::adopt(tables, true)?;
+            adopt::forget_deferred(tables)
         })?;
         connection.execute_batch("COMMIT")?;
         archive.files.settle(connection)?;
@@ -163,6 +164,24 @@ impl Archive {
             let correct = |it: &DateCorrection| dates::correct_archive(connection, it);
             changes.corrections.iter().try_for_each(correct)
         })
+    }
+
+    /// Counts messages of the window's table as stored, until [`add`](Self::add) or the next start archives them.
+    /// Returns false if they can't wait, because the node has to learn that one of them is deleted.
+    pub(crate) fn defer(
+        &mut self,
+        connection: &Connection,
+        messages: &[Stored],
+    ) -> Result<bool, Trouble> {
+        if !tombstones::refuse(connection, &mut Vec::from_iter(messages))?.is_empty() {
+            return Ok(false);
+        }
+        self.with_tables(connection, |tables| {
+            messages
+                .iter()
+                .try_for_each(|message| adopt::defer(tables, message))
+        })?;
+        Ok(true)
     }
 
     /// Takes a step of a deletion, with the files of its payloads.

@@ -48,6 +48,11 @@ pub trait Platform: fmt::Debug + Send + Sync {
         Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
+    /// How long a stored message may wait to be archived together with others.
+    fn longest_deferral(&self) -> Duration {
+        Duration::from_secs(10 * 60)
+    }
+
     /// The size of queues and batches.
     fn scale(&self) -> Scale {
         Scale::default()

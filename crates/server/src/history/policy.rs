@@ -119,6 +119,10 @@ impl Policy {
         }
     }
 
+    pub(super) fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
     /// Whether the file lacks nothing but what waits for it.
     pub(super) fn is_complete(&self) -> bool {
         matches!(

@@ -32,6 +32,8 @@ pub(crate) struct Queue {
     /// Whether the writer is getting a list of all that the node holds.
     is_listing: AtomicBool,
     has_ended: AtomicBool,
+    /// Whether the window's table contains messages that the archive will get later.
+    has_deferred: AtomicBool,
     pub(crate) inbox: Inbox,
     pub(crate) machine: Machine,
 }
@@ -317,6 +319,20 @@ impl Queue {
 
     /// Whether the archive has all messages and holes so far.
     pub(crate) fn is_saved(&self) -> bool {
+        self.is_stored() && !self.has_deferred()
+    }
+
+    pub(crate) fn has_deferred(&self) -> bool {
+        self.has_deferred.load(Ordering::Acquire)
+    }
+
+    /// Call it before [`finish_turn`](Self::finish_turn).
+    pub(crate) fn set_deferred(&self, has_deferred: bool) {
+        self.has_deferred.store(has_deferred, Ordering::Release);
+    }
+
+    /// Whether the archive would have all messages and holes after a restart.
+    pub(crate) fn is_stored(&self) -> bool {
         let state = lock(&self.state);
         state.backlog.is_saved() && !state.has_archive_changes
     }

@@ -282,7 +282,7 @@ impl Recorder {
             Some(writer) => writer
                 .batch
                 .publishers
-                .push((channel, Waiter::Thread(stored))),
+                .push((channel, Waiter::Publisher(stored))),
             None => _ = stored.try_send(()),
         }
     }
@@ -401,7 +401,7 @@ impl Recorder {
             // It may want a last list.
             writer.queue.list(node);
         }
-        if !writer.queue.is_saved() && !writer.retentions.keeps_nothing() {
+        if !writer.queue.is_stored() && !writer.retentions.keeps_nothing() {
             tracing::warn!(
                 "--keep: the archive lacks the latest messages, because the disk has failed or is too slow"
             );

@@ -10,6 +10,7 @@ use crate::inbox::Inbox;
 #[cfg_attr(not(feature = "history"), expect(dead_code, reason = "no writer"))]
 pub(crate) enum Waiter {
     Thread(SyncSender<()>),
+    Publisher(SyncSender<()>),
     Session(Report),
     /// The writer stores these copies after the commit.
     Repair(Box<Copies>, CopyReport),
@@ -38,9 +39,15 @@ pub(crate) struct Report {
 }
 
 impl Waiter {
+    /// For the others, it is enough that the file contains their messages.
+    #[cfg(feature = "history")]
+    pub(crate) fn reads_archive(&self) -> bool {
+        matches!(self, Self::Thread(_) | Self::Repair(..))
+    }
+
     pub(crate) fn is_urgent(&self) -> bool {
         match self {
-            Self::Thread(_) | Self::Repair(..) => true,
+            Self::Thread(_) | Self::Publisher(_) | Self::Repair(..) => true,
             Self::Session(report) => report.commit.is_urgent,
         }
     }

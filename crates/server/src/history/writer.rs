@@ -22,6 +22,7 @@ use marks::Marks;
 
 mod care;
 mod complete;
+mod deferral;
 mod log;
 mod marks;
 mod repair;
@@ -42,6 +43,7 @@ pub struct Writer {
     policy: Policy,
     pending: Pending,
     comparison: Comparison,
+    deferral: deferral::Deferral,
     marks: Marks,
     care: Care,
     /// The number of messages that could not be written at first.
@@ -92,10 +94,13 @@ impl Writer {
         let next_upkeep = self
             .database
             .as_ref()
-            .and_then(|database| database.next_upkeep(now));
+            .and_then(|database| database.next_upkeep(now))
+            .into_iter()
+            .chain(self.deferral.deadline)
+            .min();
         let result = match self.policy.next(now, next_upkeep, || self.queue.is_saved()) {
             Operation::Take { not_before, until } => return self.take(now, not_before, until),
-            Operation::Commit => self.write(next_upkeep.is_some_and(|at| at <= now)),
+            Operation::Commit => self.write(now, next_upkeep.is_some_and(|at| at <= now)),
             Operation::BeginComparison => self.begin_comparison(),
             Operation::Compare { not_before } => {
                 match self.queue.take(now, not_before, None, false) {
@@ -152,6 +157,10 @@ impl Writer {
             return Next::Now;
         }
         let mut turn = taken.turn;
+        if self.deferral.deadline.is_some() {
+            self.pending.turn.messages.append(&mut turn.messages);
+            turn.messages = std::mem::take(&mut self.pending.turn.messages);
+        }
         turn.has_unknown_hole |= self.pending.turn.has_unknown_hole;
         if turn.has_hole() {
             let known = self.missed_kept.get_or_insert_default();
@@ -175,18 +184,22 @@ impl Writer {
     }
 
     /// Commits what the writer has taken.
-    fn write(&mut self, needs_upkeep: bool) -> Result<(), Trouble> {
+    fn write(&mut self, now: Instant, needs_upkeep: bool) -> Result<(), Trouble> {
+        let defers = !needs_upkeep && self.may_defer(now);
         let Pending {
             new, changes, turn, ..
         } = &mut self.pending;
-        let has_turn = !turn.messages.is_empty() || turn.has_hole();
+        let has_turn = !turn.messages.is_empty() && !defers || turn.has_hole();
         if !new.is_empty() || !changes.is_empty() || has_turn || needs_upkeep {
             let database = opened(&mut self.database)?;
             database.begin(&changes.corrections)?;
             database.make_room(new)?;
             new.retain(|stored| !database.is_forgotten(stored));
             database.insert(new)?;
-            self.commit()?;
+            match defers {
+                true => self.commit_deferred(now)?,
+                false => self.commit()?,
+            }
         }
         if let Some(missed) = &self.missed_kept
             && self.queue.is_saved()
@@ -215,6 +228,7 @@ impl Writer {
                  ask for them get a gap notice"
             );
         }
+        self.end_deferral();
         self.queue.finish_turn(turn.cost);
         self.report_omissions(turn.has_hole());
         self.policy.committed(self.queue.machine.now());
@@ -254,7 +268,9 @@ impl Writer {
         let database = self.database.as_ref().filter(|_| self.policy.is_complete());
         for waiter in self.pending.waiters.drain(..) {
             match (waiter, database) {
-                (Waiter::Thread(signal), Some(_)) => _ = signal.try_send(()), // It may have given up.
+                (Waiter::Thread(signal) | Waiter::Publisher(signal), Some(_)) => {
+                    _ = signal.try_send(())
+                } // It may have given up.
                 (Waiter::Session(mut report), Some(database)) => {
                     report.last_stored = database.last_stored(&report.commit)
                 }

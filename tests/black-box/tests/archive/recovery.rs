@@ -12,6 +12,7 @@ black_box::suite!(
     a_failed_disk_is_reported_to_the_sender_and_to_a_resuming_reader,
     a_returning_sender_learns_of_its_archived_messages,
     a_state_file_drops_the_copy_of_a_lost_message,
+    a_trickle_is_archived_after_a_kill_even_without_keep,
     ntfy_resumes_from_the_archive,
     opens_a_file_with_senders_and_a_trusted_time,
 );
@@ -87,6 +88,20 @@ fn kill_after_publishing(binary: &Binary, times: usize) {
         assert!(!mentions(&published, "may not be stored"), "{published:?}");
     }
     assert_eq!(payloads(&site.start(OPTIONS)), orders);
+}
+
+/// The latest messages of a trickle are only in the window's table.
+fn a_trickle_is_archived_after_a_kill_even_without_keep(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start(OPTIONS);
+    for number in 0..100 {
+        post(&server, ADMIN, CHANNEL, number.to_string());
+    }
+    drop(server);
+    site.start("--limit 4").stop();
+    let file = rusqlite::Connection::open(&site.file).unwrap();
+    let archived = file.query_row("SELECT count(*) FROM archived", [], |row| row.get(0));
+    assert_eq!(archived, Ok(100));
 }
 
 /// V2.5, V7.3

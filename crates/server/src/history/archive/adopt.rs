@@ -13,6 +13,7 @@ use super::read::channel_id;
 use super::write::{Tables, key};
 use crate::history::backlog::Missed;
 use crate::history::database::Trouble;
+use crate::history::queue::Stored;
 use crate::history::read::{read_losses, stored};
 
 /// The rows of one channel and origin. The table `lost` names only their newest loss, so skipped numbers locate the others.
@@ -21,6 +22,28 @@ struct Source {
     lost: u64,
     previous: u64,
     skipped: Option<Loss>,
+}
+
+const IS_DEFERRED: &str =
+    "SELECT 1 FROM kept JOIN guard ON guard.name = 'deferred ' || kept.id WHERE kept.name = ?";
+
+/// Makes the next start adopt the channel of a message, even if its settings no longer keep that channel.
+pub(super) fn defer(tables: &mut Tables<'_>, message: &Stored) -> Result<(), Trouble> {
+    let channel = tables.channel(&message.channel)?;
+    tables.execute(
+        "INSERT OR IGNORE INTO guard VALUES ('deferred ' || ?, 1)",
+        [channel],
+    )?;
+    if let Some(sent) = message.record.sent {
+        tables.runs.add(channel, sent, true);
+    }
+    Ok(())
+}
+
+pub(super) fn forget_deferred(tables: &Tables<'_>) -> Result<(), Trouble> {
+    tables
+        .execute("DELETE FROM guard WHERE name GLOB 'deferred *'", [])
+        .map(drop)
 }
 
 /// With `adds_holes`, each loss of the window's table that the archive lacks becomes a hole (V4.6).
@@ -37,6 +60,8 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
             if channel_id(connection, name)?.is_none() {
                 new_channels.push((Name::from(name), retention));
             }
+        } else if tables.exists(IS_DEFERRED, [name])? {
+            kept.insert(row.get(0)?, name.into());
         }
     }
     let mut select =

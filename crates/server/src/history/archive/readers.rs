@@ -161,7 +161,12 @@ impl Readers {
     pub(crate) fn answer(&self, mut fetch: Fetch, queue: &Queue) -> Input {
         fetch.bytes = queue.machine.scale().of(fetch.bytes);
         let end = match fetch.is_refill() || fetch.is_survey() {
-            true => Progress::End,
+            true => {
+                if queue.has_deferred() {
+                    flush(queue, &fetch.channel);
+                }
+                Progress::End
+            }
             false if fetch.is_for_feed() || fetch.is_for_names() => flush_feed(queue, &fetch),
             false => flush(queue, &fetch.channel),
         };

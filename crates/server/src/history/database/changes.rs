@@ -78,6 +78,15 @@ impl Database {
         self.delete(&changes.deletions)
     }
 
+    /// See [`Archive::defer`].
+    pub(crate) fn defer(&mut self, messages: &[Stored]) -> Result<bool, Trouble> {
+        let has_forgotten = messages.iter().any(|message| self.is_forgotten(message));
+        let archive = self.archive.as_mut().filter(|_| !has_forgotten);
+        archive.map_or(Ok(false), |archive| {
+            archive.defer(&self.connection, messages)
+        })
+    }
+
     /// Records new deletions, and takes the next step of removing rows.
     fn delete(&mut self, new: &[Deletion]) -> Result<(), Trouble> {
         if !new.is_empty() {

@@ -35,7 +35,7 @@ pub(super) struct Care {
     /// Whether [`Writer::announce_loss`] is due.
     has_lost: bool,
     /// After a salvage, the node's memory may have messages that the archive has lost.
-    needs_adoption: bool,
+    pub(super) needs_adoption: bool,
     /// Whether the archive has changed since it was measured.
     pub(super) has_changed: bool,
     next_measurement: Instant,

@@ -39,6 +39,10 @@ impl Marks {
         }
     }
 
+    pub(super) fn exist(&self) -> bool {
+        !self.existing.is_empty()
+    }
+
     pub(super) fn set(&mut self) {
         if !self.existing.contains(&self.own) && File::create(&self.own).is_ok() {
             self.existing.push(self.own.clone());

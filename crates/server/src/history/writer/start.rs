@@ -11,6 +11,7 @@ use mles_sansio::history::Fetch;
 
 use super::care::Care;
 use super::complete::Comparison;
+use super::deferral::Deferral;
 use super::log::LOG_MAX;
 use super::marks::Marks;
 use super::{Next, Pending, TRIM_MIN, Writer};
@@ -73,6 +74,7 @@ impl Storage {
             policy: Policy::new(machine.now()),
             pending: Pending::default(),
             comparison: Comparison::default(),
+            deferral: Deferral::default(),
             marks,
             care: Care::new(machine.now()),
             delayed: 0,

@@ -101,7 +101,10 @@ pub enum Input {
         newest: u64,
     },
     /// The operator confirms that the clock is right. Dates that are far ahead of it are corrected.
-    TrustClock,
+    TrustClock {
+        /// The latest archived date that is not ahead of the clock, or 0. Corrected dates follow it.
+        floor: u64,
+    },
     /// The answer to [`Output::Commit`].
     Committed {
         /// That of the request.

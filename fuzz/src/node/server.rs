@@ -256,7 +256,7 @@ impl ServerStep {
                     )));
                 }
             }
-            Self::TrustClock => runtime.handle(history::Input::TrustClock),
+            Self::TrustClock => runtime.handle(history::Input::TrustClock { floor: 0 }),
             Self::Repair => runtime.handle(history::Input::Repair),
             Self::RepairLater => runtime.handle(history::Input::RepairLater),
             Self::SetDefaultRate {

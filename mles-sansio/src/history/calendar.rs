@@ -42,6 +42,8 @@ impl TrustedTime {
 pub(crate) struct Calendar {
     /// `None` if there is no evidence either way. The node then changes no date by itself.
     trusted: Option<TrustedTime>,
+    /// Whether the trusted time comes from the clock alone.
+    is_assumed: bool,
     observed_at: Instant,
     /// The latest date that the clock has shown, or that the archive contains.
     pub(crate) latest: u64,
@@ -76,8 +78,10 @@ impl Calendar {
             Some(stored) => self.trust(now, stored),
             None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
                 self.trust(now, TrustedTime::at(now.unix));
-                self.floor = now.unix;
+                (self.floor, self.is_assumed) = (now.unix, true);
             }
+            // V8.1: a damaged file shows its dates only after the start.
+            None if self.is_assumed && is_ahead(newest, now) => self.trusted = None,
             None => {}
         }
         // A file is read again after a rolling update. Without a floor, a correction could make messages expire.
@@ -93,6 +97,7 @@ impl Calendar {
         } else {
             0
         };
+        self.is_assumed = false;
         (self.trusted, self.observed_at, self.stored_at) = (Some(time), now.mono, None);
     }
 
@@ -182,7 +187,11 @@ impl Calendar {
         let is_due = self
             .stored_at
             .is_none_or(|at| is_writing && self.observed_at.micros_since(at) >= STORE_INTERVAL);
-        let trusted = self.trusted.filter(|_| is_due)?;
+        // An assumption waits for the first message, because a damaged file may yet show later dates.
+        let has_basis = is_writing || !self.is_assumed || self.restored > 0;
+        let trusted = self
+            .trusted
+            .filter(|trusted| is_due && (has_basis || trusted.lead > 0))?;
         self.stored_at = Some(self.observed_at);
         Some(trusted)
     }

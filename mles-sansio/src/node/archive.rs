@@ -69,8 +69,11 @@ impl Node {
                     .get_or_insert_default()
                     .restore(self.cx.now, trusted, newest);
             }
-            Input::TrustClock => {
+            Input::TrustClock { floor } => {
                 self.cx.trust_clock();
+                if let Some(calendar) = &mut self.cx.calendar {
+                    calendar.floor = floor;
+                }
                 self.check_dates();
             }
             Input::Committed { conn, last } => {

@@ -24,7 +24,7 @@ fn a_clock_that_is_behind_needs_the_operator() {
     let mut server = trusting(START + DAY);
     assert!(server.post("m1")[0].ts >= START + DAY);
     assert!(server.world.node.clock_lag(server.world.now) > Some(23 * HOUR));
-    server.step(Input::TrustClock);
+    server.step(Input::TrustClock { floor: 0 });
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
     assert_eq!(server.post("m2")[0].ts, server.world.now.unix);
     assert_eq!(server.window(), "m1 m2");

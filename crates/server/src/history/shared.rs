@@ -108,6 +108,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
         Ok(BTreeMap::new())
     }
 
+    /// The latest date up to `now` in this server's own archive, or 0.
+    fn latest_date(&self, _now: u64) -> Result<u64, Unavailable> {
+        Ok(0)
+    }
+
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
 }
@@ -146,6 +151,14 @@ impl History {
             }
             thread.commit(None)
         })
+    }
+
+    /// The latest archived date that is not ahead of the clock. It is 0 without a readable archive.
+    pub(crate) fn latest_past_date(&self) -> u64 {
+        let reader = self.file.as_ref().map(|(_, reader)| reader);
+        reader
+            .and_then(|reader| reader.latest_date(self.machine.unix()).ok())
+            .unwrap_or(0)
     }
 
     /// The retention and the archive of a channel, if it is kept.

@@ -222,6 +222,11 @@ impl Services {
         reading.delete(&message.record, None).ok()
     }
 
+    /// The floor that `mles trust-clock` uses.
+    pub fn latest_past_date(&self) -> u64 {
+        self.history.latest_past_date()
+    }
+
     /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done
     /// nothing.
     pub fn erase(&self, channel: &str, name: Option<String>, since: Option<u64>) -> Option<bool> {

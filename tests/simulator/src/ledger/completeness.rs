@@ -201,6 +201,14 @@ impl Ledger<'_> {
                         && (arrival.is_none_or(|at| at >= passed.at)
                             || self.has_step(|action| action == Action::Overlap))
                 });
+                // After a gap, a feed without messages gets the current time as its cursor.
+                let is_late = is_late
+                    || setup.kind.is_feed()
+                        && reader.gaps.iter().any(|gap| {
+                            copy.date <= EPOCH + gap.at + self.setup.servers[setup.server].skew
+                                && gap.at <= copy.at()
+                                && arrival.is_none_or(|at| at < reader.connection.1)
+                        });
                 (self.is_single() || !is_late) && !copy.is_misdated()
             }
             Kind::Pages => {

@@ -51,7 +51,9 @@ impl World<'_> {
                     .flatten()
                     .is_some()
             {
-                self.input(process, history::Input::TrustClock);
+                let services = self.processes[process].services.as_ref();
+                let floor = services.expect("the process runs").latest_past_date();
+                self.input(process, history::Input::TrustClock { floor });
             }
         }
         self.ledger.audit_at = Some(self.now());

@@ -19,7 +19,7 @@ use rusqlite::Connection;
 
 use super::files::INLINE_MAX;
 use super::read::{Channel, channel_names};
-use crate::history::database::{Trouble, connect, purge};
+use crate::history::database::{Trouble, connect, dates, purge};
 use crate::history::erase::{Candidate, Filter};
 use crate::history::findings::Findings;
 use crate::history::health::FREE_MIN;
@@ -259,6 +259,12 @@ impl FileReader for Readers {
 
     fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
         self.read(false, super::figures::count_messages)
+    }
+
+    fn latest_date(&self, now: u64) -> Result<u64, Unavailable> {
+        self.read(false, |connection| {
+            dates::latest_archived(connection, now as i64)
+        })
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {

@@ -4,7 +4,7 @@ use mles_sansio::history::{self, TrustedTime};
 use mles_sansio::{DateCorrection, Input};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{Trouble, number};
+use super::Trouble;
 use crate::history::archive;
 
 /// Earlier programs ignore the table. It has one row.
@@ -18,7 +18,7 @@ pub(super) fn record(connection: &Connection, time: TrustedTime) -> Result<(), T
 }
 
 pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
-    let (mut trusted, mut newest) = (None, 0);
+    let mut trusted = None;
     if connection.table_exists(None, "clock")? {
         let row = connection.query_row("SELECT date, lead, observed FROM clock", [], |row| {
             // A row that no server has written is left out.
@@ -34,12 +34,18 @@ pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
             (time.lead, time.observed) = (lead, observed);
         }
     }
-    if archive::exists(connection)? {
-        let select = "SELECT ifnull(max((SELECT max(ts) FROM archived WHERE channel = kept.id)), 0) FROM kept";
-        // A damaged archive must not cost the window.
-        newest = number(connection, select).map_or(0, i64::unsigned_abs);
-    }
+    // A damaged archive must not cost the window.
+    let newest = latest_archived(connection, i64::MAX).unwrap_or(0);
     Ok(history::Input::RestoreTime { trusted, newest }.into())
+}
+
+/// The latest date of an archived message up to `limit`, or 0.
+pub(crate) fn latest_archived(connection: &Connection, limit: i64) -> Result<u64, Trouble> {
+    if !archive::exists(connection)? {
+        return Ok(0);
+    }
+    let select = "SELECT ifnull(max((SELECT max(ts) FROM archived WHERE channel = kept.id AND ts <= ?)), 0) FROM kept";
+    Ok(connection.query_row(select, [limit], |row| row.get(0).map(i64::unsigned_abs))?)
 }
 
 /// Corrects the dates of the window's tables.

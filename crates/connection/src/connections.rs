@@ -182,6 +182,14 @@ impl<S: Socket> Connections<S> {
         session.is_queued = false;
         if session.has_room_again(&mut self.tls_batch) {
             self.write(conn);
+            // K1.3: the other end is reading, but cannot answer before the end of a large frame.
+            if self.outbound.is_ping_waiting(conn)
+                && self
+                    .session(conn)
+                    .is_some_and(|session| session.inbound.phase() == Phase::Open)
+            {
+                self.report(Event::Heard { conn });
+            }
         }
         if self.read_cost < READ_BUDGET {
             self.read(conn);

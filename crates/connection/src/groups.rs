@@ -167,6 +167,11 @@ impl Groups {
         }
     }
 
+    /// Whether a ping waits behind the frame in progress.
+    pub(crate) fn is_ping_waiting(&mut self, conn: ConnId) -> bool {
+        self.outbox(conn).is_some_and(|outbox| outbox.control.ping)
+    }
+
     /// Queues a pong. Only the latest ping is answered (RFC 6455 section 5.5.3).
     pub fn pong(&mut self, conn: ConnId, payload: ControlPayload) {
         if let Some(outbox) = self.unclosed_outbox(conn) {

@@ -130,6 +130,11 @@ impl Outbound {
         self.pending_sessions.push(conn);
     }
 
+    /// Whether a ping waits behind the frame in progress.
+    pub(crate) fn is_ping_waiting(&mut self, conn: ConnId) -> bool {
+        self.groups.is_ping_waiting(conn)
+    }
+
     /// Executes an action that concerns sessions.
     pub fn execute(&mut self, action: Action) -> FollowUp {
         match action {

@@ -272,3 +272,21 @@ fn slots_are_reused_but_not_ids() {
     assert_eq!(slot(third), 0);
     assert_ne!(third, first);
 }
+
+/// K1.3
+#[test]
+fn reading_the_frame_before_a_ping_is_a_sign_of_life() {
+    let mut thread = Thread::new();
+    let (conn, mut client) = thread.member();
+    client.wire.pipes().room = 512 << 10;
+    let frames = Frames::One(Frame::binary(vec![0; 4 << 20]));
+    thread.connections.apply(Action::Send { conn, frames });
+    thread.connections.deliver();
+    client.receive();
+    assert_eq!(thread.events(), [], "no ping waits");
+    thread.connections.apply(Action::Ping { conn });
+    thread.connections.deliver();
+    assert_eq!(thread.events(), [], "the client does not read");
+    client.receive();
+    assert_eq!(thread.events(), [Event::Heard { conn }]);
+}

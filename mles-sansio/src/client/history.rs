@@ -273,6 +273,16 @@ impl Client {
         }
     }
 
+    /// Keeps the connection while its first message is arriving. Otherwise a client that sends
+    /// regularly would restart the download of a large message for ever.
+    pub(super) fn postpone_confirmation(&mut self, now: Instant) {
+        if let Some(replay) = self.state.replay()
+            && replay.last_frame_at.is_none()
+        {
+            replay.reconnect_at = replay.reconnect_at.map(|at| at.max(now + FULL_WAIT));
+        }
+    }
+
     /// Replaces the connection if that time has come. The next answer confirms the messages, and
     /// the catch-up continues where it was.
     pub(super) fn reconnect_for_confirmation(&mut self, now: Instant) {

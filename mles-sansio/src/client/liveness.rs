@@ -90,6 +90,7 @@ impl Client {
         if let State::Open(session) = &mut self.state {
             session.liveness.last_received = now;
         }
+        self.postpone_confirmation(now);
     }
 
     pub(super) fn handle_reading_paused(&mut self, now: Instant) {

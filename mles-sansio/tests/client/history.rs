@@ -359,6 +359,25 @@ fn a_reconnect_confirms_messages_during_a_catch_up() {
     }
 }
 
+#[test]
+fn a_reconnect_for_confirmation_waits_for_the_first_download() {
+    let mut user = User::connect(|it| it.start = Some(1));
+    user.envelope(json!({"accepted": 0, "start": 1, "keep": "1y"}));
+    user.send("a");
+    user.log();
+    let download = |user: &mut User, seconds| {
+        for _ in 0..seconds {
+            user.step(ClientInput::Heard);
+            user.wait(1);
+        }
+    };
+    download(&mut user, 200);
+    user.message(1, 7, 80);
+    assert_eq!(user.log(), "1.7");
+    download(&mut user, 4);
+    assert_eq!(user.log(), "drop");
+}
+
 /// V2.4, V3.3
 #[test]
 fn notices_reach_the_user() {

@@ -142,10 +142,12 @@ class Network:
         self.is_open = threading.Event()
         """New connections wait while this is clear."""
         self.is_open.set()
+        self.bytes_per_second: int | None = None
         self._port = server.port
         self._sockets: list[socket.socket] = []
         self._muted: set[socket.socket] = set()
         self._listener = socket.create_server(("127.0.0.1", 0))
+        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
         self.url = f"wss://127.0.0.1:{self._listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
         test.addCleanup(self._close)
@@ -180,4 +182,6 @@ class Network:
             while data := source.recv(65536):
                 if source not in self._muted:
                     sink.sendall(data)
+                if self.bytes_per_second:
+                    time.sleep(len(data) / self.bytes_per_second)
             sink.shutdown(socket.SHUT_WR)

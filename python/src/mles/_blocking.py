@@ -184,8 +184,9 @@ def publish(
     """Connects without the history, sends one message, and disconnects.
 
     If the name is in use, for example by another call, this call waits for it for up to 30 seconds.
-    `timeout` limits connecting and sending together. The other arguments are those of `connect`, and
-    the result and the errors are those of `Client.send`.
+    `timeout` limits connecting and sending together, and restarts while a large message is making
+    progress. The other arguments are those of `connect`, and the result and the errors are
+    those of `Client.send`.
     """
     return run_once(
         lambda: aio.publish(

@@ -84,6 +84,9 @@ class Driver:
         self._is_leaving = False  # The client is closing, or the program is exiting.
         self._lost_connections = 0
         self._no_attempt_before = -math.inf  # From Retry-After.
+        self._furthest_upload = 0, 0  # Accepted messages, and the length written after them.
+        self.uploaded_at = -math.inf
+        """When the upload of a large message last made progress."""
 
     async def start(self, timeout: float | None = None) -> None:
         """Returns when the client has joined."""
@@ -135,7 +138,8 @@ class Driver:
         if reports.first_awaited == first:
             self._give_up_reports()
 
-    async def send(self, data: str | bytes, timeout: float | None) -> str | None:
+    async def send(self, data: str | bytes, timeout: float | None, began: float | None = None) -> str | None:
+        began = began or time.monotonic()
         self._check_loop()
         self._raise_if_stopped()
         outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
@@ -143,7 +147,11 @@ class Driver:
         message.is_quiet = is_own_warning(data)
         self._notify()
         try:
-            await asyncio.wait([outcome], timeout=timeout)
+            while not outcome.done():
+                await asyncio.wait([outcome], timeout=self.time_left(timeout, began))
+                # Another caller's upload does not extend the wait for a message that can still be withdrawn.
+                if not message.is_written or self.time_left(timeout, began) == 0:
+                    break
         finally:
             self.protocol.outbox.withdraw(message)
         if outcome.done():
@@ -157,6 +165,10 @@ class Driver:
             raise Unconfirmed("the server has not confirmed the message in time; it may have arrived, or still arrive")
         cause = "earlier messages are still being sent" if self.protocol.is_joined else self._problem
         raise ConnectionError(f"the message was not sent to {self._host}: {cause}")
+
+    def time_left(self, timeout: float | None, began: float) -> float | None:
+        """A timeout restarts when an upload makes progress."""
+        return None if timeout is None else max(0, max(began, self.uploaded_at) + timeout - time.monotonic())
 
     async def receive(self, timeout: float | None) -> Message:
         self._check_loop()
@@ -310,7 +322,7 @@ class Driver:
             self._problem = describe_close(close.code)
             return self.protocol.closed(close.code, close.reason)
         if socket.protocol.close_sent is not None and socket.protocol.close_sent.code == 1009:
-            raise Refused("the channel contains a message above 16 MiB, which this client cannot receive")
+            raise Refused("the channel contains a message above 1 GiB, which this client cannot receive")
         return self.protocol.closed(_NORMAL_CLOSURE if socket.protocol.close_rcvd else None, "", socket.last_heard)
 
     async def _ask(self, socket: Socket, query: str) -> None:
@@ -377,8 +389,14 @@ class Driver:
             while True:
                 # A message that is taken for a closing connection would count as "may have arrived".
                 frame = self.protocol.next_frame() if socket.state is State.OPEN else None
-                await (self._changed.wait() if frame is None else socket.send(frame))
+                await (self._changed.wait() if frame is None else socket.upload(frame, self._note_upload))
         await asyncio.Event().wait()  # The reader ends the connection, after it has read what has arrived.
+
+    def _note_upload(self, length: int) -> None:
+        """Repeating an upload after a lost connection is no progress, until it gets further than before."""
+        upload = self.protocol.outbox.sent, length
+        if upload > self._furthest_upload:
+            self._furthest_upload, self.uploaded_at = upload, time.monotonic()
 
     async def _watch(self, socket: Socket) -> None:
         with contextlib.suppress(ConnectionClosed):

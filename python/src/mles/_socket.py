@@ -1,22 +1,25 @@
 """Opens a WebSocket, and notices when its other end has disappeared."""
 
 import asyncio
+import contextlib
 import logging
 import random
 import socket
 import ssl
 import time
+from collections.abc import Callable, Iterator
 from typing import cast
 from urllib.parse import urlsplit
 from urllib.request import getproxies, proxy_bypass
 
 from websockets.asyncio.client import ClientConnection, connect
-from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidStatus, ProxyError
+from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidState, InvalidStatus, ProxyError
 from websockets.typing import Subprotocol
 
 PING_SECONDS = 20.0
 """After this much silence the client sends a ping, and after twice as much it gives the connection up."""
-_MAX_FRAME_BYTES = 2**24 + 2**13
+_MAX_FRAME_BYTES = 2**30 + 2**13  # The most that a server can allow, with an envelope.
+_FRAGMENT_LENGTH = 2**16
 _OPEN_SECONDS = 10.0
 _CLOSE_SECONDS = 2.0
 # The debug log of websockets would show the header, with `auth` and the token.
@@ -26,10 +29,31 @@ _SILENT.setLevel(logging.CRITICAL)
 
 class Socket(ClientConnection):
     last_heard = 0.0
+    fragments_sent = 0
 
     def data_received(self, data: bytes) -> None:
         self.last_heard = time.monotonic()
         super().data_received(data)
+
+    async def upload(self, frame: str | bytes, on_progress: Callable[[int], None]) -> None:
+        """Sends a large message in fragments, because asyncio does not show the progress of one write with TLS."""
+
+        def fragments() -> Iterator[str | bytes]:
+            for start in range(0, len(frame), _FRAGMENT_LENGTH):
+                yield frame[start : start + _FRAGMENT_LENGTH]
+                self.fragments_sent += 1
+                on_progress(start + _FRAGMENT_LENGTH)
+
+        if len(frame) <= _FRAGMENT_LENGTH:
+            return await self.send(frame)
+        # Otherwise the system takes megabytes at once. Not every system has this option.
+        with contextlib.suppress(AttributeError, OSError):
+            tcp = self.transport.get_extra_info("socket")
+            tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, 2 * _FRAGMENT_LENGTH)
+        try:
+            await self.send(fragments())
+        except InvalidState:  # The server has closed the connection between two fragments.
+            await self.wait_closed()
 
     def supports(self, http_header: str) -> bool:
         return self.response is not None and "1" in self.response.headers.get_all(http_header)
@@ -47,11 +71,11 @@ class Socket(ClientConnection):
         if not self.supports("Mles-Live"):  # The original server would forward pings to the channel.
             self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             await asyncio.Event().wait()
-        steps, quiet_steps, before = 4, 0, (0.0, 0)
+        steps, quiet_steps, before = 4, 0, (0.0, 0, 0)
         steps_to_ping = 11
         while quiet_steps < 2 * steps:
             await asyncio.sleep(PING_SECONDS / steps)
-            state = self.last_heard, self.transport.get_write_buffer_size()
+            state = self.last_heard, self.fragments_sent, self.transport.get_write_buffer_size()
             is_waiting_for_program = not self.transport.is_reading()
             quiet_steps = quiet_steps + 1 if state == before and not is_waiting_for_program else 0
             before = state

@@ -174,14 +174,10 @@ async def publish(
 ) -> str | None:
     """Connects, sends one message, and disconnects. `mles.publish` describes the arguments."""
     began = time.monotonic()
-
-    def remaining() -> float | None:
-        return None if timeout is None else timeout - (time.monotonic() - began)
-
     options = channel_options(link, channel=channel, name=name, key=key, secret=secret, last=0)
     driver = Driver(replace(options, waits_for_name=True), ssl, retry)
     await driver.start(timeout)
     try:
-        return await driver.send(data, remaining())
+        return await driver.send(data, timeout, began)
     finally:
-        await driver.close(remaining())
+        await driver.close(driver.time_left(timeout, began))

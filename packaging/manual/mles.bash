@@ -849,13 +849,17 @@ _mles() {
             return 0
             ;;
         mles__subcmd__history)
-            opts="-h --export --forget --backup --check --help"
+            opts="-h --export --files --forget --backup --check --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --export)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --files)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -137,7 +137,7 @@ complete -c mles -n "__fish_mles_using_subcommand pub" -l priority -d 'Priority:
 complete -c mles -n "__fish_mles_using_subcommand pub" -l tags -d 'Label the message with up to 10 tags, separated by commas' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l click -d 'Add a link to the message' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l caption -d 'Send this text together with the file of --file or --filename' -r
-complete -c mles -n "__fish_mles_using_subcommand pub" -l timeout -d 'Give up if the server is unreachable for this long, or has not accepted every message this long after the end of the input. Give seconds, or use ms, s, m or h, from 10ms to 24h. You can also set MLES_TIMEOUT. [default: no limit]' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l timeout -d 'Give up if the server is unreachable for this long, or has not accepted every message this long after the end of the input. The time restarts while a slow upload makes progress. Give seconds, or use ms, s, m or h, from 10ms to 24h. You can also set MLES_TIMEOUT. [default: no limit]' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l insecure -d 'Accept any certificate. Anyone on the network path can then read and change messages'
 complete -c mles -n "__fish_mles_using_subcommand pub" -l retry -d 'Keep trying if the first connection attempt fails'
 complete -c mles -n "__fish_mles_using_subcommand pub" -l names -d 'Start each message with the sender\'s name: "backup: done"'
@@ -198,6 +198,7 @@ complete -c mles -n "__fish_mles_using_subcommand secret" -l title -d 'Title of 
 complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Read the secret from this file instead of creating a new secret' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand history" -l export -d 'Print the messages of this channel, one JSON object per line' -r
+complete -c mles -n "__fish_mles_using_subcommand history" -l files -d 'With --export: save the channel\'s photos and files in this directory instead. Existing files are never replaced, so you can repeat the command to add new files' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete the messages of this channel' -r
 complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read. The copy gets this name when it is complete and verified' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -l check -d 'Verify the file or backup, with every message and payload file. The exit status is 1 if anything is damaged or missing'

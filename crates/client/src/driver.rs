@@ -13,7 +13,7 @@ use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::client::link::Link;
 use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Output, Progress};
 use mles_common::io::address::Address;
-use mles_common::io::thread::{self, SERVICE};
+use mles_common::io::thread::{self, SERVICE, lock};
 use mles_common::tls::client_trust::client_config;
 use mles_common::websocket::Incoming;
 use mles_sansio::ConnId;
@@ -97,6 +97,7 @@ impl Handle {
             events: Vec::new(),
             joined: false,
             reports_deletions,
+            furthest_upload: Upload::default(),
         };
         spawn("client", move || driver.run()).map_err(Error::System)?;
         Ok(Self {
@@ -135,6 +136,14 @@ struct Driver {
     /// Whether the server has let the client in: it has sent something, or stayed silent for long enough.
     joined: bool,
     reports_deletions: bool,
+    furthest_upload: Upload,
+}
+
+/// How far the client has come with sending.
+#[derive(Default, PartialEq, PartialOrd)]
+struct Upload {
+    accepted_messages: u64,
+    bytes: usize,
 }
 
 enum Connection {
@@ -179,6 +188,7 @@ impl Driver {
                 let conn = self.conn;
                 self.handle(ClientEvent::Written { conn });
             }
+            self.note_upload();
             // A dial does not wait for the user.
             let room = if self.is_dialing() { EVENTS } else { turn.room };
             let reads = room > 0 || self.machine.awaits_answer();
@@ -196,6 +206,22 @@ impl Driver {
                 self.handle(ClientEvent::Timeout);
             }
             self.read(room);
+        }
+    }
+
+    /// Repeating an upload after a lost connection is no progress, until it gets further than before.
+    fn note_upload(&mut self) {
+        if let Connection::Open(socket) = &self.connection
+            && socket.partly_written() > 0
+        {
+            let upload = Upload {
+                accepted_messages: self.machine.progress().accepted(),
+                bytes: socket.partly_written(),
+            };
+            if upload > self.furthest_upload {
+                self.furthest_upload = upload;
+                *lock(&self.mailbox.uploaded_at) = Some(Instant::now());
+            }
         }
     }
 
@@ -342,7 +368,7 @@ impl Driver {
             Action::Send(_, frame) => self.put(|socket| socket.send(&frame)),
             Action::Close(_) => self.put(|socket| socket.close(1000)),
             Action::Drop(_) => self.connection = Connection::None,
-            // The socket has allowed more, for the envelope.
+            // The socket has allowed more, for the envelope, and has truncated the rest.
             Action::Tell(Event::Received(delivery))
                 if delivery.frame.payload.len() > self.target.max_message => {}
             Action::Tell(event) => {

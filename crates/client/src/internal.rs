@@ -1,8 +1,10 @@
 //! For the other crates of Mles. These items can change in any version.
 
 use std::future::poll_fn;
+use std::time::Instant;
 
 use mles_common::client::StorageProgress;
+use mles_common::io::thread::lock;
 
 use crate::blocking::{Client, block_on};
 use crate::inbox::Item;
@@ -26,4 +28,10 @@ pub fn next_event(client: &Client, not_stored: impl Fn()) -> Option<(Event, Opti
 #[must_use]
 pub fn storage(client: &Client) -> StorageProgress {
     client.0.0.progress.storage()
+}
+
+/// When a slow upload last made progress.
+#[must_use]
+pub fn uploaded_at(client: &Client) -> Option<Instant> {
+    *lock(&client.0.0.mailbox.uploaded_at)
 }

@@ -21,6 +21,8 @@ pub(crate) struct Mailbox {
     inner: Mutex<Inner>,
     /// Wakes the thread.
     wake_writer: UnixStream,
+    /// When a write that had to wait for the network last made progress.
+    pub(crate) uploaded_at: Mutex<Option<Instant>>,
     /// Disconnected after the last thread has ended.
     #[cfg(test)]
     pub(crate) life: Mutex<Option<std::sync::mpsc::Sender<()>>>,
@@ -68,6 +70,7 @@ impl Mailbox {
                 ..Inner::default()
             }),
             wake_writer,
+            uploaded_at: Mutex::default(),
             #[cfg(test)]
             life: Mutex::default(),
         }

@@ -29,6 +29,13 @@ pub(crate) struct Target {
     pub(crate) max_message: usize,
 }
 
+impl Target {
+    /// The largest message with its envelope. A longer frame may be truncated.
+    pub(crate) fn max_frame(&self) -> usize {
+        self.max_message.saturating_add(ENVELOPE_MAX)
+    }
+}
+
 pub(crate) struct Socket {
     pub(crate) stream: TcpStream,
     tls: ClientConnection,
@@ -127,7 +134,10 @@ impl Socket {
         self.answers_queries = upgrade.answers_queries();
         let has_entries = upgrade.has_entries();
         if has_entries {
-            let most = target.max_message.saturating_add(ENVELOPE_MAX);
+            // The envelope of a skipped message advances the position, so that no reconnect downloads it again.
+            // Four more bytes keep a truncated frame above the limit.
+            let most = target.max_frame().saturating_add(4);
+            self.reader.truncate_too_big();
             self.reader.set_max_message(most);
         }
         (self.upgrade, self.plain) = (None, rest);
@@ -227,6 +237,11 @@ impl Socket {
     fn wants_write(&self) -> bool {
         let is_queued = !self.output.is_empty() || self.pong.is_some();
         !self.is_broken && (is_queued || self.tls.wants_write())
+    }
+
+    /// How many bytes of an unfinished write have left the queue.
+    pub(crate) fn partly_written(&self) -> usize {
+        self.written
     }
 
     /// What to wait for.

@@ -20,7 +20,7 @@ use crate::program::{Program, ProgramEvent};
 use crate::{Step, show};
 
 mod alerts;
-mod files;
+pub(crate) mod files;
 mod terminal;
 
 use alerts::RecentMessages;

@@ -35,6 +35,9 @@ pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
         HistoryTask::Export(channel) => {
             let channel = listed(file, channel)?;
             let channel = &composed(file, &channel)?.unwrap_or(channel);
+            if let Some(folder) = &request.files {
+                return crate::history_files::run(file, channel, folder);
+            }
             let mut print = || {
                 export(file, channel, |entry| {
                     written = writeln!(stdout, "{}", line(channel, entry));

@@ -33,6 +33,8 @@ mod grant;
 mod held;
 #[cfg(feature = "history")]
 mod history;
+#[cfg(feature = "history")]
+mod history_files;
 mod input;
 mod invite;
 mod key_file;
@@ -145,6 +147,7 @@ fn options(config: &CommandConfig) -> Result<Options, String> {
         say(SECRET_AS_CHANNEL);
     }
     let mut options = Options::new(name, channel);
+    options.max_message = 1 << 30; // The most that a server can allow (M4.1).
     let (key, mut warnings) = config.key.read_with_warnings()?;
     let key_text = key
         .as_ref()

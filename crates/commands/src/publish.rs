@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
+use mles_client::internal::uploaded_at;
 use mles_common::client::private::sealed_size;
 use mles_common::client::{Event, Options};
 use mles_common::io::thread::lock;
@@ -101,7 +102,10 @@ pub(crate) fn run(
                 source.left_out(&client.take_left_out());
                 return publish.ended(End::Done, "", source.outcome());
             }
-            None => return Ok(publish.gave_up(given, accepted)),
+            None => match uploaded_at(client).filter(|at| *at > publish.since) {
+                Some(at) => publish.since = at,
+                None => return Ok(publish.gave_up(given, accepted)),
+            },
         }
     }
 }

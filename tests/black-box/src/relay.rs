@@ -5,6 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
+use std::time::Duration;
 
 use crate::lock;
 
@@ -26,7 +27,18 @@ impl Relay {
     /// To a server at this address.
     #[must_use]
     pub fn to(server: SocketAddr) -> Self {
+        Self::slow(server, Duration::ZERO)
+    }
+
+    /// The same, on a line that takes this time for each byte.
+    #[must_use]
+    pub fn slow(server: SocketAddr, per_byte: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        if !per_byte.is_zero() {
+            socket2::SockRef::from(&listener)
+                .set_recv_buffer_size(64 << 10)
+                .unwrap();
+        }
         let port = listener.local_addr().unwrap().port();
         let ways = Arc::new(Mutex::new(Vec::new()));
         let bytes = Arc::new(AtomicUsize::new(0));
@@ -34,7 +46,7 @@ impl Relay {
         thread::spawn(move || {
             for near in listener.incoming() {
                 if let Ok(far) = TcpStream::connect(server) {
-                    lock(&all).push(Way::between(near.unwrap(), far, &counter));
+                    lock(&all).push(Way::between(near.unwrap(), far, &counter, per_byte));
                 }
             }
         });
@@ -80,25 +92,37 @@ impl Relay {
 }
 
 impl Way {
-    fn between(near: TcpStream, far: TcpStream, bytes: &Arc<AtomicUsize>) -> Self {
+    fn between(
+        near: TcpStream,
+        far: TcpStream,
+        bytes: &Arc<AtomicUsize>,
+        per_byte: Duration,
+    ) -> Self {
         let clone = |stream: &TcpStream| stream.try_clone().unwrap();
         let silent = Arc::new(AtomicBool::new(false));
         let ends = [clone(&near), clone(&far)];
         for (from, to) in [(clone(&near), clone(&far)), (far, near)] {
             let (silent, bytes) = (silent.clone(), bytes.clone());
-            thread::spawn(move || pass_on(from, to, &silent, &bytes));
+            thread::spawn(move || pass_on(from, to, &silent, &bytes, per_byte));
         }
         Self { ends, silent }
     }
 }
 
-fn pass_on(mut from: TcpStream, mut to: TcpStream, silent: &AtomicBool, bytes: &AtomicUsize) {
+fn pass_on(
+    mut from: TcpStream,
+    mut to: TcpStream,
+    silent: &AtomicBool,
+    bytes: &AtomicUsize,
+    per_byte: Duration,
+) {
     let mut buffer = [0; 16 << 10];
     while let Ok(count @ 1..) = from.read(&mut buffer) {
         bytes.fetch_add(count, Ordering::Relaxed);
         if !silent.load(Ordering::Relaxed) && to.write_all(&buffer[..count]).is_err() {
             break;
         }
+        thread::sleep(per_byte * count as u32);
     }
     if !silent.load(Ordering::Relaxed) {
         let _ = to.shutdown(Shutdown::Both);

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use black_box::{Binary, Ended, Tool};
 
 mod catching_up;
+mod files;
 mod library;
 mod receiving;
 mod refusals;

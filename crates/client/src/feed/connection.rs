@@ -167,8 +167,10 @@ impl Reconnecting {
                 Ok(Some(Incoming::Message(frame))) => match self.progress.receive(&frame) {
                     Ok(updates) => {
                         self.was_connected = true;
+                        let is_whole = frame.payload.len() <= self.target.max_frame();
                         updates
                             .into_iter()
+                            .filter(|update| is_whole || !matches!(update, Update::Message { .. }))
                             .for_each(|it| self.queue.push(it, self.progress.cursor));
                         // The user may have kept this thread waiting.
                         deadline = Instant::now() + SILENCE;

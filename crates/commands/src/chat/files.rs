@@ -9,18 +9,18 @@ use mles_common::client::chat;
 use mles_sansio::Frame;
 
 /// The contents of a binary message.
-pub(super) struct Attachment<'a> {
+pub(crate) struct Attachment<'a> {
     /// The sender, if the message names one.
     pub(super) name: Option<&'a str>,
     /// What the chat calls it. `None` for bytes of an unknown kind.
     pub(super) label: Option<String>,
-    file_name: String,
-    pub(super) content: &'a [u8],
+    pub(crate) file_name: String,
+    pub(crate) content: &'a [u8],
     pub(super) caption: Option<&'a str>,
 }
 
 impl<'a> Attachment<'a> {
-    pub(super) fn of(payload: &'a [u8]) -> Self {
+    pub(crate) fn of(payload: &'a [u8]) -> Self {
         let (file, image) = (chat::file(payload), chat::image(payload));
         let is_unnamed_image = image.is_some() && file.is_some_and(|it| it.file_name.is_empty());
         let (name, label, file_name, content) = if let Some(file) =

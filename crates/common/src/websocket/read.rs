@@ -32,8 +32,7 @@ pub enum Incoming {
 pub struct Reader {
     sender: Sender,
     max_message: usize,
-    /// Whether messages above the limit are skipped.
-    skips: bool,
+    oversized: Oversized,
     /// Whether the message in progress is skipped.
     skipping: bool,
     phase: Phase,
@@ -43,6 +42,14 @@ pub struct Reader {
     message: Vec<u8>,
     /// The unmasked ping or close payload so far. Boxed, because an idle connection has none.
     control: Option<Box<ControlPayload>>,
+}
+
+/// What happens to a message above the limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Oversized {
+    Fail,
+    Skip,
+    Truncate,
 }
 
 /// The expected input.
@@ -92,15 +99,22 @@ impl Reader {
     /// Skips messages above the limit, instead of failing with [`Fault::TooBig`].
     #[must_use]
     pub fn skip_too_big(mut self) -> Self {
-        self.skips = true;
+        self.oversized = Oversized::Skip;
         self
+    }
+
+    /// Returns the start of each message above the limit. A text may lose three more bytes, to end with a whole
+    /// character. Only for the other crates of Mles.
+    #[doc(hidden)]
+    pub fn truncate_too_big(&mut self) {
+        self.oversized = Oversized::Truncate;
     }
 
     fn of(sender: Sender, max_message: usize) -> Self {
         Self {
             sender,
             max_message,
-            skips: false,
+            oversized: Oversized::Fail,
             skipping: false,
             phase: NEXT_FRAME,
             open: None,
@@ -182,8 +196,8 @@ impl Reader {
         if let Content::Data { kind, last } = payload.content {
             // M4.2: checks the declared length, before the payload arrives.
             let room = self.max_message.saturating_sub(self.message.len());
-            if payload.remaining > room as u64 {
-                if !self.skips {
+            if payload.remaining > room as u64 && self.oversized != Oversized::Truncate {
+                if self.oversized == Oversized::Fail {
                     return Err(Fault::TooBig);
                 }
                 self.skipping = true;
@@ -210,6 +224,12 @@ impl Reader {
         let complete = payload.remaining == 0;
         match payload.content {
             Content::Data { .. } if self.skipping => {}
+            Content::Data { kind, .. }
+                if self.oversized == Oversized::Truncate
+                    && self.message.len() + taken > self.max_message =>
+            {
+                self.truncate(kind, data);
+            }
             // A message in one piece is copied once.
             Content::Data { kind, last: true } if complete && self.message.is_empty() => {
                 self.finish_frame();
@@ -233,13 +253,14 @@ impl Reader {
         let control = self.finish_frame();
         let step = match payload.content {
             Content::Data { last: false, .. } => Step::Further,
-            Content::Data { .. } if self.skipping => {
+            Content::Data { .. } if self.skipping && self.message.is_empty() => {
                 self.open = None;
                 self.skipping = false;
                 Step::Further
             }
             Content::Data { kind, last: true } => {
                 self.open = None;
+                self.skipping = false;
                 Step::Complete(message(kind, self.take_message())?)
             }
             Content::Ping => Step::Complete(Incoming::Ping(control)),
@@ -283,6 +304,19 @@ impl Reader {
             self.message.reserve_exact(capacity - self.message.len());
         }
         self.message.extend_from_slice(data);
+    }
+
+    /// Fills the message up to the limit, and skips its rest.
+    fn truncate(&mut self, kind: Kind, data: &[u8]) {
+        let room = self.max_message.saturating_sub(self.message.len());
+        self.append(&data[..room], Some(0));
+        self.skipping = true;
+        if kind == Kind::Text
+            && let Err(error) = str::from_utf8(&self.message)
+            && error.error_len().is_none()
+        {
+            self.message.truncate(error.valid_up_to());
+        }
     }
 
     /// The complete message, without much unused capacity.

@@ -39,6 +39,8 @@ pub struct HistoryRequest {
     pub command: HistoryCommand,
     /// Whether to verify the file instead of listing its channels.
     pub checks: bool,
+    /// The directory in which an export saves files, instead of printing messages.
+    pub files: Option<PathBuf>,
 }
 
 /// List, export, delete, back up or verify channels in a history file.
@@ -58,6 +60,11 @@ struct History {
     /// Print the messages of this channel, one JSON object per line.
     #[arg(long, value_name = "CHANNEL", group = "task")]
     export: Option<String>,
+
+    /// With --export: save the channel's photos and files in this directory instead. Existing files
+    /// are never replaced, so you can repeat the command to add new files.
+    #[arg(long, value_name = "DIR", requires = "export", conflicts_with_all = ["forget", "backup", "check"])]
+    files: Option<PathBuf>,
 
     /// Delete the messages of this channel.
     #[arg(long, value_name = "CHANNEL", group = "task")]
@@ -88,10 +95,13 @@ impl HistoryCommand {
     /// `--help`, `--version`, or what is wrong, in one line.
     pub fn load(args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
         let request = HistoryRequest::load(args)?;
-        if request.as_ref().is_some_and(|request| request.checks) {
-            return Err(Exit::mistakes(&[
-                "--check: this program does not support it: run mles or mles-std".to_owned(),
-            ]));
+        if let Some(request) = &request
+            && (request.checks || request.files.is_some())
+        {
+            let option = if request.checks { "--check" } else { "--files" };
+            return Err(Exit::mistakes(&[format!(
+                "{option}: this program does not support it: run mles or mles-std"
+            )]));
         }
         Ok(request.map(|request| request.command))
     }
@@ -106,7 +116,10 @@ impl HistoryRequest {
         let args = hyphens::join_values(args, &["--export", "--forget"], command());
         let given: History = arguments::parse(args)?;
         let (file, backup) = (given.file, given.backup);
-        for path in [Some(&file), backup.as_ref()].into_iter().flatten() {
+        for path in [Some(&file), backup.as_ref(), given.files.as_ref()]
+            .into_iter()
+            .flatten()
+        {
             if let Some(hint) = mistyped(path).filter(|_| !path.exists()) {
                 return Err(Exit::mistakes(&[format!("'{}': {hint}", path.display())]));
             }
@@ -118,6 +131,7 @@ impl HistoryRequest {
         Ok(Some(Self {
             command: HistoryCommand { file, task },
             checks: given.check,
+            files: given.files,
         }))
     }
 }

@@ -121,8 +121,9 @@ pub(super) struct Pub {
     pub(super) binary: bool,
 
     /// Give up if the server is unreachable for this long, or has not accepted every message this
-    /// long after the end of the input. Give seconds, or use ms, s, m or h, from 10ms to 24h. You
-    /// can also set MLES_TIMEOUT. [default: no limit]
+    /// long after the end of the input. The time restarts while a slow upload makes progress.
+    /// Give seconds, or use ms, s, m or h, from 10ms to 24h. You can also set MLES_TIMEOUT.
+    /// [default: no limit]
     #[arg(long, value_name = "DURATION", verbatim_doc_comment)]
     pub(super) timeout: Option<OsString>,
 }

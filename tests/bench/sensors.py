@@ -24,6 +24,8 @@ from pathlib import Path
 from replica import running
 
 SENSORS = 50
+# These messages bring the write-ahead log to its lasting size. A file that grows needs more of the journal.
+FILLERS, FILLER = 200, "x" * 15000
 
 
 @contextmanager
@@ -45,17 +47,21 @@ def written(folder: Path) -> int:
     return 512 * int(Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6])
 
 
-def publish(ports: list[int], minutes: int) -> None:
-    context = ssl.create_default_context()
+def post(ports: list[int], channel: str, text: str) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    for port in ports:
+        with closing(http.client.HTTPSConnection("127.0.0.1", port, context=context)) as connection:
+            connection.request("POST", f"/mles/{channel}", text)
+            if (status := connection.getresponse().status) != 200:
+                sys.exit(f"a server answers with status {status}")
+
+
+def publish(ports: list[int], minutes: int) -> None:
     began = time.monotonic()
     for number in range(minutes * SENSORS):
         time.sleep(max(0, began + (number + 1) * 60 / SENSORS - time.monotonic()))
-        for port in ports:
-            with closing(http.client.HTTPSConnection("127.0.0.1", port, context=context)) as connection:
-                connection.request("POST", f"/mles/house.sensor{number % SENSORS}", f"{number:020}")
-                if (status := connection.getresponse().status) != 200:
-                    sys.exit(f"a server answers with status {status}")
+        post(ports, f"house.sensor{number % SENSORS}", f"{number:020}")
 
 
 def main() -> None:
@@ -71,6 +77,8 @@ def main() -> None:
             pairs = zip(options.programs, folders, strict=True)
             starts = (running(program, folder / "history.db") for program, folder in pairs)
             ports = [servers.enter_context(start).port for start in starts]
+            for _ in range(FILLERS):
+                post(ports, "filler", FILLER)
             publish(ports, options.warm_up)
             before = [written(folder) for folder in folders]
             publish(ports, options.minutes)
@@ -78,7 +86,7 @@ def main() -> None:
         for program, folder, count in zip(options.programs, folders, counts, strict=True):
             with closing(sqlite3.connect(folder / "history.db")) as file:
                 (archived,) = file.execute("SELECT count(*) FROM archived").fetchone()
-            if archived != (options.warm_up + options.minutes) * SENSORS:
+            if archived != FILLERS + (options.warm_up + options.minutes) * SENSORS:
                 sys.exit(f"{program} has archived only {archived} messages")
             print(f"{program}: {count * 1440 / options.minutes / 1e9:.2f} GB a day, {count / counts[0]:.2f} x the first")
 

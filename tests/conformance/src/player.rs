@@ -22,6 +22,9 @@ use crate::{
     Connection, DialerTest, Judged, Limits, Link, ServerTest, Session, Stop, lasted, random_digits,
 };
 
+/// A step with hundreds of messages takes a while if the server also serves other cases.
+const TIME_PER_EVENT: Duration = Duration::from_millis(50);
+
 struct Player<'a> {
     test: &'a mut ServerTest,
     sessions: BTreeMap<String, Session>,
@@ -166,6 +169,7 @@ impl Player<'_> {
         self.after = millis("after");
         let longer = self.after.or(millis("within")).unwrap_or_default();
         self.patience = self.test.patience() + longer * 5 / 4;
+        self.patience += TIME_PER_EVENT * step.events.len().saturating_sub(1) as u32;
         if step.options.is("start") {
             self.started = Instant::now();
         }

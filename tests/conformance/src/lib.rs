@@ -20,6 +20,7 @@ mod server_test;
 mod session;
 mod subject;
 mod target;
+mod throttle;
 mod transcript;
 pub mod wire;
 
@@ -35,4 +36,5 @@ pub use server_test::{ServerTest, lasted, random_digits};
 pub use session::{Event, Message, Session, listed};
 pub use subject::{Program, Subject, Via};
 pub use target::{Target, hash};
+pub use throttle::SendRate;
 pub use transcript::{Line, Transcript, Way, shown, shown_frame};

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::SendRate;
+
 /// The limits that cases have to know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(
@@ -27,6 +29,8 @@ pub struct Limits {
     pub per_ip_limit: Option<u64>,
     /// None if there is none.
     pub rate_limit: Option<u64>,
+    /// None if it is not declared.
+    pub send_rate: Option<SendRate>,
 }
 
 impl Default for Limits {
@@ -47,12 +51,13 @@ impl Default for Limits {
             filelimit: None,
             per_ip_limit: Some(256),
             rate_limit: None,
+            send_rate: None,
         }
     }
 }
 
 impl Limits {
-    /// What can be set.
+    /// The limits whose value is one number.
     const NAMES: &str = "limit, history-channel-bytes, history-bytes, max-message, outbox, replay-timeout, \
         handshake-timeout, header-timeout, ping-interval, probe-timeout, max-sessions, filelimit, per-ip-limit, rate-limit";
 
@@ -66,6 +71,10 @@ impl Limits {
     /// How many connections cases may have at a time, if they may have so many anyway.
     #[must_use]
     pub fn connections(&self, most: usize) -> usize {
+        if self.send_rate.is_some_and(SendRate::is_limited) {
+            // The cases run one at a time.
+            return 1;
+        }
         let limits = [self.max_sessions, self.filelimit].into_iter().flatten();
         let sessions = limits.min().unwrap_or(u64::MAX) / 2;
         usize::try_from(sessions).map_or(most, |sessions| most.min(sessions).max(1))
@@ -109,13 +118,22 @@ impl Limits {
             "filelimit" => self.filelimit = Some(count()?),
             "per-ip-limit" => self.per_ip_limit = Some(count()?).filter(|limit| *limit > 0),
             "rate-limit" => self.rate_limit = Some(count()?).filter(|limit| *limit > 0),
-            _ => return Err(format!("{name}: no such limit; there are {}", Self::NAMES)),
+            "send-rate" => {
+                let error = || format!("{text}: not a rate, such as 120/m,256MiB/h or none");
+                self.send_rate = Some(SendRate::parse(value).ok_or_else(error)?);
+            }
+            _ => {
+                return Err(format!(
+                    "{name}: no such limit; there are {}, send-rate",
+                    Self::NAMES
+                ));
+            }
         }
         Ok(())
     }
 }
 
-fn size(text: &str) -> Option<u64> {
+pub(crate) fn size(text: &str) -> Option<u64> {
     for (unit, shift) in [("KiB", 10), ("MiB", 20), ("GiB", 30)] {
         if let Some(number) = text.strip_suffix(unit) {
             return number.trim().parse::<u64>().ok()?.checked_shl(shift);
@@ -124,8 +142,14 @@ fn size(text: &str) -> Option<u64> {
     text.parse().ok()
 }
 
-fn time(text: &str) -> Option<Duration> {
-    for (unit, millis) in [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)] {
+pub(crate) fn time(text: &str) -> Option<Duration> {
+    for (unit, millis) in [
+        ("ms", 1),
+        ("s", 1000),
+        ("m", 60_000),
+        ("h", 3_600_000),
+        ("d", 86_400_000),
+    ] {
         if let Some(number) = text.strip_suffix(unit) {
             let count: u64 = number.trim().parse().ok()?;
             return Some(Duration::from_millis(count.checked_mul(millis)?));
@@ -169,7 +193,9 @@ mod tests {
 
     #[test]
     fn what_is_no_limit_is_refused() {
-        for text in "limit limits=3 limit=x outbox=1TB ping-interval=soon".split(' ') {
+        for text in "limit limits=3 limit=x outbox=1TB ping-interval=soon send-rate=7 send-rate=0/s"
+            .split(' ')
+        {
             assert!(Limits::default().set(text).is_err(), "{text}");
         }
     }

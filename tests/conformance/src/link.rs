@@ -59,7 +59,8 @@ pub struct Link {
 impl Link {
     /// This end of a connection with these nonces.
     #[must_use]
-    pub fn new(session: Session, nonces: [String; 2], key: String, channel: &str) -> Self {
+    pub fn new(mut session: Session, nonces: [String; 2], key: String, channel: &str) -> Self {
+        session.meter = None; // A8.1
         Self {
             session: session.hearing_announcements(),
             uid: random_uid(),

@@ -15,6 +15,7 @@ use crate::case::{Case, Stop, Verdict};
 use crate::cases::basics::{BASICS, Basic};
 use crate::cases::order::Goal;
 use crate::clause::{self, Clause, Level};
+use crate::throttle::ABOVE_THE_RATE;
 use crate::{Known, Subject, cases};
 
 use causes::Cause;
@@ -144,8 +145,8 @@ impl Report {
             let case = &verdict.case;
             (clause::rank(case.clause_id()), case.name.clone())
         });
-        let not_reached = Err(Stop::Skip(NOT_REACHED.into()));
-        let reached = verdicts.iter().filter(|it| it.result != not_reached);
+        let omitted = [NOT_REACHED, ABOVE_THE_RATE].map(|why| Err(Stop::Skip(why.into())));
+        let reached = verdicts.iter().filter(|it| !omitted.contains(&it.result));
         let reached: HashSet<_> = reached.map(|verdict| &verdict.case.name).collect();
         let mut left_out = cases::all();
         left_out.retain(|case| subject.is_judged_by(case) && !reached.contains(&case.name));

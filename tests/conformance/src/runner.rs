@@ -204,7 +204,10 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
     let (result, transcript) = match (subject, case.procedure()) {
         (Subject::Server(target), Procedure::Server(procedure)) => {
             let mut test = ServerTest::new(target.clone(), case);
-            let result = caught(|| procedure(&mut test));
+            let result = match target.throttle() {
+                Some(throttle) => throttle.run(|| caught(|| procedure(&mut test))),
+                None => caught(|| procedure(&mut test)),
+            };
             (result, test.transcript().clone())
         }
         (Subject::Client(program), Procedure::Client(procedure)) => {

@@ -17,6 +17,7 @@ use socket2::SockRef;
 use crate::case::{Case, Isolation, Judged, Stop, holds};
 use crate::connection::Connection;
 use crate::session::{Message, Session, listed};
+use crate::throttle::Meter;
 use crate::transcript::{Transcript, Way};
 use crate::wire::{End, Request, Response, Stream};
 use crate::{Limits, Target};
@@ -201,6 +202,7 @@ impl ServerTest {
         }
         let mut session = Session::new(connection, &response.body, true, &self.channel);
         session.dead_after = Some(self.limits().ping_interval * 4);
+        session.meter = self.target.throttle().cloned().map(Meter::new);
         Ok(session)
     }
 

@@ -1,5 +1,6 @@
 //! One end of a WebSocket: what a case has it say, and what it hears.
 
+mod event;
 mod message;
 
 use std::fmt;
@@ -7,50 +8,13 @@ use std::time::{Duration, Instant};
 
 use crate::case::holds;
 use crate::connection::Connection;
+use crate::throttle::Meter;
 use crate::transcript::{Way, shown, shown_frame};
 use crate::wire::{Close, Decoder, End, Frame, Opcode, Piece, Read};
 use crate::{Judged, Stop};
 
+pub use event::Event;
 pub use message::{Message, listed};
-
-/// What a session hears.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
-    /// A message.
-    Message(Message),
-    /// A ping.
-    Ping(Vec<u8>),
-    /// A pong.
-    Pong(Vec<u8>),
-    /// A close frame.
-    Close(Close),
-    /// The end of the connection.
-    End(End),
-}
-
-impl Event {
-    /// Whether it ends the session: a close frame, or the end of the connection.
-    pub(crate) fn is_last(&self) -> bool {
-        matches!(self, Self::Close(_) | Self::End(_))
-    }
-
-    /// Whether it is neither a ping nor a pong, which may come at any time.
-    pub(crate) fn is_news(&self) -> bool {
-        !matches!(self, Self::Ping(_) | Self::Pong(_))
-    }
-}
-
-impl fmt::Display for Event {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Message(message) => message.fmt(f),
-            Self::Ping(payload) => write!(f, "ping {}", shown(payload)),
-            Self::Pong(payload) => write!(f, "pong {}", shown(payload)),
-            Self::Close(close) => close.fmt(f),
-            Self::End(end) => end.fmt(f),
-        }
-    }
-}
 
 /// One end of a WebSocket.
 #[derive(Debug)]
@@ -78,6 +42,8 @@ pub struct Session {
     silence: Duration,
     /// The payload of the latest ping.
     pub(crate) pinged_with: Vec<u8>,
+    /// Counts the messages if a send rate applies to them.
+    pub(crate) meter: Option<Meter>,
 }
 
 /// The longest frame that is taken from an implementation.
@@ -106,6 +72,7 @@ impl Session {
             spoke: Instant::now(),
             silence: Duration::ZERO,
             pinged_with: Vec::new(),
+            meter: None,
         }
     }
 
@@ -190,6 +157,9 @@ impl Session {
 
     /// Sends these bytes, whatever they are.
     pub fn send_bytes(&mut self, bytes: &[u8], what: &str) -> Judged {
+        if let Some(meter) = &mut self.meter {
+            meter.charge(bytes)?;
+        }
         self.silence = self.silence.max(self.spoke.elapsed());
         self.spoke = Instant::now();
         self.connection.send(bytes, what)

@@ -4,7 +4,7 @@ mod handshake;
 
 use std::hash::Hasher as _;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use mles_common::io::address::Address;
@@ -14,6 +14,7 @@ use siphasher::sip::SipHasher24;
 use socket2::{Domain, Socket, Type};
 
 use crate::Limits;
+use crate::throttle::Throttle;
 use crate::wire::{Trust, client_config};
 
 /// Where the server is, whom to believe that it is the one, and what is known of it.
@@ -44,6 +45,7 @@ pub struct Target {
     pub patience: Duration,
     /// What to run to have the server shut down.
     pub shutdown: Option<String>,
+    throttle: OnceLock<Arc<Throttle>>,
 }
 
 impl Target {
@@ -71,7 +73,14 @@ impl Target {
             limits: Limits::default(),
             patience: Duration::from_secs(4),
             shutdown: None,
+            throttle: OnceLock::new(),
         })
+    }
+
+    /// The throttle for the server's send rate, if the limits declare one.
+    pub(crate) fn throttle(&self) -> Option<&Arc<Throttle>> {
+        let rate = self.limits.send_rate.filter(|rate| rate.is_limited())?;
+        Some(self.throttle.get_or_init(|| Throttle::new(rate).into()))
     }
 
     /// Whether it is on this machine, whose connections a server does not limit for coming from one source (X1.12).

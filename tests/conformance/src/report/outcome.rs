@@ -116,6 +116,7 @@ mod tests {
     use super::*;
     use crate::report::NOT_REACHED;
     use crate::report::Status::{Fail, Inconclusive, Pass, Skip};
+    use crate::throttle::ABOVE_THE_RATE;
     use crate::wire::Trust;
     use crate::{Stop, Subject, Target, cases, untried};
 
@@ -153,6 +154,13 @@ mod tests {
             ("J2.9", &fails, "", [Pass, Pass], 0), // a SHOULD
             ("E2.1", &fails, "E2.1/nothing-else", [Fail, Fail], 0), // the other case is a SHOULD
             ("E3.1", &Stop::Skip(String::new()), "", [Pass, Pass], 0),
+            (
+                "M4.1",
+                &Stop::Skip(ABOVE_THE_RATE.into()),
+                "",
+                [Skip, Skip],
+                0,
+            ),
             ("X1.9", &unclear, "", [Pass, Inconclusive], 3),
             ("J1.3", &unclear, "J1.2", [Inconclusive; 2], 0), // which it needs
             ("X1.9", &Stop::Skip(NOT_REACHED.into()), "", [Pass, Skip], 0),

@@ -49,6 +49,13 @@ impl ServerTest {
         skip_if(is_full, why)
     }
 
+    /// Skips the case unless the send rate allows these messages, which no session counts.
+    pub(crate) fn may_send(&self, messages: u32, bytes: usize) -> Judged {
+        self.target
+            .throttle()
+            .map_or(Ok(()), |throttle| throttle.charge(messages, bytes))
+    }
+
     /// The bytes of history that a channel of the case can rely on.
     pub(crate) fn history_bytes(&self) -> u64 {
         let limits = self.limits();

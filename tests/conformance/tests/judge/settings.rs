@@ -19,6 +19,35 @@ fn a_send_rate_is_reported_in_place_of_failures() {
     }
 }
 
+#[test]
+fn the_tester_stays_within_a_declared_send_rate() {
+    let rate = "send-rate=30/s,1MiB/s";
+    let server = Launch::new(&STD).args(&[format!("--{rate}")]).start();
+    let tester = Tester::of(server.address());
+    // Together, these cases exceed the rate, and a request above the rate would get 429.
+    let cases = "--only Q3.2 --only Q3.3 --only Q3.5 --only Q5.1 --only M3.3/newest-messages";
+    tester
+        .run(&format!("--set {rate} {cases} --json report"))
+        .exits(0)
+        .has(ADVICE)
+        .lacks("does not have plain HTTP");
+    assert!(
+        tester
+            .cases_with("status", "skip")
+            .contains(&"M3.3/newest-messages".into())
+    );
+}
+
+#[test]
+fn a_user_can_deny_that_a_slow_server_has_a_send_rate() {
+    let server = Launch::new(&STD).args(&["--send-rate", "1/h"]).start();
+    let args = "--patience 1 --only M1.2 --set send-rate=none";
+    Tester::of(server.address())
+        .run(args)
+        .has("M1.2/")
+        .lacks(ADVICE);
+}
+
 fn website(files: &TempDir) -> String {
     files.file("index.html", "Welcome");
     files.file("404.html", "Not here");
@@ -35,7 +64,8 @@ fn a_website_or_another_api_fails_no_case() {
     }
 }
 
-/// The tester names the send rate of this configuration, and passes both servers without the rate.
+/// The tester names the send rate of this configuration, keeps to it, and passes both servers
+/// in all cases without the rate.
 fn passes_without_its_rate(config: &str, options: &str) {
     let _turn = turn();
     for binary in [SMOL, STD] {
@@ -53,6 +83,8 @@ fn passes_without_its_rate(config: &str, options: &str) {
         };
         let (limited, tester) = start("");
         tester.refuses("--insecure --key-file key --only M", ADVICE);
+        let declared = "--key-file key --set send-rate=120/m,256MiB/h";
+        is_right(&tester, declared, "--only M1.2 --only M4.1", ADVICE);
         drop(limited);
         let (_server, tester) = start(ADVICE);
         is_right(

@@ -19,6 +19,7 @@ fn stays_unread(test: &mut ServerTest) -> Judged {
     let wait = test.limits().probe_timeout;
     let why = "an incumbent is probed for less than a second: too short to tell";
     skip_if(wait < Duration::from_secs(1), why)?;
+    test.may_send((MOST / 1000) as u32, MOST)?;
     let (mut alice, _bob) = test.pair()?;
     alice.answers_pings = false;
     let mut newcomer = test.open("newcomer")?;

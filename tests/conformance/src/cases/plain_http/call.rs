@@ -152,6 +152,9 @@ impl Call {
 
     /// Sends the request on this connection.
     pub(crate) fn open_on(&self, test: &ServerTest, connection: Connection) -> Judged<Exchange> {
+        if matches!(self.method, "POST" | "PUT") {
+            test.may_send(1, self.body.len())?;
+        }
         let mut exchange = Exchange {
             connection,
             response: Response::new(0),

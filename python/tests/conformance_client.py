@@ -23,10 +23,13 @@ def read_lines(client: mles.aio.Client, loop: asyncio.AbstractEventLoop) -> None
 
 
 async def main() -> None:
-    secret = environ.get("MLES_SECRET")
+    link, secret = environ["MLES_URL"], environ.get("MLES_SECRET")
+    channel = environ["MLES_CHANNEL"] if secret is None else None
+    if secret is not None and secret.startswith("wss://"):
+        link, secret = secret, None
     async with mles.aio.connect(
-        environ["MLES_URL"],
-        channel=environ["MLES_CHANNEL"] if secret is None else None,
+        link,
+        channel=channel,
         name=environ["MLES_UID"],
         key=environ.get("MLES_KEY"),
         secret=secret,

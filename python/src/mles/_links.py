@@ -24,7 +24,7 @@ class Link:
 
 
 def read_link(text: str) -> Link:
-    """Reads a link or a server's address. Raises ValueError if D2.2 or D2.3 forbids joining."""
+    """Reads a link or a server's address. Raises ValueError if D2.2, D2.3 or Y4.2 forbids joining."""
     address, fragment = _repair(text)
     if _exposes_secret(address):
         raise ValueError("the link was changed so that the server would see the secret: replace %23 with #")
@@ -35,6 +35,8 @@ def read_link(text: str) -> Link:
         raise ValueError("the secret in the link is damaged: copy the whole link again")
     if secret is not None and "channel" in fields:
         raise ValueError("the link contains both a secret and a channel")
+    if secret is not None and fields.get("person") == "1":
+        raise ValueError("this link pairs devices, and is not the link of a channel")
     return Link(address, fields.get("channel"), fields.get("name"), fields.get("title"), fields.get("key"), secret)
 
 

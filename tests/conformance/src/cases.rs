@@ -15,6 +15,7 @@ mod join;
 mod keep_alive;
 mod messages;
 pub mod needs;
+mod operator;
 pub mod order;
 pub mod original;
 mod peering;
@@ -55,6 +56,7 @@ pub fn all() -> Vec<Case> {
         archive::cases(),
         push::cases(),
         devices::cases(),
+        operator::cases(),
         original::cases(),
     ]
     .concat();

@@ -33,7 +33,7 @@ pub struct ClientTest {
     pub uid: String,
     /// The key that it is told.
     pub key: Option<String>,
-    /// The value of `MLES_SECRET`.
+    /// The value of `MLES_SECRET`, in which `{URL}` stands for the tester's address.
     pub(crate) secret: Option<String>,
     /// What follows the port in `MLES_URL`.
     pub(crate) path: String,
@@ -79,7 +79,8 @@ impl ClientTest {
             ("MLES_CHANNEL", &self.channel),
             ("MLES_CA", &ca),
         ];
-        variables.extend(self.secret.as_deref().map(|it| ("MLES_SECRET", it)));
+        let secret = self.secret.as_ref().map(|text| text.replace("{URL}", &url));
+        variables.extend(secret.as_deref().map(|it| ("MLES_SECRET", it)));
         self.lines =
             Some(process.start("client", &variables, self.key.as_deref(), Stdio::piped())?);
         Ok(())

@@ -12,6 +12,7 @@ use serde_json::Value;
 use socket2::{Domain, Socket, Type};
 
 use crate::case::{Case, Judged, Stop, holds};
+use crate::cases::access::replace_file;
 use crate::link::{Heard, Link, random_uid};
 pub use crate::process::Dial;
 use crate::process::{Process, broken};
@@ -40,6 +41,8 @@ pub struct DialerTest {
     pub key: Option<String>,
     /// Whether the server is told the file of keys.
     pub(crate) has_rules: bool,
+    /// Whether the server gets its peers in a file instead of `MLES_PEER`.
+    pub(crate) has_peers_file: bool,
     /// Further environment variables of the server.
     pub(crate) variables: BTreeMap<&'static str, String>,
 }
@@ -54,6 +57,7 @@ impl DialerTest {
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             key: None,
             has_rules: false,
+            has_peers_file: false,
             variables: BTreeMap::new(),
         }
     }
@@ -77,9 +81,17 @@ impl DialerTest {
             self.urls.push(url);
         }
         let address = free_address().map_err(broken("no address for it"))?;
+        let mut listed = &self.urls[..peers];
+        if self.has_peers_file {
+            let file = self.process.peers_file();
+            replace_file(&file, &(listed.join("\n") + "\n"))?;
+            self.variables
+                .insert("MLES_PEERS_FILE", file.display().to_string());
+            listed = &[];
+        }
         let variables: [(&str, &str); 5] = [
             ("MLES_LISTEN", &*address.to_string()),
-            ("MLES_PEER", &self.urls[..peers].join(",")),
+            ("MLES_PEER", &listed.join(",")),
             ("MLES_BRIDGE", &self.urls[peers..].join(",")),
             ("MLES_PEER_KEY", PEER_KEY),
             ("MLES_PEER_CA", &self.process.ca.display().to_string()),
@@ -188,7 +200,7 @@ impl DialerTest {
 
 /// An address that nobody listens on. Systems give ports this low to no outgoing connection, so that it stays free until
 /// the server listens there.
-fn free_address() -> std::io::Result<SocketAddr> {
+pub(crate) fn free_address() -> std::io::Result<SocketAddr> {
     const FIRST: u64 = 10_000;
     const COUNT: u64 = 20_000;
     const TRIES: u32 = 100;

@@ -87,6 +87,11 @@ impl Process {
         self.has_connected.load(Relaxed)
     }
 
+    /// The file for the peers of a server.
+    pub(crate) fn peers_file(&self) -> PathBuf {
+        self.ca.with_extension("peers")
+    }
+
     /// The file for the rules of a server.
     pub(crate) fn keys_file(&self) -> PathBuf {
         self.ca.with_extension("keys")
@@ -208,6 +213,7 @@ impl Drop for Process {
         }
         let _ = std::fs::remove_file(&self.ca);
         let _ = std::fs::remove_file(self.keys_file());
+        let _ = std::fs::remove_file(self.peers_file());
     }
 }
 

@@ -45,6 +45,8 @@ pub struct Target {
     pub patience: Duration,
     /// What to run to have the server shut down.
     pub shutdown: Option<String>,
+    /// The command that blocks all clients of the channel in `MLES_CHANNEL`.
+    pub block: Option<String>,
     throttle: OnceLock<Arc<Throttle>>,
 }
 
@@ -73,6 +75,7 @@ impl Target {
             limits: Limits::default(),
             patience: Duration::from_secs(4),
             shutdown: None,
+            block: None,
             throttle: OnceLock::new(),
         })
     }

@@ -83,6 +83,7 @@ impl Values {
         let words: Vec<_> = expression.split(' ').collect();
         let value = match words[0].split_once('.') {
             Some((name, "at")) => id(&self.get(name))?,
+            Some((name, "server")) => json!(id(&self.get(name))?.as_str()?.split_once('.')?.0),
             Some((name, member)) => self.get(name).get(member)?.clone(),
             None => self.get(words[0]),
         };

@@ -139,11 +139,15 @@ fn with_keys(rules: &str) -> String {
 }
 
 fn write(file: &Path, rules: &str) -> Judged {
-    // In one step, so that the server never reads a part of it.
+    replace_file(file, &with_keys(rules))
+}
+
+/// Replaces a file in one step, so that the server never reads a part of it.
+pub(crate) fn replace_file(file: &Path, text: &str) -> Judged {
     let new = file.with_extension("new");
-    let written = std::fs::write(&new, with_keys(rules));
+    let written = std::fs::write(&new, text);
     let replaced = written.and_then(|()| std::fs::rename(&new, file));
-    replaced.map_err(broken("the file of keys cannot be written"))
+    replaced.map_err(broken(&file.to_string_lossy()))
 }
 
 /// The key of the rules with this label.

@@ -14,6 +14,9 @@ use super::plain_http::{detection_channel, has_history};
 use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::{ServerTest, skip_if};
 
+pub(crate) const DELETIONS_LIMITED: &str =
+    "the server limits deletions (V3.2): try again in a minute";
+
 pub(super) fn cases() -> Vec<Case> {
     [
         replay::cases(),

@@ -144,7 +144,7 @@ pub const STEPS: &[Step] = &[
         goal: Complete,
         title: "Close with the code and a reason that fit",
         cases: "X1.3 X1.1 X1.5/nothing-follows X2.2 X2.3 X2.4 L1.1/closed-by-the-server J1.8/closed-by-the-server \
-                J1.6/violation X1.6/behind-a-refused-header",
+                J1.6/violation X1.6/behind-a-refused-header A9",
     },
     Step {
         name: "timers",
@@ -174,7 +174,7 @@ pub const STEPS: &[Step] = &[
                 M4.6 L1.1/nothing-behind-a-close-frame L2.6 L3 K1.3 K1.4/lagging K1.5/signs-of-life X1.5 X1.6 X1.7 \
                 T1.2/nothing-older X1.2 X1.1/1000-answer X1.3/1000-answer X1.1/1002-violation X1.3/1002-violation \
                 X1.1/1007-not-utf-8 X1.3/1007-not-utf-8 X1.1/1009-too-big X1.3/1009-too-big X1.1/4008-lagging \
-                X1.3/4008-lagging",
+                X1.3/4008-lagging L2.2/flood L2.7/key-update",
     },
     Step {
         name: "shutdown",
@@ -216,7 +216,7 @@ pub const STEPS: &[Step] = &[
         name: "network",
         goal: Interoperable,
         title: "Handle several peers, turns, rings and merging",
-        cases: "G1.5/answers U1.1 U1.2 U1.4 C W E3.1/during-the-wait R G",
+        cases: "G1.5/answers U1.1 U1.2 U1.4 U1.5 C W E3.1/during-the-wait R G",
     },
     Step {
         name: "bridges",
@@ -259,7 +259,7 @@ pub const STEPS: &[Step] = &[
         name: "private",
         goal: Interoperable,
         title: "Encrypt private channels",
-        cases: "D",
+        cases: "D Y4.2",
     },
     Step {
         name: "strict-http",
@@ -268,7 +268,7 @@ pub const STEPS: &[Step] = &[
         cases: "Q1.1/400-name Q1.1/404-other-path Q1.1/405-messages Q1.2/405-sender Q1.6/404-secret Q2.3/400-name \
                 Q3.1/400-empty Q3.1/400-incomplete Q3.1/401-before-continue Q3.1/411-no-length Q3.1/413-too-large \
                 Q3.1/415-encoded Q3.1/largest Q3.6/above-1-mib Q3.10 Q4.1/1002-message Q4.1/other-type Q5.1/400-values \
-                Q5.3 Q5.4 V6.1/4-mib V6.1/50-by-default V6.1/404-unknown-id V6.4/404-unknown V6.5/404-unknown",
+                Q1.3 Q5.3 Q5.4 V6.1/4-mib V6.1/50-by-default V6.1/404-unknown-id V6.4/404-unknown V6.5/404-unknown",
     },
     Step {
         name: "devices",

@@ -2,9 +2,7 @@
 
 const CLOCKS: &str = "the tester cannot set the server's clock";
 
-const BLOCKS: &str = "only a server's operator can block a client";
-
-const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no links and does not pair";
+const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no further channels and does not pair";
 
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
@@ -36,8 +34,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "A8.5",
         "how long a client waits before it closes is not bounded, so no wait shows a violation",
     ),
-    ("A9.1", BLOCKS),
-    ("A9.2", BLOCKS),
+    (
+        "A9.1",
+        "it only permits blocks; A9.2 says what a blocked client sees",
+    ),
     (
         "D4.2",
         "a client prints only payloads for the tester, so the sender and the time of a message do not show",
@@ -92,14 +92,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "N3.5",
         "the warnings follow only from the optional limits of N3.4",
     ),
-    (
-        "Q1.3",
-        "it is about a second port without TLS, and the tester knows only the address for WebSockets",
-    ),
-    (
-        "U1.5",
-        "how an operator changes the list of a server that runs is each server's own affair",
-    ),
     ("V2.5", "the tester cannot make the server's disk fail"),
     (
         "V2.6",
@@ -108,10 +100,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     (
         "V3.5",
         "it shows only on a bridge, and a running server cannot be told to open one to the tester",
-    ),
-    (
-        "V3.7",
-        "filling the log takes about 40,000 deletions, which would displace the server's real ones",
     ),
     (
         "V4.4",
@@ -155,7 +143,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ),
     ("Y3.6", PAIRING),
     ("Y4.1", PAIRING),
-    ("Y4.2", PAIRING),
     ("Y4.3", PAIRING),
     ("Y5.1", PAIRING),
     ("Y5.2", PAIRING),

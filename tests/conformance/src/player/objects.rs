@@ -9,6 +9,7 @@ use super::Player;
 use super::http::{fields, values};
 use crate::case::holds;
 use crate::cases::access::key_of;
+use crate::cases::archive::DELETIONS_LIMITED;
 use crate::cases::plain_http::call::{Call, Key, has_field, has_status, lines_in, object_in, path};
 use crate::server_test::skip_if;
 use crate::{Event, Judged, Stop};
@@ -69,6 +70,10 @@ impl Player<'_> {
             call = call.with(name, lines.join(", "));
         }
         let response = call.send(self.test)?;
+        skip_if(
+            action.is("delete") && response.status == 429,
+            DELETIONS_LIMITED,
+        )?;
         let is_served = action.is("unless_served") && (200..300).contains(&response.status);
         skip_if(
             is_served,

@@ -30,8 +30,9 @@ impl Report {
         let found = |name: &'static str| {
             let is_about_it = |page: &str| page.strip_suffix(".md") == Some(name);
             let verdicts = self.verdicts.iter();
-            // Any client with entries can pass the cases of V1.5.
-            let verdicts = verdicts.filter(|verdict| verdict.case.clause_id() != "V1.5");
+            // A client can pass these clauses without their extensions.
+            let verdicts =
+                verdicts.filter(|verdict| !["V1.5", "Y4.2"].contains(&verdict.case.clause_id()));
             let mut verdicts = verdicts.filter(|it| is_about_it(it.case.clause().document));
             let mut statuses = verdicts.clone().map(|it| it.status());
             let has = statuses.any(|it| matches!(it, Status::Pass | Status::Fail));

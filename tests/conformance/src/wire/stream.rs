@@ -200,6 +200,13 @@ impl Stream {
         }
     }
 
+    /// Requests a TLS key update with the next write. Returns false without TLS 1.3.
+    pub(crate) fn update_keys(&mut self) -> bool {
+        self.tls
+            .as_mut()
+            .is_some_and(|tls| tls.refresh_traffic_keys().is_ok())
+    }
+
     /// Says the end of TLS, and lets the other end find the end of the stream.
     pub fn finish(&mut self) {
         if let Some(tls) = &mut self.tls {

@@ -112,7 +112,8 @@ fn needs_entries(case: &Case) -> bool {
 
 /// Whether a case is about private channels in clients.
 fn needs_secret(case: &Case) -> bool {
-    case.is_about_clients() && case.clause().document == "private.md"
+    case.is_about_clients()
+        && (case.clause().document == "private.md" || case.clause_id() == "Y4.2")
 }
 
 /// Asserts that the client skips all these cases for one reason, which names the extension.

@@ -202,6 +202,11 @@ impl Right {
         target.key = has_keys.then(|| KEY.to_owned());
         let peer_key = has_keys.then(|| PEER_KEY.1.to_owned());
         target.peer_key = peer_key.or(is_open.then(String::new));
+        target.block = Some(format!(
+            r#"XDG_DATA_HOME='{}' '{}' kick --channel "$MLES_CHANNEL""#,
+            server.home().path().display(),
+            self.binary.path().display()
+        ));
         let ends = case.isolation == Isolation::Last;
         target.shutdown = ends.then(|| format!("kill -TERM {}", server.id()));
         let verdict = run_one(&Subject::Server(Arc::new(target)), case);

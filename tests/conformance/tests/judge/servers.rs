@@ -153,7 +153,7 @@ fn the_example_is_right() {
 fn the_example_is_right_on_a_stock_library() {
     let (_server, tester) = Example::start("interoperable.py", "--port=0");
     is_right(&tester, "--goal interoperable", "", "✓ interoperable");
-    is_right(&tester, "", "--only E3.2", "2 pass");
+    is_right(&tester, "", "--only E3.2", "4 pass");
 }
 
 /// The one to begin with has all that its README says, and goes as far.

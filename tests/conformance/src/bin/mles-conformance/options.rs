@@ -105,6 +105,9 @@ pub(crate) struct Options {
     /// A command that makes the server shut down, for the cases about that; they run last
     #[arg(long, value_name = "COMMAND")]
     shutdown_command: Option<String>,
+    /// A command that makes the server block all clients of the channel $MLES_CHANNEL
+    #[arg(long, value_name = "COMMAND")]
+    block_command: Option<String>,
     /// How many connections there may be at a time [default: 24; 48 to a server on this machine]
     #[arg(long, value_name = "COUNT")]
     connections: Option<usize>,
@@ -239,6 +242,7 @@ impl Options {
             target.limits.set(limit)?;
         }
         target.shutdown.clone_from(&self.shutdown_command);
+        target.block.clone_from(&self.block_command);
         target.patience = self.patience()?;
         target.check()?;
         Ok(target)
@@ -300,6 +304,8 @@ impl Options {
             words.extend(flag("--peering", self.peering));
             words.extend(flag("--rules", self.rules));
             words.extend(self.set.iter().map(|limit| format!("--set {limit}")));
+            let block = self.block_command.iter();
+            words.extend(block.map(|command| repeated("--block-command", command)));
             let shutdown = self.shutdown_command.iter();
             words.extend(shutdown.map(|it| repeated("--shutdown-command", it)));
         }

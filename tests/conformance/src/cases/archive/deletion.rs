@@ -106,8 +106,7 @@ fn request(test: &ServerTest, id: &str, token: Option<&str>, statuses: &[u16]) -
         .into_iter()
         .fold(call, |call, it| call.with("Mles-Token", it));
     let response = call.send(test)?;
-    let why = "the server limits deletions (V3.2): try again in a minute";
-    skip_if(response.status == 429, why)?;
+    skip_if(response.status == 429, super::DELETIONS_LIMITED)?;
     has_status(&response, statuses, call)
 }
 

@@ -60,6 +60,10 @@ pub(super) fn cases() -> Vec<Case> {
             .title("since contains the highest id of each server, even that of an announcement")
             .should()
             .lasts(reconnects),
+        case("E4.5/client-since-kept", since_kept)
+            .title("since keeps the highest ids after a duplicate, and those of earlier sessions")
+            .should()
+            .lasts(|_| Duration::from_secs(4)),
         case("E4.5/client-since-receipt", since_receipt)
             .title("since includes the ids of receipts")
             .should()
@@ -273,6 +277,20 @@ fn since(client: &mut ClientTest) -> Judged {
     member.deliver(&joined)?;
     let last = server.post(client, &mut member, HOME, "third")?;
     resumes_after(client, member, &[last, joined])
+}
+
+fn since_kept(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = Server::with_member(client)?;
+    let first = server.post(client, &mut member, OTHER, "first")?;
+    let second = server.post(client, &mut member, OTHER, "second")?;
+    close(member.session, 1012)?;
+    // The next server is behind, and receives the first entry only now.
+    let mut member = Member::reconnected(client)?;
+    server.evict();
+    server.join(&mut member)?;
+    member.deliver(&first)?;
+    let last = server.post(client, &mut member, HOME, "third")?;
+    resumes_after(client, member, &[second, last])
 }
 
 fn since_receipt(client: &mut ClientTest) -> Judged {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::server::Member;
-use super::{AGAIN, close, has_auth};
+use super::{AGAIN, AWAY, close, has_auth};
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::ClientTest;
 use crate::session::{Message, Session};
@@ -15,6 +15,12 @@ pub(super) fn cases() -> Vec<Case> {
         case("A1.1/client-any-length", any_length)
             .title("auth is right for whole blocks, long input, and any characters")
             .lasts(briefly),
+        case("A1.1/client-reconnects", auth_again)
+            .title("auth is right after a reconnect, too")
+            .lasts(briefly),
+        case("X2.4/client-after-a-reconnect", refused_later)
+            .title("a client stays away after 4001, even if an earlier session has worked")
+            .lasts(|_| AWAY),
         case("H2.1/client-no-room", no_room)
             .title("a client omits optional fields if its names leave no room for them"),
         case("J2.1/client-announcements", announcements)
@@ -58,6 +64,21 @@ fn any_length(client: &mut ClientTest) -> Judged {
         has_auth(client, &client.joiner(client.patience())?.1)?;
     }
     Ok(())
+}
+
+fn auth_again(client: &mut ClientTest) -> Judged {
+    client.key = Some("the key".into());
+    close(client.member()?, 1012)?;
+    has_auth(client, &client.joiner(AGAIN).map_err(Stop::on_the_way)?.1)
+}
+
+fn refused_later(client: &mut ClientTest) -> Judged {
+    let mut session = client.member()?;
+    prints_each(client, &mut session, &["hello"]).map_err(Stop::on_the_way)?;
+    close(session, 1012)?;
+    close(client.joiner(AGAIN).map_err(Stop::on_the_way)?.0, 4001)?;
+    let is_away = client.process.accept(AWAY)?.is_none();
+    holds(is_away, "no further connection", "it connects again")
 }
 
 fn no_room(client: &mut ClientTest) -> Judged {

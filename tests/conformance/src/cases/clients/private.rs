@@ -41,6 +41,8 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a client joins no channel if its secret is damaged"),
         case("D2.3/client-address", address)
             .title("a client does not connect to an address that contains a secret"),
+        case("Y4.2/client-pairing-link", pairing_link)
+            .title("a client does not join the channel of a pairing link"),
         case("D2.4/client-log", log)
             .title("a client does not print its secret")
             .lasts(reconnects),
@@ -426,6 +428,28 @@ fn address(client: &mut ClientTest) -> Judged {
         holds(dial.is_none(), expected, "it connects")?;
     }
     Ok(())
+}
+
+fn pairing_link(client: &mut ClientTest) -> Judged {
+    start(client)?;
+    let secret = ClientTest::secret();
+    let mut joins = |fields: &str| -> Judged<bool> {
+        client.secret = Some(format!("{{URL}}/mles/#secret={}{fields}", secret.text));
+        client.restart()?;
+        let dial = client.dial_unless_ended(client.patience())?;
+        let member = dial.and_then(|dial| Member::upgrade(dial).ok());
+        Ok(member.is_some_and(|member| member.field("channel") == secret.channel))
+    };
+    if !joins("").map_err(Stop::on_the_way)? {
+        return Err(Stop::Skip(
+            "the client accepts no link as MLES_SECRET".into(),
+        ));
+    }
+    holds(
+        !joins("&person=1")?,
+        "the client refuses the link",
+        "it joins",
+    )
 }
 
 fn never_prints(client: &ClientTest, text: &str, what: &str) -> Judged {

@@ -19,6 +19,9 @@ pub(super) fn cases() -> Vec<Case> {
         case("E4.2/client-continues", continues)
             .title("after a reconnect, a client sends exactly the messages that the server lacks")
             .lasts(reconnects),
+        case("E4.2/client-lost-twice", lost_twice)
+            .title("a client sends a message a third time if the second attempt is lost too")
+            .lasts(|_| Duration::from_secs(4)),
         case("E4.3/client-receipt-ahead", receipt_ahead)
             .title("a client sends a message again even if another server's receipt covers it")
             .lasts(reconnects),
@@ -40,7 +43,10 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a client that reconnects after 1009 does not repeat the refused message")
             .lasts(|_| AWAY),
         case("E4.4/client-each-start", each_start)
-            .title("a client generates a new token at each start, and does not print it"),
+            .title("a client generates a new token at each start"),
+        case("E4.4/client-secret-token", secret_token)
+            .title("a client neither prints its token nor uses it as its mark")
+            .should(),
         case("E4.4/client-new-token", new_token)
             .title("a client draws a new token after it has used a server without entries")
             .lasts(reconnects),
@@ -120,6 +126,20 @@ fn continues(client: &mut ClientTest) -> Judged {
     server.take_line(client, &mut member, "the end").map(drop)
 }
 
+fn lost_twice(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    client.give("first")?;
+    member.sends("first").map_err(Stop::on_the_way)?;
+    for _ in 0..2 {
+        member = reconnect(client, member)?;
+        server.join(&mut member)?;
+        member.sends("first")?;
+    }
+    server.confirm(&mut member, Message::text("first"))?;
+    server.take_line(client, &mut member, "second").map(drop)
+}
+
 fn receipt_ahead(client: &mut ClientTest) -> Judged {
     let (mut server, mut member) = (Server::new(), start_counting(client)?);
     server.join(&mut member)?;
@@ -156,7 +176,7 @@ fn token(client: &mut ClientTest) -> Judged {
     )
 }
 
-fn each_start(client: &mut ClientTest) -> Judged {
+fn secret_token(client: &mut ClientTest) -> Judged {
     let (mut server, mut first) = Server::with_member(client)?;
     server.post(client, &mut first, HOME, "hello")?;
     let token = first.field("entries");
@@ -168,6 +188,12 @@ fn each_start(client: &mut ClientTest) -> Judged {
     if let Some(line) = client.line_containing(token) {
         return Err(Stop::fail("the client does not print its token", line));
     }
+    Ok(())
+}
+
+fn each_start(client: &mut ClientTest) -> Judged {
+    let first = Member::start(client)?;
+    let token = first.field("entries");
     let is_new = Member::start(client)?.field("entries") != token;
     holds(is_new, "a new token", format!("{token:?} again"))
 }

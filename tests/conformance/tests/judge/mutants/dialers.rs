@@ -6,6 +6,7 @@ use super::*;
 pub(crate) fn mutants() -> Vec<Mutant> {
     let others = [
         bridges::mutants(),
+        pitfalls::started(),
         access::mutants(),
         feeds::with_rules(),
         push::with_service(),
@@ -38,6 +39,7 @@ fn choosing() -> Vec<Mutant> {
         .noticed_by("U1.2"),
         run_wrong("begins anew all the time", RESTARTS).noticed_by("U1.3"),
         run_wrong("begins anew once", "(RIGHT) & sleep 2; kill $!; RIGHT").noticed_by("U1.4"),
+run_wrong("reads its peers only once", r#"MLES_PEER=$(cat "$MLES_PEERS_FILE"); unset MLES_PEERS_FILE; RIGHT"#).noticed_by("U1.5"),
         run_wrong(
             "probes its peers in another order",
             r#"IFS=,; set -- $MLES_PEER; unset IFS; MLES_PEER="$1,$3,$2"; export MLES_PEER; RIGHT"#,

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// For `links-pitfalls.json` and `load.json`.
+/// For running servers.
 pub(super) fn mutants() -> Vec<Mutant> {
     vec![
         mutant("sends binary messages as text to a second link", || {
@@ -121,5 +121,47 @@ pub(super) fn mutants() -> Vec<Mutant> {
             loses(Up, |frame, _| frame.payload.starts_with(b"marker"))
         })
         .noticed_by("L2.2/flood"),
+// These cases end with the same text, which shows that the server still works.
+mutant("changes the last message of a story", || {
+changes(Up, |frame, _| {
+if let Ok(text) = std::str::from_utf8(&frame.payload) { frame.payload = text.replace("at last", "changed").into(); }
+})
+}).noticed_by("J1.3/probed-again J1.5/successor-stays J1.5/after-an-answered-probe J1.6/successor-stays \
+             J1.10/uid-free-afterwards L1.1/rejoins-repeatedly H3.1/not-after-the-join J3.6/keeps-messages \
+             C1.7/joined-after-a-leave S2.1/after-a-lost-link J1.7/other-pairs \
+             L1.1/only-that-channel J3.6/each-channel J2.7/only-to-the-joiner M1.5/two-senders \
+             E3.3/only-with-sent F1.5/each-link S1.1/have-of-a-peer \
+             T1.5/list-in-connection T1.5/any-case T1.5/further-fields J2.7/any-string J2.7/lone-surrogate \
+             E1.1/any-string M1.1/any-text H2.4/special-words E2.1/only-with-a-token E2.2/empty-since \
+             S1.3/numbers-of-any-size M3.2/equal-times E2.1/shorter-number"),
+mutant("sends no further receipt", || drops(Up, "at last")).noticed_by("E3.2/rejoins-without-sending E3.2/each-channel"),
+        mutant("loses a write", || {
+            without("alice", |_, frame| frame.payload.len() == 100_000)
+        })
+        .noticed_by("L2.7/key-update"),
+        mutant("closes a blocked client with 4001", || {
+            on(Down, Opcode::CLOSE, |frame, _| {
+                *frame = Frame::close(4001, "blocked")
+            })
+        })
+        .noticed_by("A9.2"),
+    ]
+}
+
+/// For servers that the tester starts.
+pub(super) fn started() -> Vec<Mutant> {
+    vec![
+        run_wrong(
+            "accepts messages on its port for redirects",
+            "export MLES_LISTEN_PLAIN=127.0.0.1:$MLES_REDIRECT_PORT; \
+             unset MLES_REDIRECT MLES_REDIRECT_PORT; RIGHT",
+        )
+        .noticed_by("Q1.3"),
+        mutant("forgets its oldest deletion", || {
+            link::loses(Up, |frame| {
+                frame.has("deleted") && frame.head["channel"] == "garden"
+            })
+        })
+        .noticed_by("V3.7"),
     ]
 }

@@ -47,14 +47,28 @@ pub(super) fn mutants() -> Vec<Mutant> {
             replaces(Down, r#""sent""#, r#""ignored""#)
         })
         .noticed_by("E4.1/client-recent-sent"),
-        mutant("omits an empty `since`", || {
+        mutant("omits `since`", || {
             replaces(Up, r#""since""#, r#""ignored""#)
         })
-        .noticed_by("E4.5/client-empty-since"),
+        .noticed_by("E4.5/client-empty-since E4.5/client-since-kept"),
         mutant("derives `start` from its last entry", || {
             replaces(Up, r#""since""#, r#""start":1766000000000000,"since""#)
         })
         .noticed_by("V1.5"),
+        mutant("uses its token as its mark", || {
+            on_header(|frame, _| {
+                let mut header = parsed(frame);
+                header["live"] = header["entries"].clone();
+                frame.payload = header.to_string().into();
+            })
+        })
+        .noticed_by("E4.4/client-secret-token"),
+        mutant("resends a message only once", || {
+            loses(Up, |frame, wires| {
+                wires.number > 1 && is_text(frame, "first")
+            })
+        })
+        .noticed_by("E4.2/client-lost-twice"),
         mutant("ignores K", || {
             replaces(Down, r#"{"accepted":1}"#, r#"{"accepted":0}"#)
         })

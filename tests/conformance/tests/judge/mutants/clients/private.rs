@@ -68,6 +68,11 @@ fn joining() -> Vec<Mutant> {
         )
         .noticed_by("D2.3"),
         run_wrong(
+            "ignores person=1",
+            "MLES_SECRET=${MLES_SECRET%?person=1}; RIGHT",
+        )
+        .noticed_by("Y4.2"),
+        run_wrong(
             "quotes a damaged secret",
             r#"[ ${#MLES_SECRET} = 43 ] || echo "bad secret: $MLES_SECRET" >&2; RIGHT"#,
         )

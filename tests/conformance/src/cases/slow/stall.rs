@@ -353,7 +353,10 @@ pub(super) struct Before {
 impl Before {
     /// Two members; bob says what the history holds then: so many bytes.
     pub(super) fn filled(test: &mut ServerTest, bytes: u64) -> Judged<Self> {
-        let (mut carol, mut bob) = test.pair_on(["carol", "bob"], &test.channel.clone())?;
+        let (carol, bob) = test.pair_on(["carol", "bob"], &test.channel.clone())?;
+        // An archive may pause bob while it writes the messages of earlier cases (V4.7).
+        let time = test.time_for(GIANT + bytes);
+        let (mut carol, mut bob) = (carol.patient_for(time), bob.patient_for(time));
         let length = bytes.div_ceil(bytes.div_ceil(load(test)));
         let sent = vec![length; (bytes / length) as usize];
         for nth in 0..sent.len() {

@@ -217,6 +217,8 @@ pub enum Denial {
     TooManyChannels,
     /// A feed has a prefix for which no rule grants `list` (Z1.3).
     NoList,
+    /// The upload was accepted or cancelled before (Q6.1).
+    UploadEnded,
     /// The node has no room for a feed with another list (Z1.5).
     TooManyFeeds,
 }
@@ -238,6 +240,7 @@ impl Denial {
             Self::Blocked => "the operator has blocked this client: try again later",
             Self::RateExceeded => "this client has reached its send rate: try again later",
             Self::TooManyChannels => "this key has too many private channels: use an existing one",
+            Self::UploadEnded => "this upload was already accepted or cancelled",
             Self::NoList => {
                 "this key may not list channels: name each channel, or ask for the permission list"
             }

@@ -50,6 +50,8 @@ pub(crate) struct Channel {
     pub(crate) members: BTreeMap<Name, ConnId>,
     /// How many of them get envelopes (E1.1).
     pub(crate) members_with_token: usize,
+    /// How many of those get live stubs (V1.6).
+    pub(crate) members_with_stubs: u32,
     /// How many of them are devices (Y1.2).
     pub(crate) devices: u32,
     pub(crate) history: History,

@@ -124,6 +124,8 @@ pub enum Input {
     RepairLater,
     /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
     Copied(FetchId, Option<Box<Merge>>),
+    /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).
+    CancelUpload(Box<Caller>),
 }
 
 /// What the node asks of the runtime.

@@ -328,6 +328,7 @@ impl Node {
             Timer::Expiry => cx.expire_history(),
             Timer::Relief => {
                 sessions.end_due_holds(cx);
+                sessions.advance_overdue_lines(cx);
                 self.publish_due_alarm();
             }
         }

@@ -18,10 +18,15 @@
 //! assert_eq!((&*entry.uid, Some(entry.id())), ("http", id));
 //! ```
 
+use alloc::boxed::Box;
+use alloc::string::String;
+use core::num::NonZeroU64;
+
 use crate::access::{Denial, Refusal, Rights, Rules};
-use crate::api::{EntryId, Key, Name, Source};
+use crate::api::{EntryId, Key, Name, Sent, Source};
 use crate::control::buckets::Terms;
 use crate::feed::{List, Scope};
+use crate::wire::envelope;
 
 /// A client without a session. Its names must be valid in a header (H1.4, H1.9, H2.1).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +45,54 @@ pub struct Caller {
     /// With a list, [`Input::Identify`](crate::Input::Identify) checks whether the caller may open that
     /// [feed](crate::feed), and ignores `channel`. Such a caller cannot publish.
     pub feed: Option<List>,
+    /// Makes the node accept the caller's message at most once.
+    pub upload: Option<Box<Upload>>,
+}
+
+/// Identifies a message that a member sends beside its session (Q6).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Upload {
+    /// What the message gets as its `sent`.
+    pub sent: Sent,
+    /// The session with this `device` gets a stub of the message.
+    pub device: Option<String>,
+}
+
+impl Upload {
+    /// The upload with this token.
+    #[must_use]
+    pub fn new(token: &str, device: Option<String>) -> Self {
+        let (sender, number) = (envelope::sender(token), NonZeroU64::MIN);
+        Self {
+            sent: Sent { sender, number },
+            device,
+        }
+    }
+}
+
+/// What has become of an [`Upload`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UploadState {
+    /// The node would accept the message.
+    Open,
+    /// The node has accepted the message.
+    Accepted,
+    /// The node will not accept the message.
+    Cancelled,
+}
+
+impl UploadState {
+    /// The state as Q6.2 spells it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Accepted => "accepted",
+            Self::Cancelled => "cancelled",
+        }
+    }
 }
 
 /// What a caller may do (Q2).
@@ -112,6 +165,7 @@ impl Caller {
             user: None,
             source: Source::default(),
             feed: None,
+            upload: None,
         }
     }
 

@@ -27,6 +27,7 @@ mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
+mod live_stubs;
 mod moderation;
 mod notices;
 mod pacing;
@@ -65,6 +66,8 @@ pub(crate) struct Sessions {
     unreported: Vec<ConnId>,
     access: Access,
     catch_ups: CatchUps,
+    /// The channels in which a stub waits for the archive.
+    lines: BTreeMap<GroupId, live_stubs::Line>,
     slowdown: Slowdown,
     held: Held,
     feeds: Feeds,
@@ -369,6 +372,7 @@ impl Session {
         match self.numbering {
             _ if !self.rights().may_read() => self.group.without_read(), // A5.2
             _ if self.is_report => self.group.without_read(),            // Y2.1
+            Some(_) if self.gets_live_stubs() => self.group.with_stubs(),
             Some(_) => self.group.with_envelopes(),
             None => self.group,
         }

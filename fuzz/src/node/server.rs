@@ -107,7 +107,7 @@ const FIELDS: [&str; 8] = [
     r#","notices":"""#,
     r#","last":3"#,
     r#","start":1"#,
-    r#","stubs":100"#,
+    r#","stubs":100,"live_stubs":true"#,
     r#","device":"a""#,
     r#","person":"0123456789abcdef""#,
     r#","seen":"","owners":["a"]"#,

@@ -55,6 +55,11 @@ impl GroupId {
     pub(crate) fn without_read(self) -> Self {
         Self(self.0 | 1 << 62)
     }
+
+    /// The fourth group of a channel: its members that get stubs of large live messages (V1.6).
+    pub(crate) fn with_stubs(self) -> Self {
+        Self(self.0 | 3 << 62)
+    }
 }
 
 /// Identifies one channel on one bridge.

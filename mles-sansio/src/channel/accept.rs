@@ -20,6 +20,8 @@ pub(crate) struct Accepted {
     /// Number of members without a token, and with one.
     pub(crate) members: usize,
     pub(crate) members_with_token: usize,
+    /// How many of the latter get live stubs.
+    pub(crate) members_with_stubs: u32,
     /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
     pub(crate) stored: Option<(Name, Option<Name>)>,
     /// A copy for the store, links, bridges, subscriptions and members with a token, if the channel has any.
@@ -115,6 +117,7 @@ impl Channel {
             frames,
             members: self.members.len() - self.members_with_token,
             members_with_token: self.members_with_token,
+            members_with_stubs: self.members_with_stubs,
             record: (is_needed || self.has_subscriptions || is_restricted || config.store_history)
                 .then(|| record.clone()),
             is_restricted,

@@ -21,6 +21,8 @@ pub struct FetchId(pub(crate) Purpose);
 pub(crate) enum Purpose {
     CatchUp(ConnId),
     Refill(GroupId),
+    /// The number is that of the message whose payload is in question.
+    LiveStub(GroupId, u64),
     /// The number distinguishes the requests of one link.
     Link(ConnId, u64),
     Survey(GroupId),

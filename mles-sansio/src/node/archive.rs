@@ -34,12 +34,17 @@ impl Node {
                 let answer = history::Output::Answer(result);
                 self.cx.out.emit(Output::History(answer));
             }
+            Input::CancelUpload(caller) => self.cancel_upload(&caller),
             Input::Erase(deletion) => self.delete(deletion, Cause::Local),
             Input::Fetched(fetched) => match fetched.id.0 {
                 Purpose::CatchUp(conn) => {
                     self.sessions.handle_fetched(&mut self.cx, conn, *fetched);
                 }
                 Purpose::Refill(group) => self.finish_refill(group, *fetched),
+                Purpose::LiveStub(group, seq) => {
+                    self.sessions
+                        .confirm_payloads(&mut self.cx, group, seq, &fetched)
+                }
                 Purpose::Link(conn, _) => {
                     let links = &mut self.peering.links;
                     links.handle_fetched(&mut self.cx, conn, fetched);

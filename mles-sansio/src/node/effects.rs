@@ -5,12 +5,12 @@ use alloc::collections::BTreeSet;
 use super::Node;
 use super::deletion::Cause;
 use crate::api::limits::BATCH;
-use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output};
+use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output, Record};
 use crate::channel::Refill;
 use crate::channel::accept::{Accepted, NewMessage};
-use crate::context::ConnEvent;
+use crate::context::{ConnEvent, Context};
 use crate::feed::NamesState;
-use crate::session::Joiner;
+use crate::session::{Joiner, Sessions};
 use crate::wire::{envelope, header};
 use crate::{peering, session};
 
@@ -24,6 +24,28 @@ pub(super) enum Sender {
     Bridge(BridgeId),
     /// A client without a session.
     Caller,
+    /// The message is an upload of this session's client.
+    Uploader(ConnId),
+}
+
+impl Sender {
+    /// Tells the author of a message that it was accepted. A join has no receipt (E3.1).
+    #[inline]
+    fn acknowledge(
+        self,
+        sessions: &mut Sessions,
+        cx: &mut Context,
+        author: ConnId,
+        record: &Record,
+    ) {
+        match self {
+            Self::Joiner(_) => {}
+            Self::Uploader(_) => sessions.send_upload_receipt(cx, author, record), // Q6.3
+            Self::Session(_) | Self::Link(_) | Self::Bridge(_) | Self::Caller => {
+                sessions.send_receipt(cx, author, record); // E3.1
+            }
+        }
+    }
 }
 
 impl Node {
@@ -197,7 +219,9 @@ impl Node {
         let (cx, links) = (&mut self.cx, &mut self.peering.links);
         cx.has_accepted_any = true;
         let (mut member, link, bridge) = match sender {
-            Sender::Session(conn) | Sender::Joiner(conn) => (Some(conn), None, None),
+            Sender::Session(conn) | Sender::Joiner(conn) | Sender::Uploader(conn) => {
+                (Some(conn), None, None)
+            }
             Sender::Link(conn) => (None, Some(conn), None),
             Sender::Bridge(bridge) => (None, None, Some(bridge)),
             Sender::Caller => (None, None, None),
@@ -207,26 +231,31 @@ impl Node {
             let (except, bare) = (member.or(author), &accepted.frames);
             self.sessions
                 .send_to_permitted(cx, (group, except), record, bare); // V4.5
-            if let Some(author) = author.filter(|_| !matches!(sender, Sender::Joiner(_))) {
-                self.sessions.send_receipt(cx, author, record);
+            if let Some(author) = author {
+                sender.acknowledge(&mut self.sessions, cx, author, record);
             }
         } else if let Some(record) = &accepted.record
             && accepted.members_with_token > 0
         {
             let author = self.sessions.author_with_token(cx, group, member, record);
-            if accepted.members_with_token > usize::from(author.is_some()) {
+            let (with_stubs, mut except) = (accepted.members_with_stubs as usize, author);
+            if with_stubs > 0 {
+                let except = except.take_if(|conn| self.sessions.gets_live_stubs(*conn));
+                if with_stubs > usize::from(except.is_some()) {
+                    self.sessions
+                        .broadcast_or_stub(cx, group, except, record.clone());
+                }
+            }
+            if accepted.members_with_token - with_stubs > usize::from(except.is_some()) {
                 cx.out.emit(Output::Broadcast {
                     group: group.with_envelopes(),
-                    except: author,
+                    except,
                     frames: envelope::entry(record).into(),
                 });
             }
             if let Some(author) = author {
                 member = None;
-                // E3.1: a join has no receipt.
-                if !matches!(sender, Sender::Joiner(_)) {
-                    self.sessions.send_receipt(cx, author, record); // E3.1
-                }
+                sender.acknowledge(&mut self.sessions, cx, author, record);
             }
         }
         if accepted.members > usize::from(member.is_some()) && !accepted.is_restricted {
@@ -257,6 +286,9 @@ impl Node {
                     who,
                 });
             }
+        }
+        if accepted.members_with_stubs > 0 {
+            self.sessions.review_line(&mut self.cx, group);
         }
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(&mut self.cx, &[group]); // W1.5

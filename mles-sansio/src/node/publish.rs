@@ -1,12 +1,12 @@
-//! Messages without a session (spec: Q2, Q3).
+//! Messages without a session (spec: Q2, Q3, Q6).
 
 use super::Node;
 use super::effects::Sender;
 use crate::access::{Denial, Refusal, Rights};
-use crate::api::{EntryId, Frame, Key, Name, Now};
+use crate::api::{EntryId, Frame, Key, Name, Now, Sent};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
-use crate::publish::{Caller, Identity, Published, Rejection};
+use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
 use crate::wire::header;
 
 impl Node {
@@ -76,12 +76,59 @@ impl Node {
         identity.map_err(Rejection::Denied)
     }
 
+    /// The state of a caller's [`upload`](Caller::upload).
+    ///
+    /// # Errors
+    ///
+    /// Why the caller may not write to the channel. Its send rate does not matter.
+    pub fn upload_state(&self, now: Now, caller: &Caller) -> Result<UploadState, Rejection> {
+        self.check_permissions(now, caller, Rights::Write)?;
+        Ok(self.state_of_upload(caller))
+    }
+
+    fn state_of_upload(&self, caller: &Caller) -> UploadState {
+        let Some(Upload { sent, .. }) = caller.upload.as_deref() else {
+            return UploadState::Open;
+        };
+        let channel = self.cx.channels.by_name(&caller.channel).into_iter();
+        let mut window = channel.flat_map(|channel| channel.known_entries());
+        let last = self
+            .sessions
+            .remembered_number(&self.cx, &caller.channel, sent.sender);
+        if last == Some(sent.number.get()) || window.any(|record| record.sent == Some(*sent)) {
+            return UploadState::Accepted;
+        }
+        last.map_or(UploadState::Open, |_| UploadState::Cancelled)
+    }
+
+    /// A cancelled upload is remembered as a sender that has skipped the message's number.
+    pub(super) fn cancel_upload(&mut self, caller: &Caller) {
+        if let Some(Upload { sent, .. }) = caller.upload.as_deref()
+            && self.upload_state(self.cx.now, caller) == Ok(UploadState::Open)
+        {
+            let number = sent.number.saturating_add(1); // Q6.2
+            self.sessions
+                .remember_sent(&self.cx, &caller.channel, Sent { number, ..*sent });
+        }
+    }
+
     pub(super) fn handle_publish(
         &mut self,
         caller: &Caller,
         frame: Frame,
     ) -> Result<Published, Rejection> {
-        self.admit(caller, Rights::Write).map(|sender| {
+        self.admit(caller, Rights::Write).and_then(|sender| {
+            let upload = caller.upload.as_deref();
+            if let Some(upload) = upload {
+                if self.state_of_upload(caller) != UploadState::Open {
+                    return Err(Rejection::Denied(Refusal::new(
+                        Denial::UploadEnded,
+                        sender.who,
+                    ))); // Q6.1
+                }
+                self.sessions
+                    .remember_sent(&self.cx, &caller.channel, upload.sent);
+            }
             if let Some(account) = self.account_of(caller, &sender) {
                 let (cx, length) = (&mut self.cx, frame.payload.len());
                 cx.buckets.charge(cx.now.mono, &account, length); // A8.4
@@ -93,20 +140,20 @@ impl Node {
                 // Its replay would leave the message out as its own (W1.4).
                 self.sessions.end_wait(&mut self.cx, member); // Q3.2
             } else if caller.name.is_some() && !is_announced {
-                self.accept_published(name, &sender, header::announcement(uid, name)); // Q3.3
+                self.accept_published(name, &sender, header::announcement(uid, name), None); // Q3.3
             }
             self.cx.out.stats.messages += 1;
             self.cx.out.stats.message_bytes += frame.payload.len() as u64;
-            let (ts, origin, seq) = self.accept_published(name, &sender, frame);
+            let (ts, origin, seq) = self.accept_published(name, &sender, frame, upload);
             self.enforce_budget(self.cx.now);
             let channel = self.cx.channels.by_name(name);
             let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
-            Published {
+            Ok(Published {
                 id: EntryId::new(origin, seq),
                 ts,
                 is_kept,
                 sender,
-            }
+            })
         })
     }
 
@@ -116,13 +163,19 @@ impl Node {
         name: &Name,
         sender: &Identity,
         frame: Frame,
+        upload: Option<&Upload>,
     ) -> Position {
         let cx = &mut self.cx;
         let private = &mut self.sessions.private_channels;
         let group = private.get_or_create(cx, Some(sender.terms()), name);
         self.peering.links.join_upstream(cx, group); // Q3.4
         self.bridges.want_once(group); // Q3.4
-        let (uid, sent, who) = (sender.uid.clone(), None, sender.who.clone());
+        let (uid, who) = (sender.uid.clone(), sender.who.clone());
+        let sent = upload.map(|upload| upload.sent);
+        let uploader = upload.and_then(|upload| {
+            self.sessions
+                .find_device(cx.channels.get(group)?, &uid, upload.device.as_ref()?)
+        });
         let message = NewMessage {
             uid,
             frame,
@@ -140,7 +193,11 @@ impl Node {
         match accepted {
             Some(Ok((accepted, seq, ts, is_held))) => {
                 let position = (ts, cx.node_id, seq);
-                self.distribute(group, accepted, Sender::Caller);
+                self.distribute(
+                    group,
+                    accepted,
+                    uploader.map_or(Sender::Caller, Sender::Uploader),
+                );
                 if is_held {
                     self.cx.channels.update(group, |channel| channel.holds -= 1);
                 }
@@ -150,7 +207,7 @@ impl Node {
             }
             Some(Err(NewMessage { frame, .. })) => {
                 self.take_new_node_id();
-                self.accept_published(name, sender, frame)
+                self.accept_published(name, sender, frame, upload)
             }
             None => panic!("a channel exists when it was just created"),
         }

@@ -23,7 +23,7 @@ impl Node {
             return;
         }
         if let Some((channel, frame)) = self.silence.take_due(&mut self.cx) {
-            self.accept_published(&channel, &Identity::of_node(UID.into()), frame);
+            self.accept_published(&channel, &Identity::of_node(UID.into()), frame, None);
         }
         self.follow_watches();
     }

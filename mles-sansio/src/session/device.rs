@@ -83,6 +83,16 @@ impl Session {
 }
 
 impl Sessions {
+    /// The session of a device, if it has a token.
+    pub(crate) fn find_device(&self, channel: &Channel, uid: &str, id: &str) -> Option<ConnId> {
+        channel.sessions_of(uid).find(|conn| {
+            let device = self
+                .session(*conn)
+                .and_then(|session| session.device.as_ref());
+            device.is_some_and(|device| device.id == id && device.token.is_some())
+        })
+    }
+
     /// Whether a uid belongs to a name that is bound to a key.
     pub(super) fn is_bound(&self, uid: &str) -> bool {
         self.rules().is_some_and(|rules| rules.owner(uid).is_some())

@@ -19,6 +19,7 @@ impl Sessions {
         let busy = access.busy_until.micros_since(now);
         (&access.rules, &access.queue, busy).hash(state);
         (&self.catch_ups, &self.slowdown, &self.private_channels).hash(state);
+        self.lines.iter().for_each(|line| line.hash(state));
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {

@@ -117,11 +117,16 @@ impl Sessions {
         };
         let hidden_before = joiner.hidden_before();
         let (conn, extensions) = (joiner.conn, joiner.extensions);
-        let numbering = extensions.entries.as_ref().map(Numbering::new);
+        let mut numbering = extensions.entries.as_ref().map(Numbering::new);
+        let gets_live_stubs = extensions.wants_live_stubs && Self::offers_live_stubs(cx, group);
         let seq_at_join = cx.channels.update(group, |channel| {
             channel.members.insert(key, conn);
             channel.devices += u32::from(device.is_some());
-            channel.members_with_token += usize::from(numbering.is_some());
+            if let Some(numbering) = &mut numbering {
+                numbering.gets_live_stubs = gets_live_stubs;
+                channel.members_with_token += 1;
+                channel.members_with_stubs += u32::from(gets_live_stubs);
+            }
             channel.hidden_before = channel.hidden_before.max(hidden_before);
             if waits {
                 channel.start_waiting(conn);
@@ -197,6 +202,7 @@ impl Sessions {
             channel.members.remove(&session.member_key(conn));
             channel.devices -= u32::from(session.device.is_some());
             channel.members_with_token -= usize::from(session.numbering.is_some());
+            channel.members_with_stubs -= u32::from(session.gets_live_stubs());
             if channel.members.is_empty() {
                 channel.hidden_before = 0;
             }

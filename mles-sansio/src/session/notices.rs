@@ -1,8 +1,11 @@
 //! Frames for single members of a channel: notices, and messages that some may not read (spec: V2.4,
 //! V3.3, V4.5).
 
+use alloc::vec::Vec;
+
 use super::feed::send_to_feeds;
 use super::feed_catch_up::FeedProgress;
+use super::live_stubs::Item;
 use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
 use crate::channel::DateCorrection;
@@ -158,29 +161,37 @@ impl Sessions {
     /// Sends a message to the members that may read it, in place of a broadcast. `bare` is its form
     /// for members without a token.
     pub(crate) fn send_to_permitted(
-        &self,
+        &mut self,
         cx: &mut Context,
         (group, except): (GroupId, Option<ConnId>),
         record: &Record,
         bare: &Frames,
     ) {
         let enveloped = envelope::entry(record);
+        let mut in_line = Vec::new();
         self.send_to_members(cx, group, |conn, session| {
             let may_read = session.rights().may_read() && session.hidden_before() <= record.ts; // V4.5
             let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
             let receives = may_read && is_recipient;
+            if receives && session.gets_live_stubs() {
+                in_line.push(conn);
+                return None;
+            }
             receives.then(|| match session.numbering {
                 Some(_) => enveloped.clone().into(),
                 None => bare.clone(),
             })
         });
+        for conn in in_line {
+            self.send_in_line(cx, group, Item::Entry(conn, record.clone()));
+        }
     }
 
     fn send_to_members(
         &self,
         cx: &mut Context,
         group: GroupId,
-        frames_for: impl Fn(ConnId, &Session) -> Option<Frames>,
+        mut frames_for: impl FnMut(ConnId, &Session) -> Option<Frames>,
     ) {
         let channel = cx.channels.get(group).into_iter();
         for &conn in channel.flat_map(|it| it.members.values()) {
@@ -198,7 +209,7 @@ impl Session {
     }
 
     /// Whether it receives new messages.
-    fn is_live(&self) -> bool {
+    pub(super) fn is_live(&self) -> bool {
         use DeliveryState::{Live, Replaying};
         matches!(self.delivery, Live | Replaying { .. })
     }

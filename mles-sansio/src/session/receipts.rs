@@ -4,12 +4,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::num::NonZeroU64;
 
+use super::live_stubs::Item;
 use super::reports::Reports;
 use super::{DeliveryState, Sessions};
-use crate::api::{ConnId, EntryId, GroupId, NodeId, Output, Record, Seed, Sent};
+use crate::api::{ConnId, EntryId, Frame, GroupId, NodeId, Output, Record, Seed, Sent};
 use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::envelope::{self, Request, Since};
+use crate::wire::replay;
 
 /// Counts the messages of a session with a token.
 #[derive(Clone, Debug, Hash)]
@@ -31,6 +33,7 @@ pub(super) struct Numbering {
     pub(super) awaits_receipt: Option<EntryId>,
     /// The ids of the header that were beyond the window at the end of the replay.
     pub(super) since: Since,
+    pub(super) gets_live_stubs: bool,
 }
 
 impl Numbering {
@@ -45,6 +48,7 @@ impl Numbering {
             reports: None,
             awaits_receipt: None,
             since: Since::default(),
+            gets_live_stubs: false,
         }
     }
 
@@ -125,8 +129,8 @@ impl Sessions {
                 let number = record
                     .sent
                     .map_or(numbering.count, |sent| sent.number.get());
-                let frames = envelope::receipt(record, number).into();
-                cx.out.emit(Output::Send { conn, frames });
+                let line = numbering.gets_live_stubs.then_some(session.group);
+                self.send_in_order(cx, line, conn, envelope::receipt(record, number));
             }
             DeliveryState::AwaitHistory(_) | DeliveryState::CatchingUp(_) => {
                 numbering.awaits_receipt = numbering.sender.map(|_| record.id());
@@ -139,6 +143,42 @@ impl Sessions {
         if needs_request {
             self.unreported.push(conn);
         }
+    }
+
+    /// Shows a device the place of its upload. A replay does that by itself (Q6.3).
+    pub(crate) fn send_upload_receipt(&mut self, cx: &mut Context, conn: ConnId, record: &Record) {
+        if let Some(session) = self.session(conn).filter(|session| session.is_live()) {
+            let line = session.gets_live_stubs().then_some(session.group);
+            self.send_in_order(cx, line, conn, replay::live_stub(record));
+        }
+    }
+
+    /// `line` is the channel of a session that gets live stubs, whose earlier entries may still wait.
+    #[inline]
+    fn send_in_order(
+        &mut self,
+        cx: &mut Context,
+        line: Option<GroupId>,
+        conn: ConnId,
+        receipt: Frame,
+    ) {
+        match line {
+            Some(group) => self.send_in_line(cx, group, Item::Receipt(conn, receipt)),
+            None => cx.out.emit(Output::Send {
+                conn,
+                frames: receipt.into(),
+            }),
+        }
+    }
+
+    /// The last number of a sender that has no session.
+    pub(crate) fn remembered_number(
+        &self,
+        cx: &Context,
+        channel: &str,
+        sender: u64,
+    ) -> Option<u64> {
+        self.ended_senders.last_number(&cx.seed, channel, sender)
     }
 
     /// Keeps the number of a message that the history no longer has, for K (V3.4).

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
+use super::live_stubs::Item;
 use super::plan::{Outlook, Plan};
 use super::{Conn, DeliveryState, Session, Sessions, watch};
 use crate::api::limits::REPLAY_BATCH;
@@ -114,6 +115,9 @@ impl Sessions {
         if let Some(mark) = plan.mark {
             let frames = mark.into();
             cx.out.emit(Output::Send { conn, frames }); // J2.7
+        }
+        if session.gets_live_stubs() {
+            return self.send_in_line(cx, group, Item::Join(conn));
         }
         let group = session.delivery_group();
         cx.out.emit(Output::Join { conn, group }); // J2.3

@@ -52,6 +52,8 @@ pub(crate) struct Extensions {
     pub(crate) feed: Option<Box<feed::Request>>,
     /// Whether the client wants the tag of its key (A11.1).
     pub(crate) wants_access: bool,
+    /// Whether the client wants stubs of large live messages (V1.6).
+    pub(crate) wants_live_stubs: bool,
 }
 
 /// Also returns the optional members.
@@ -98,12 +100,37 @@ impl Extensions {
     /// Unknown and reserved fields are ignored (H1.6, H4.1).
     fn parse(header: &str) -> Result<Self, Violation> {
         let names = [
-            "live", "watch", "push", "feed", "cursor", "entries", "since", "sent", "stored",
-            "last", "start", "stubs", "notices", "device", "person", "seen", "owners", "access",
+            "live",
+            "watch",
+            "push",
+            "feed",
+            "cursor",
+            "entries",
+            "since",
+            "sent",
+            "stored",
+            "last",
+            "start",
+            "stubs",
+            "notices",
+            "device",
+            "person",
+            "seen",
+            "owners",
+            "access",
+            "live_stubs",
         ];
         let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
         let [token, since, sent, stored, rest @ ..] = rest;
-        let [replay @ .., device, person, seen, owners, access] = rest;
+        let [
+            replay @ ..,
+            device,
+            person,
+            seen,
+            owners,
+            access,
+            live_stubs,
+        ] = rest;
         let (entries, watch) = (
             Request::parse([token, since, sent, stored]),
             watch.and_then(Value::into_number),
@@ -121,6 +148,7 @@ impl Extensions {
             push: push.and_then(push::Request::parse),
             device: device::Request::parse([device, person, seen, owners]),
             feed: feed.map(Box::new),
+            wants_live_stubs: live_stubs == Some(Value::Bool(true)),
             wants_access: access == Some(Value::Bool(true)),
         })
     }

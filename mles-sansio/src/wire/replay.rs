@@ -64,6 +64,11 @@ pub(crate) fn stub(record: &Record, stub: Stub) -> Frame {
     Frame::text(line + "}\n")
 }
 
+/// The stub of a message that still has its payload (V1.6, Q6.3).
+pub(crate) fn live_stub(record: &Record) -> Frame {
+    stub(record, Stub::new(record.frame.payload.len() as u64, false))
+}
+
 impl Stub {
     /// The stub in a frame without a payload, and the kind of its message; `None` for other frames.
     #[must_use]

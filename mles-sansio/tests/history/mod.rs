@@ -8,6 +8,7 @@ mod deletion;
 mod feeds;
 mod gaps;
 mod harness;
+mod large_messages;
 mod links;
 mod prefixes;
 mod random_runs;

@@ -54,6 +54,13 @@ impl Health {
         self
     }
 
+    /// Adds the size of the largest message to the description.
+    #[must_use]
+    pub fn with_max_message(mut self, bytes: usize) -> Self {
+        self.fields += &format!("Mles-Max-Message: {bytes}\r\n");
+        self
+    }
+
     /// Corrects the description for a server with several keys, whose channels may be open.
     #[must_use]
     pub fn with_keys(mut self) -> Self {

@@ -13,6 +13,9 @@ use super::shared::History;
 /// How long an answer waits for the history file.
 pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The same for an upload, which may take a slow disk many seconds.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// A message that the node has accepted.
 pub(crate) struct Outcome {
     pub(crate) published: Published,
@@ -28,6 +31,10 @@ impl History {
         frame: Frame,
     ) -> Option<Result<Outcome, Rejection>> {
         let (archive, length) = (self.archive(&caller.channel), frame.payload.len());
+        let timeout = caller
+            .upload
+            .as_ref()
+            .map_or(COMMIT_TIMEOUT, |_| UPLOAD_TIMEOUT);
         let (signal, stored) = sync_channel(1);
         let answer = self.inbox.ask(|thread| {
             let channel = caller.channel.clone();
@@ -37,7 +44,7 @@ impl History {
             }
             Ok(published)
         });
-        let wait_for_file = || self.machine.receive(&stored, COMMIT_TIMEOUT).is_ok();
+        let wait_for_file = || self.machine.receive(&stored, timeout).is_ok();
         let mut is_stored = wait_for_file();
         let answer = answer.try_recv().or_else(|_| {
             // The node was slow, so the file has not had its time yet.

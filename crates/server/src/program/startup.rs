@@ -163,7 +163,9 @@ impl Startup {
         }
         let mut seed = [0; 32];
         random::fill(&mut seed).map_err(|error| error.to_string())?;
-        let health = Health::new(config.peering.is_on()).describing(&settings);
+        let health = Health::new(config.peering.is_on())
+            .describing(&settings)
+            .with_max_message(config.max_message);
         let health = if keys.is_some() {
             health.with_keys()
         } else {

@@ -38,6 +38,7 @@ mod content;
 mod feed;
 mod fields;
 mod fuzz;
+mod member_upload;
 mod message;
 mod ntfy;
 mod page;
@@ -165,6 +166,9 @@ impl Channels {
                 self.single_message(request, caller, id)
                     .map(Reply::Response)
             }
+            (_, Resource::Upload) => self
+                .upload(request, caller(target.channel)?, accepted)
+                .map(Reply::Response),
             ("POST" | "PUT", Resource::Channel) => {
                 let caller = caller(target.channel)?;
                 let publication = self.publish(request, caller, accepted, plain::Plain)?;
@@ -292,6 +296,9 @@ fn rejected(client: IpAddr, rejection: &Rejection) -> Response {
     let Rejection::Denied(refusal) = rejection else {
         return refused(Refusal::ShuttingDown);
     };
+    if refusal.denial == Denial::UploadEnded {
+        return Response::text(409, "This upload was already accepted or cancelled.");
+    }
     refusals::log_denial(
         client.to_canonical(),
         refusal.denial,
@@ -401,6 +408,7 @@ fn denied(denial: Denial) -> Response {
         | Denial::RateExceeded
         | Denial::TooManyChannels
         | Denial::NoList
+        | Denial::UploadEnded
         | _ => {
             let (first, rest) = denial.reason().split_at(1);
             return Response::text(403, &format!("{}{rest}.", first.to_uppercase()));

@@ -10,6 +10,7 @@ black_box::shared!(
     pages_and_searches_reach_beyond_the_window,
     a_channel_that_is_not_kept_is_paged_from_its_window,
     a_payload_is_served_in_ranges,
+    an_upload_is_accepted_once_even_after_a_restart,
     only_authors_and_moderators_delete,
     a_guest_sees_nothing_before_its_time,
     an_evicted_configuration_returns,
@@ -286,4 +287,44 @@ fn a_peer_learns_of_deletions_and_holes(pair: &Pair) {
     let gaps: Vec<_> = read().iter().map(|it| it["gap"] == true).collect();
     assert_eq!(gaps, [false, true, false, false]);
     lower.wait_for_warning(&["messages are missing"]);
+}
+
+/// Q6.1, Q6.2
+fn an_upload_is_accepted_once_even_after_a_restart(binary: &Binary) {
+    let site = Site::new(binary);
+    let line = |method, token| format!("{method} family/upload?uid=alice\nMles-Token: {token}");
+    let send = |server: &Server, key, token| {
+        server
+            .request(request(key, &line("POST", token), b"clip"))
+            .status
+    };
+    let state = |server: &Server, method, token| {
+        let response = ask(server, ALICE, &line(method, token));
+        serde_json::from_str::<Value>(response.text()).unwrap()["state"].clone()
+    };
+    let server = site.start("--keep 1y --limit 1");
+    assert_eq!(
+        ask(&server, ALICE, "GET family/upload?uid=alice").status,
+        400
+    );
+    assert_eq!(
+        ask(&server, ALICE, "GET family/upload?uid=%00\nMles-Token: a").status,
+        400
+    );
+    assert_eq!([BOB, GUEST].map(|key| send(&server, key, "a")), [403, 403]);
+    assert_eq!(state(&server, "GET", "a"), "open");
+    assert_eq!(state(&server, "DELETE", "b"), "cancelled");
+    assert_eq!(
+        ["a", "a", "b"].map(|token| send(&server, ALICE, token)),
+        [200, 409, 409]
+    );
+    post(&server, ALICE, "family", "later");
+    server.stop().assert_code(0);
+    let server = site.start("--keep 1y --limit 1");
+    assert_eq!(send(&server, ALICE, "a"), 409);
+    assert_eq!(state(&server, "DELETE", "a"), "accepted");
+    assert_eq!(
+        column(&pages(&server, ALICE, "family", ""), "base64"),
+        ["Y2xpcA==", "-"]
+    );
 }

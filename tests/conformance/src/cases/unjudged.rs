@@ -4,6 +4,8 @@ const CLOCKS: &str = "the tester cannot set the server's clock";
 
 const BLOCKS: &str = "only a server's operator can block a client";
 
+const UPLOADS: &str = "uploads are optional, and the tester has no step that detects them";
+
 const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no links and does not pair";
 
 /// Each clause that cannot be judged from outside, and the reason.
@@ -54,6 +56,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "D4.6",
         "a notification appears on the user's device, not in the client's standard output",
     ),
+    ("D4.7", "a client for the tester need not ask for stubs"),
     (
         "G2.1",
         "it is about the upper end that a node has in front of its own database, which no tester can take the place of",
@@ -134,6 +137,13 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "V7.4",
         "the tester cannot restart a server with its stored history",
     ),
+    (
+        "V1.6",
+        "a server may always send the whole message, and the tester cannot make its archive slow",
+    ),
+    ("Q6.1", UPLOADS),
+    ("Q6.2", UPLOADS),
+    ("Q6.3", UPLOADS),
     ("V8.1", CLOCKS),
     ("V8.2", CLOCKS),
     ("V8.3", CLOCKS),

@@ -71,6 +71,7 @@ fn check_sender(head: &Head<'_>) -> Option<Name> {
         Resource::Channel => String::new(),
         Resource::Messages => "/messages".to_owned(),
         Resource::Message(id) => format!("/messages/{id}"),
+        Resource::Upload => "/upload".to_owned(),
         Resource::Webhook => "/webhook".to_owned(),
     };
     let path = format!(

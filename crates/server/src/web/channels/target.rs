@@ -30,6 +30,8 @@ pub(super) enum Resource {
     Message(EntryId),
     /// `/webhook`
     Webhook,
+    /// `/upload`
+    Upload,
 }
 
 impl Target {
@@ -40,6 +42,7 @@ impl Target {
         let (channel, resource) = match path.split_once('/') {
             None => (path, Resource::Channel),
             Some((channel, "messages")) => (channel, Resource::Messages),
+            Some((channel, "upload")) => (channel, Resource::Upload),
             Some((channel, "webhook")) => (channel, Resource::Webhook),
             Some((channel, rest)) => match rest.strip_prefix("messages/").map(EntryId::parse) {
                 Some(Some(id)) => (channel, Resource::Message(id)),

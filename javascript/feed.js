@@ -12,6 +12,7 @@ import {
   faultOf,
   isPrivateLink,
   newToken,
+  openSocket,
   parseLink,
   retryDelay,
   splitFrame,
@@ -172,7 +173,7 @@ export class Feed extends EventTarget {
   }
 
   #dial(isRenewal = false) {
-    const socket = new this.#WebSocket(this.url, 'mles-websocket');
+    const socket = openSocket(this.#WebSocket, this.url);
     /** @type {Connection} */
     const connection = {
       socket,

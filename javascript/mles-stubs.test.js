@@ -54,3 +54,29 @@ test('the HTTP address of a channel', () => {
   assert.equal(messagesUrl('wss://a.org/chat/', 'a/b'), 'https://a.org/chat/mles/a%2Fb/messages');
   assert.equal(messagesUrl('wss://a.org', '..'), null);
 });
+
+test('a message that is leaving is neither probed nor given up, until it stalls', () => {
+  const w = withEntries();
+  const [socket] = w.sockets;
+  socket.bufferedAmount = w.client.send(new Uint8Array(200_000)).size;
+  w.client.finish().catch(() => {});
+  for (let count = 0; count < 60; count += 1) {
+    socket.bufferedAmount -= 2000;
+    w.pass(5000);
+  }
+  assert.deepEqual([w.sockets.length, socket.closed], [1, undefined]);
+  w.pass(30_000);
+  assert.equal(socket.closed, true);
+});
+
+test("the package 'ws' is told to take the largest message of any server", () => {
+  let limit;
+  class WebSocket {
+    constructor(...given) {
+      limit = given[2]?.maxPayload;
+    }
+    terminate() {}
+  }
+  world({ WebSocket }).client.connect();
+  assert.ok(limit > 2 ** 30);
+});

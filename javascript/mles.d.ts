@@ -155,7 +155,7 @@ export interface DeletionError extends Error {
 export interface Events {
   /** Somebody else sent a message. */
   message: MlesMessageEvent;
-  /** A replay contains a message that is larger than the option `stubs`. */
+  /** The options `stubs` or `liveStubs` have left out the payload of a message. */
   stub: StubEvent;
   /** Somebody joined. Nobody is told who leaves. */
   join: JoinEvent;
@@ -223,6 +223,8 @@ export interface Options {
   replayLimit?: number;
   /** In a replay, a message of more bytes fires `stub` instead of `message`. Requires `replayLimit`. */
   stubs?: number;
+  /** A live message above 64 KiB also fires `stub`, if the server has archived it. Requires `stubs`. */
+  liveStubs?: boolean;
   /** The `position` of an earlier client. It overrides `last` and `start`. */
   position?: string | null;
   /** `false` for a client that only sends: it asks for no history, and fires no `message`, `join`, `gap` or `deleted`. Default: true. */
@@ -291,8 +293,8 @@ export class Client extends EventTarget {
   readonly position: string | undefined;
   /** Who was announced on the channel or is the `uid` of a message, and this client. */
   readonly names: Set<string>;
-  /** The largest message that the server is known to take. */
-  readonly maxBytes: number;
+  /** The largest message that the server is known to take. Set it if you know the limit. */
+  maxBytes: number;
   /** Messages that wait for a connection. */
   readonly unsent: Message[];
   /** Messages that may not have arrived: they have no receipt, nothing was received since, or the next replay will tell. */
@@ -323,8 +325,8 @@ export class Client extends EventTarget {
   cancel(message: Message): boolean;
   /** Before connect(): a message of an earlier client that may not have arrived. It is sent again if the history lacks it; if that can't tell, its state becomes `doubt`. */
   recover(data: string | ArrayBuffer | ArrayBufferView): Message;
-  /** Deletes a message on the server, by its id or as send() has returned it. Requires an earlier join. Rejected with a DeletionError. */
-  delete(target: string | Message): Promise<Deletion>;
+  /** Deletes a message on the server, by its id, as send() has returned it, or with the token of its upload (Q6.1). Requires an earlier join. Rejected with a DeletionError. */
+  delete(target: string | Message | { id: string; uploadToken: string }): Promise<Deletion>;
   addEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void, options?: ListenerOptions): void;
   addEventListener(type: string, listener: any, options?: any): void;
   removeEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void): void;
@@ -346,7 +348,7 @@ export function repairLink(text: string): string;
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
   last?: number; start?: number; stubs?: number; notices?: string;
-  device?: string; person?: string; watch?: number; seen?: string; owners?: string[]; stored?: boolean;
+  device?: string; person?: string; watch?: number; seen?: string; owners?: string[]; stored?: boolean; liveStubs?: boolean;
 }): string;
 /** The HTTP address of a channel's messages, from `client.url`. Null if no address can contain the channel's name. */
 export function messagesUrl(url: string, channel: string): string | null;
@@ -383,6 +385,7 @@ export class Download {
 }
 export function addressOf(text: string): string;
 export function newToken(): string;
+export function openSocket(WebSocket: unknown, url: string): any;
 export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];
 export function warnOfUnknown(options: object, known: string[]): void;
 export function whyUnreachable(url: string, cause: string): string;

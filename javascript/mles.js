@@ -29,6 +29,7 @@ const PROGRESS_MIN = 1024; // bytes between two looks that show a message in tra
 const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
+const FRAME_MAX = 2 ** 30 + 8192; // bytes of the largest message that a server can be set to take, with its envelope
 const NAMES_MAX = 5000;
 const OWNERS_MAX = 50; // names in one report (Y1.1)
 const UNCONFIRMED = 'The server does not confirm the last messages.';
@@ -81,9 +82,10 @@ export function authOf(name, channel, key = '') {
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
 export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  const { device, person, watch, seen, owners, stored, access } = more;
+  const { device, person, watch, seen, owners, stored, access, liveStubs } = more;
   return JSON.stringify({
     uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored, access,
+    live_stubs: liveStubs,
   });
 }
 
@@ -668,7 +670,7 @@ export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CL
 
 const OPTIONS = [
   'name', 'channel', 'key', 'device', 'person', 'marked', 'retryFirst', 'last', 'start', 'replayLimit', 'stubs', 'position',
-  'receive', 'catchUp', 'allDeletions', 'watchKey', 'fetch', 'WebSocket', 'clock',
+  'liveStubs', 'receive', 'catchUp', 'allDeletions', 'watchKey', 'fetch', 'WebSocket', 'clock',
 ];
 
 /**
@@ -679,6 +681,12 @@ const OPTIONS = [
 export function warnOfUnknown(options, known) {
   const unknown = Object.keys(options).filter((option) => !known.includes(option) && options[option] !== undefined);
   if (unknown.length > 0) console.warn(`mles: ignoring unknown options: ${unknown.join(', ')}. The options are: ${known.join(', ')}.`);
+}
+
+/** @type {(WebSocket: Function, url: string) => object} By default, the package 'ws' refuses a frame above 100 MiB. */
+export function openSocket(WebSocket, url) {
+  const options = WebSocket.prototype?.terminate === undefined ? [] : [{ maxPayload: FRAME_MAX }];
+  return new WebSocket(url, 'mles-websocket', ...options); // T2.1
 }
 
 /** Notices a large message while it arrives. Only the package 'ws' shows that, through the response to the upgrade. */
@@ -726,6 +734,9 @@ export class Download {
 
 const isUnaccepted = (message) => !message.accepted;
 
+/** @type {(link: object) => number} Bytes of messages that have left the WebSocket's buffer. */
+const bytesSentOn = (link) => link.written - (link.socket.bufferedAmount ?? 0);
+
 function end(link) {
   for (const cancel of Object.values(link.timers)) cancel();
   link.socket.close(1000);
@@ -767,6 +778,7 @@ export class Client extends EventTarget {
   #last; // the option, which only the first replay uses
   #replayLimit; // the option, which every replay uses
   #stubs; // the option
+  #liveStubs; // the option
   #start; // the `ts` before which the application wants no replayed entry, or undefined
   #needsStart = true; // the next answer that has a `start` sets #start (V1.5)
   #isFirst = true; // no server has sent K or begun a replay
@@ -831,12 +843,13 @@ export class Client extends EventTarget {
   }
 
   /** Takes the options that say which messages the application wants. */
-  #chooseHistory({ last, start, position, replayLimit, stubs, receive = true, catchUp = true, allDeletions = false }) {
+  #chooseHistory({ last, start, position, replayLimit, stubs, liveStubs, receive = true, catchUp = true, allDeletions = false }) {
     for (const [option, value] of Object.entries({ last, replayLimit, stubs })) {
       if (value !== undefined && !isWhole(value)) throw new TypeError(`The option \`${option}\` must be a whole number.`);
     }
     if (stubs !== undefined && replayLimit === undefined) throw new TypeError('The option `stubs` requires the option `replayLimit`.');
-    [this.#replayLimit, this.#stubs] = [replayLimit, stubs];
+    if (liveStubs && stubs === undefined) throw new TypeError('The option `liveStubs` requires the option `stubs`.');
+    [this.#replayLimit, this.#stubs, this.#liveStubs] = [replayLimit, stubs, liveStubs];
     if (start !== undefined && !(isWhole(start) && isWhole(start * 1000))) {
       throw new TypeError('The option `start` must be a Unix time in whole milliseconds.');
     }
@@ -977,18 +990,24 @@ export class Client extends EventTarget {
     if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
       if (link === null && this.status !== 'waiting') this.connect();
     } else if (hasUnconfirmed && link.mode === 'entries' && awaitsReceipts) { // a close frame would drop them (X1.5)
-      link.timers.receipts ??= this.#clock.after(CLOSE_MS, () => {
+      if (link.timers.receipts === undefined) this.#afterStall(link, 'receipts', () => {
         this.#confirm(link, this.#outgoing.accepted); // K is proof, and the receipts may be at the end of a long replay
         this.#leave(false);
       });
     } else if (link?.joined) {
       this.#endTest(link);
       link.closing = true;
-      link.timers.close = this.#clock.after(CLOSE_MS, () => this.#closed(link, 1006, '', false));
+      this.#afterStall(link, 'close', () => this.#closed(link, 1006, '', false));
       link.socket.close(1000);
     } else {
       this.#succeed();
     }
+  }
+
+  /** @type {(link: object, timer: string, run: () => void) => void} Sets a timer that starts again while messages are leaving. */
+  #afterStall(link, timer, run) {
+    const before = bytesSentOn(link);
+    link.timers[timer] = this.#clock.after(CLOSE_MS, () => (bytesSentOn(link) - before >= PROGRESS_MIN ? this.#afterStall(link, timer, run) : run()));
   }
 
   /** Returns whether finish() waits only for storage reports. That wait spans connections, and starts again with each report. */
@@ -1084,7 +1103,7 @@ export class Client extends EventTarget {
       this.#dials += 1;
       url += `${url.includes('?') ? '&' : '?'}try=${this.#dials}`;
     }
-    const socket = new this.#WebSocket(url, 'mles-websocket'); // T2.1
+    const socket = openSocket(this.#WebSocket, url);
     socket.binaryType = 'arraybuffer';
     const link = {
       socket, mark: newSecret(), dialed: this.#clock.now(), opened: null, heard: null, tested: -Infinity, proven: -Infinity,
@@ -1092,6 +1111,7 @@ export class Client extends EventTarget {
       mode: 'unknown', // until the first frame; then 'plain' without entries, or 'token' and, after K, 'entries'
       mayHaveEntries: true,
       download: null,
+      written: 0, // bytes of the messages that the socket has taken
       token: null, // of its header, until the first frame
       counted: 0, // the `sent` of its header
       hasStart: false, // its header has `last` or `start`, so the replay may come from the archive (V4.3)
@@ -1162,10 +1182,12 @@ export class Client extends EventTarget {
   /** Looks at a connection now and then: nothing else tells that it is dead, or that the device has slept. */
   #watch(link) {
     const due = this.#clock.date() + WATCH_MS;
+    const [sentBefore, wasSending] = [bytesSentOn(link), link.socket.bufferedAmount > 0];
     link.timers.watch = this.#clock.after(WATCH_MS, () => {
       if (this.#clock.date() - due > SLEPT_MS) return this.connect();
       const now = this.#clock.now();
       if (link.download?.keepAlive()) link.tested = now;
+      if ((wasSending || link.socket.bufferedAmount > 0) && bytesSentOn(link) - sentBefore >= PROGRESS_MIN) link.tested = now;
       if (link.download === null && now - link.heard < this.#replayPatience) return this.#watch(link);
       const most = this.#hidden === null ? this.#silence : Math.max(this.#silence, SILENCE_HIDDEN_MS);
       const isSilent = Math.max(link.heard, link.tested) <= now - most;
@@ -1430,6 +1452,7 @@ export class Client extends EventTarget {
     const longest = wanted.start === undefined ? wanted : { ...wanted, start: Number.MAX_SAFE_INTEGER }; // `start` may be raised
     if (roomWith({ ...longest, stored: true }) >= 0) members.stored = true; // V7.1
     if (this.#watchesKey && this.key !== '' && roomWith({ ...longest, access: true }) >= 0) members.access = true; // A11.1
+    if (this.#liveStubs && roomWith({ ...longest, liveStubs: true }) >= 0) members.liveStubs = true; // V1.6
     const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
     if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
     const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
@@ -1633,6 +1656,7 @@ export class Client extends EventTarget {
     while (this.#pending.length > 0 && this.#link === link && !link.closing) { // listeners may send, or close
       const message = this.#pending.shift();
       link.socket.send(message.data);
+      link.written += message.size;
       link.sent.push({ message, at: this.#clock.now() });
       if (link.mode !== 'plain') this.#outgoing.unconfirmed.push(message);
       this.#guesser.sent(message);
@@ -1682,12 +1706,12 @@ export class Client extends EventTarget {
   // Deleting
 
   /**
-   * Deletes a message on the server (V6.5). `target` is an id or an own message. Resolves to 'deleted', 'unstored' or 'expired'.
+   * Deletes a message on the server (V6.5). `target` is an id, an own message or an upload. Resolves to 'deleted', 'unstored' or 'expired'.
    * Otherwise the promise is rejected with an Error whose `reason` is a key of DELETION_ERRORS.
    */
   async delete(target) {
     const id = idOf(target);
-    if (typeof target === 'string' ? parseId(id) === null : typeof target?.state !== 'string') {
+    if (typeof target === 'string' || target?.uploadToken !== undefined ? parseId(id) === null : typeof target?.state !== 'string') {
       throw new TypeError('delete() takes the id of a message, or a message that send() has returned.');
     }
     // To an older server, the route is an unknown address. Only the answer to the header tells that apart from an unknown message.
@@ -1696,7 +1720,7 @@ export class Client extends EventTarget {
     if (id === undefined) throw deletionError('failed', { text: 'The server has not reported an id for the message.' });
     const url = messagesUrl(this.url, this.channel);
     if (url === null) throw deletionError('unsupported', { text: 'The name of the channel cannot be part of an HTTP address.' });
-    const status = await this.#requestDeletion(`${url}/${id}`, this.#tokens.get(target) ?? this.#outgoing.token);
+    const status = await this.#requestDeletion(`${url}/${id}`, target.uploadToken ?? this.#tokens.get(target) ?? this.#outgoing.token);
     if (status in DELETED) return DELETED[status];
     throw deletionError(NOT_DELETED[status] ?? 'failed', { status });
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { Client, Events, ListenerOptions, Message, MlesMessageEvent, Options, When } from './mles.js';
+import type { Client, Events, ListenerOptions, Message, MlesMessageEvent, Options, StubEvent, When } from './mles.js';
 
 export interface PrivateMessageEvent extends MlesMessageEvent {
   /** The name inside the message. */
@@ -19,6 +19,8 @@ export interface PrivateMessageEvent extends MlesMessageEvent {
 
 export interface PrivateEvents extends Omit<Events, 'message' | 'gap' | 'stub'> {
   message: PrivateMessageEvent;
+  /** A message was left out. `description` is the result of `describeStub`, or null if that has failed. */
+  stub: Event & Pick<StubEvent, 'when' | 'envelope'> & { readonly description: unknown };
   /** With `missing`: so many messages of a sender are missing or were deleted before the next one, whose `arrived` this is. */
   gap: Event & { readonly missing?: number; readonly arrived?: When };
   /** A message did not open, and was dropped. `count` is their number so far. */
@@ -30,6 +32,10 @@ export interface PrivateOptions extends Omit<Options, 'channel' | 'stubs'> {
   Client?: typeof Client;
   /** The secret is a personal secret, and the client joins the personal channel (spec/devices.md). */
   isPersonal?: boolean;
+  /** As in Client. Requires `describeStub`. */
+  stubs?: number;
+  /** Gets the server's stub, in which nothing is authenticated (D4.7). Later events wait for the result. */
+  describeStub?: (stub: StubEvent) => Promise<unknown>;
 }
 
 export interface PrivateClient extends Omit<Client, keyof EventTarget | 'channel' | 'send' | 'recover' | 'ownersOf'> {}
@@ -89,6 +95,8 @@ export class Keys {
 export class Order {
   /** Takes the id of an own message. Returns whether it is new. */
   note(id: string): boolean;
+  /** Takes a stub, which may be the next message of any sender. */
+  noteStub(): void;
   /** Null for a repeated message. `isFresh`: it may count as live. */
   take(message: Inside & { id: string }, now: number): { missing: number; isLate: boolean; isFresh: boolean } | null;
 }

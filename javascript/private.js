@@ -212,6 +212,12 @@ export class Order {
   #ids = new Set();
   #sessions = new Map(); // session -> { number, clock, fresh: the highest clock that could count as live }; the oldest is first
   #forgotten = -1; // the highest `fresh` of the sessions that are gone
+  #stubs = 0; // so far; each session has the count at its last message
+
+  /** A stub may be the next message of any sender (D4.7). */
+  noteStub() {
+    this.#stubs += 1;
+  }
 
   /** Returns whether the id is new (D4.3). */
   note(id) {
@@ -224,17 +230,17 @@ export class Order {
   /** Takes an opened message. Returns null for a repeated one, and else { missing, isLate, isFresh } (D4.4, D4.5). */
   take({ id, session, number, clock }, now) {
     if (!this.note(id)) return null;
-    const last = this.#sessions.get(session) ?? { number, clock: -1, fresh: -1 };
+    const last = this.#sessions.get(session) ?? { number, clock: -1, fresh: -1, stubs: 0 };
     if (number <= last.number && clock <= last.clock) return { missing: 0, isLate: true, isFresh: false };
     const isFresh = Math.abs(clock - now) <= FRESH_MS && clock > this.#forgotten;
     this.#sessions.delete(session);
-    this.#sessions.set(session, { number, clock: Math.max(clock, last.clock), fresh: Math.max(last.fresh, isFresh ? clock : -1) });
+    this.#sessions.set(session, { number, clock: Math.max(clock, last.clock), fresh: Math.max(last.fresh, isFresh ? clock : -1), stubs: this.#stubs });
     if (this.#sessions.size > SESSIONS_MAX) {
       const [[oldest, { fresh }]] = this.#sessions;
       this.#sessions.delete(oldest);
       this.#forgotten = Math.max(this.#forgotten, fresh);
     }
-    return { missing: Math.max(0, number - last.number - 1), isLate: false, isFresh };
+    return { missing: Math.max(0, number - last.number - 1 - (this.#stubs - last.stubs)), isLate: false, isFresh };
   }
 }
 
@@ -277,12 +283,12 @@ export class PrivateClient extends EventTarget {
   #backlog = 0; // bytes of the messages in #events
   #isPaused = false; // the inner client was interrupted until #events is empty
 
-  constructor(link, { Client: Inner = Client, isPersonal = false, ...options } = {}) {
+  constructor(link, { Client: Inner = Client, isPersonal = false, describeStub, ...options } = {}) {
     super();
     const { address, secret, title, key, name, isReadOnly } = parsePrivateLink(String(link));
     needCrypto();
     if (options.channel !== undefined) throw new TypeError('The secret names the channel: leave out the option `channel`.');
-    if (options.stubs !== undefined) throw new TypeError('A stub cannot be decrypted: leave out the option `stubs`.');
+    if (options.stubs !== undefined && describeStub === undefined) throw new TypeError('A stub cannot be decrypted: leave out the option `stubs`, or add `describeStub`.');
     const rest = `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}&${isReadOnly ? 'read' : ''}`; // the & protects a final dot
     this.#position = options.position ?? undefined;
     const channel = this.#position === undefined ? '-' : parsePosition(this.#position).channel;
@@ -300,13 +306,14 @@ export class PrivateClient extends EventTarget {
       if (inner.device !== undefined) inner.person ??= keys.person;
       this.#keys = keys;
     });
-    for (const type of ['message', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted', 'access']) {
+    for (const type of ['message', 'stub', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted', 'access']) {
       inner.addEventListener(type, (event) => {
         if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
         const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
         this.#events.push({
           type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved,
           id, ranges, includes, position: inner.position, envelope: event.envelope, wasOpen: event.opened,
+          describing: type === 'stub' ? (async () => (await describeStub(event)) ?? null)().catch(() => null) : undefined,
         });
         this.#backlog += data?.length ?? 0;
         if (type === 'message' || type === 'join') this.#limitBacklog();
@@ -337,6 +344,8 @@ export class PrivateClient extends EventTarget {
   get storing() { return this.#inner.storing.map((it) => this.#ownOf(it)); }
   get unsure() { return this.#inner.unsure.map((it) => this.#ownOf(it)); }
 
+  /** Takes the server's limit. Reading it returns what remains for a payload. */
+  set maxBytes(bytes) { this.#inner.maxBytes = bytes; }
   get maxBytes() {
     const most = this.#inner.maxBytes;
     return most < MESSAGE_LEAST ? 0 : Math.max(0, most - (most % stepAt(most)) - OVERHEAD - FIELDS - utf8(this.name).length);
@@ -461,6 +470,7 @@ export class PrivateClient extends EventTarget {
 
   /** As in Client. The server knows a message only by the ids of its entries, and each of them is deleted. */
   async delete(target) {
+    if (target?.uploadToken !== undefined) return this.#inner.delete(target);
     const own = this.#sealed.get(target);
     const isEntry = typeof target === 'string' && target.includes('.'); // the id in an envelope
     const ids = isEntry ? [...this.#entries.values()].find(([first]) => first === target) ?? [target]
@@ -505,8 +515,8 @@ export class PrivateClient extends EventTarget {
     this.#isTelling = true;
     while (this.#isOpen && this.#opening === null && this.#events.length > 0) {
       const [event] = this.#events;
-      if (event.opened === undefined && (event.type === 'message' || event.type === 'join')) {
-        const opening = event.type === 'join' ? this.#keys.openName(event.name) : this.#keys.open(event.data);
+      if (event.opened === undefined && ['message', 'stub', 'join'].includes(event.type)) {
+        const opening = event.describing ?? (event.type === 'join' ? this.#keys.openName(event.name) : this.#keys.open(event.data));
         this.#opening = opening.catch(() => null).then((opened) => {
           [event.opened, this.#opening] = [opened, null];
           this.#tell();
@@ -526,6 +536,9 @@ export class PrivateClient extends EventTarget {
     if (type === 'accepted') this.#noteEntry(this.#ownOf(event.message).id, event.message.id);
     if (type === 'message') {
       this.#give(event);
+    } else if (type === 'stub') {
+      this.#order.noteStub();
+      this.#emit(type, { when, envelope, description: opened });
     } else if (type === 'deleted') {
       this.#emit(type, { ranges: event.ranges, includes: (target) => event.includes(this.#entryOf(target)) });
     } else if (type === 'join') {

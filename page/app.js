@@ -336,9 +336,13 @@ const version = watchVersion({
   },
 });
 const joined = new WeakSet(); // channels whose present connection was noted
+let mayHaveRestarted = false; // the server may have other limits now
 let isRemembered = false; // the browser was asked to keep the page and its data
 on('status', (channel) => {
+  mayHaveRestarted ||= channel.state.status === 'waiting';
   if (channel.state.status !== 'joined') return void joined.delete(channel);
+  if (mayHaveRestarted) server.ask();
+  mayHaveRestarted = false;
   if (!joined.has(channel)) version.check();
   joined.add(channel);
   if (isRemembered || !channel.keepsCopy) return;

@@ -17,7 +17,7 @@ import { ChatModel } from './model/chat-model.js';
 import { isAmendment, isReaction } from './model/entry.js';
 import { stateOf, storedItems } from './model/outbox.js';
 import { DEVICE, loadPairing } from './person.js';
-import { fetchWithKey } from './proxy-login.js';
+import { fetchWithKey, postWithKey } from './proxy-login.js';
 import { advise, noteRefusal } from './refusals.js';
 import { explainRefusal, missingText, server } from './server.js';
 import { CHANNELS_MAX, fragmentOf, load } from './storage.js';
@@ -49,7 +49,7 @@ export class Channel {
   shownAt = 0; // Unix time in ms
   draft = '';
   context = null; // what the draft replies to or corrects: { kind, id, name, summary, draft: the one before }
-  attachments = new Attachments();
+  attachments = new Attachments((bytes) => this.model.conversation.isArchived || bytes <= server.bytes);
   people = new People();
   #lock = null;
   #makeClient = null;
@@ -58,16 +58,20 @@ export class Channel {
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
   #latestAt = Date.now(); // until a message tells
 
-  /** `decrypt`: opens a message of a private channel. */
-  constructor(name, decrypt = undefined) {
+  /** `keys`: returns the Keys of a private channel. */
+  constructor(name, keys = undefined) {
     this.name = name;
-    this.model = new ChatModel({ decrypt, fetch: fetchWithKey, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
+    this.model = new ChatModel({ keys, fetch: fetchWithKey, post: postWithKey, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
       changed: () => emitSoon(this),
       copyFailed: () => toast(t('copyFailed')),
       active: (who, did, at) => this.people.note(who, did, at),
       news: (entry) => emit('message', this, this.model.conversation.messages.resolveAlone(entry)),
       amended: () => this.#forgetAmended(),
       settled: () => emit('status', this),
+      uploaded: (despiteCancel) => {
+        if (despiteCancel) toast(t('cancelTooLate'));
+        emit('status', this);
+      },
     });
     this.model.conversation.messages.ownerOf = (uid) => this.#ownerOf(uid);
     this.model.conversation.messages.hasBadge = (uid) => this.private === null && Boolean(owners.get(uid));
@@ -265,7 +269,7 @@ export class Channel {
   /** Leaves while the page is hidden, after all is sent. The status is 'idle' then. `cannotWait`: the rest stays in the outbox. */
   async suspend(cannotWait = false) {
     const { client } = this;
-    if (this.model.outbox.isVerifying && !cannotWait) return; // the next event `status` tries again
+    if ((this.model.outbox.isVerifying || this.model.outbox.uploads.isBusy) && !cannotWait) return; // the next event `status` tries again
     const isOn = () => channels.get(this.name)?.client === client && ['connecting', 'joined', 'waiting'].includes(this.state.status);
     const waits = !cannotWait && client.unsent.length + client.unsure.length + client.storing.length > 0;
     if (isOn() && waits) await client.finish().catch(() => {}); // the messages show what has failed

@@ -6,6 +6,7 @@ import { escapeText } from './alerts.js';
 import { saveSoon } from './channel.js';
 import { writeReference, writeText } from './chat.js';
 import { $, element, isTouch, isWebKit, nameElement, on, onSubmit, toast } from './dom.js';
+import { maxBytesOf } from './server.js';
 import { t } from './strings.js';
 import { bytesText, isProgram } from './text.js';
 import { scrollConversation } from './views/conversation-view.js';
@@ -119,11 +120,11 @@ async function send(to) {
     if (!await attachments.ready) return; // the hint or the strip says why
     if (attachments.notes.length > 0) toast(attachments.notes.join('. ')); // the user will not see the strip
   }
-  const { name, maxBytes } = to.client;
+  const { name } = to.client;
   const text = to.draft.trimEnd();
   if (text === '' && attachments.isEmpty) return;
   const frame = writeText(name, withContext(text, to.context));
-  const most = Math.min(TEXT_MAX, maxBytes);
+  const most = Math.min(TEXT_MAX, maxBytesOf(to.client));
   if (new TextEncoder().encode(frame).length > most) return hint(t('textTooLong', bytesText(most)));
   for (const attached of attachments.empty(name)) to.send(attached);
   if (text !== '') to.send(frame);
@@ -149,7 +150,7 @@ async function readClipboard() {
 async function attach(files) {
   if (channel === null || channel.client.rights === 'read') return;
   if (!channel.attachments.isPreparing) hint('');
-  if (files.length > 0 && await channel.attachments.take([...files], channel.client.maxBytes, reportRejected)) goOnWriting();
+  if (files.length > 0 && await channel.attachments.take([...files], maxBytesOf(channel.client), reportRejected)) goOnWriting();
 }
 
 on('write', goOnWriting);

@@ -6,7 +6,6 @@ import { imageType, readFile, readImage, writeFile, writeImage } from './chat.js
 import { button, element, emit, icon, label, make } from './dom.js';
 import { HEAD_BYTES, isAnimated, kindOf } from './file-kind.js';
 import { drawUpright, isCanvasReadable, orientationOf } from './image-drawing.js';
-import { server } from './server.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
 import { removeLocation } from './video-location.js';
@@ -213,6 +212,12 @@ export class Attachments {
   #preparing = make('p', { id: 'preparing', hidden: true }, this.#progress, ' ', button('link', () => this.#cancel(), t('cancel')));
   #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url, note }
   #cancels = 0;
+  #isKept;
+
+  /** @param {(bytes: number) => boolean} isKept Whether the server keeps a file of this size. */
+  constructor(isKept) {
+    this.#isKept = isKept;
+  }
 
   get elements() {
     return [this.#list, this.#preparing];
@@ -298,7 +303,7 @@ export class Attachments {
     const words = element('div', 'words', element('b', '', fileName ?? ''), element('small', '', bytesText(file.length)));
     if (note !== undefined) words.append(element('small', '', note));
     if (warning !== undefined) words.append(element('small', 'warning', warning));
-    if (file.length > server.bytes) words.append(element('small', 'hint', t('fileNotKept')));
+    if (!this.#isKept(file.length)) words.append(element('small', 'hint', t('fileNotKept')));
     const entry = element('li', 'file', picture, words, label(remove, t('remove')));
     this.#files.set(entry, { file, fileName, url, note });
     this.#list.append(entry);

@@ -14,7 +14,7 @@ export class PrivateChannel extends Channel {
   /** `record`: { private, isKept }, as Saved has them. */
   constructor(name, record) {
     let keys = null;
-    super(name, async (frame) => (await (keys ??= Keys.of(this.private.secret))).open(frame));
+    super(name, () => (keys ??= Keys.of(this.private.secret)));
     this.private = record.private;
     this.isLasting = record.isKept ?? false;
   }

@@ -30,11 +30,37 @@ async function detectLogin(signal) {
  * @type {typeof fetch}
  */
 export async function fetchWithKey(url, request = {}) {
+  return fetch(url, { ...request, headers: await headersOf(request) });
+}
+
+/**
+ * The same for an upload. Only XMLHttpRequest reports its progress in all browsers.
+ *
+ * @type {import('./model/upload.js').Post}
+ */
+export async function postWithKey(url, request, body, progress) {
+  const post = new XMLHttpRequest();
+  post.open('POST', url);
+  (await headersOf(request)).forEach((value, name) => post.setRequestHeader(name, value));
+  post.upload.onprogress = ({ loaded }) => progress(loaded);
+  request.signal.addEventListener('abort', () => post.abort());
+  await new Promise((resolve, reject) => {
+    post.onload = resolve;
+    post.onerror = post.onabort = reject;
+    if (request.signal.aborted) reject(new Error('The upload was aborted.'));
+    else post.send(new Blob([/** @type {BlobPart} */ (body)]));
+  });
+  const headers = { 'Retry-After': post.getResponseHeader('Retry-After') ?? '' };
+  return new Response(post.responseText, { status: post.status, headers });
+}
+
+/** @param {RequestInit} request */
+async function headersOf(request) {
   const headers = new Headers(request.headers);
   const key = headers.get('Authorization');
   if (key !== null && (hasLogin ??= await detectLogin(request.signal))) {
     headers.delete('Authorization');
     headers.set('Mles-Authorization', key);
   }
-  return fetch(url, { ...request, headers });
+  return headers;
 }

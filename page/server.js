@@ -5,6 +5,7 @@
 import { t } from './strings.js';
 
 const WAIT_MS = 5000;
+const SEND_MAX = 64 * 2 ** 20; // bytes; the Rust clients of releases 0.1.0 and 0.2.0 skip a larger message
 const NEARLY_FULL = 0.75; // of the bytes of a history: the next photo may not fit
 
 /**
@@ -25,6 +26,7 @@ async function askServer() {
       hasKeys: answer.headers.get('Mles-Keys') === '1',
       messages: limit('Mles-History-Messages'),
       bytes: limit('Mles-History-Bytes'),
+      maxMessage: Number(answer.headers.get('Mles-Max-Message')) || undefined,
     };
   } catch {
     return null;
@@ -40,18 +42,34 @@ export const server = {
   hasKeys: false, // it has a key for each person, and perhaps open channels
   messages: Infinity, // limits of a history
   bytes: Infinity,
+  maxMessage: undefined, // bytes
   asked: null, // pending while the server is asked
 
   ask() {
     this.asked = askServer().then((answer) => {
       if (answer === null) return;
-      const { needsKey, hasKeys, messages, bytes } = answer;
-      Object.assign(this, { messages, bytes });
+      const { needsKey, hasKeys, messages, bytes, maxMessage } = answer;
+      Object.assign(this, { messages, bytes, maxMessage });
       if (needsKey !== undefined) Object.assign(this, { hasTold: true, hasKeys, needsKey: needsKey && !hasKeys });
     });
     return this.asked;
   },
 };
+
+const givenLimits = new WeakMap(); // client -> the server's limit that it knows
+
+/**
+ * The largest message that the page sends. A client lowers its limit if the server refuses a message all the same.
+ *
+ * @param {{ maxBytes: number }} client
+ */
+export function maxBytesOf(client) {
+  if (server.maxMessage !== undefined && givenLimits.get(client) !== server.maxMessage) {
+    givenLimits.set(client, server.maxMessage);
+    client.maxBytes = Math.min(server.maxMessage, SEND_MAX);
+  }
+  return client.maxBytes;
+}
 
 /** Why no WebSocket opens, if the server or something in between answers. Null if nothing does. */
 export async function explainRefusal() {

@@ -186,6 +186,8 @@ export default {
   arrived: 'Beim Server angekommen',
   waits: 'Noch nicht bestätigt',
   pending: 'Wartet auf das Senden',
+  cancelling: 'Wird abgebrochen…',
+  cancelTooLate: 'Die Datei war schon angekommen. Sie lässt sich in ihrem Menü löschen.',
   checking: 'Ankunft wird geprüft',
   unstored: 'Zugestellt, aber vielleicht nicht auf dem Server gespeichert',
   changeUnstored:
@@ -204,7 +206,9 @@ export default {
   searchOlder: 'Ältere Nachrichten durchsuchen',
   searchFailed:
     'Die Suche auf dem Server ist fehlgeschlagen. Diese Ergebnisse stammen von diesem Gerät.',
-  searchPrivate: 'Private Kanäle werden nur auf diesem Gerät durchsucht.',
+  searchPrivate: 'Ältere Nachrichten privater Kanäle sind noch nicht auf diesem Gerät.',
+  searchLoad: 'Texte laden und durchsuchen',
+  searchLoading: 'Nachrichten werden geladen: {0}',
   actions: 'Antworten und mehr',
   react: 'Reagieren',
   reactions: 'Reaktionen',

@@ -3,26 +3,48 @@
 // Reads a channel's history from the server over HTTP (spec/history.md, V6).
 
 import { authorizationOf } from '../mles.js';
-import { INLINE_BYTES_MAX, newEntry, serverIdOf } from './entry.js';
+import {
+  INLINE_BYTES_MAX,
+  PRIVATE_INLINE_BYTES_MAX,
+  newEntry,
+  privateIdOf,
+  serverIdOf,
+} from './entry.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
  * @typedef {import('./entry.js').Payload} Payload
  * @typedef {{ entries: Entry[], next: string | null }} Page `next` selects the next older page.
- * @typedef {{ id: string, name: string, clock: number, data: Payload }} Opened
- * @typedef {(frame: Payload) => Promise<Opened | null>} Decrypt
+ * @typedef {() => Promise<import('../private.js').Keys>} GetKeys
+ * @typedef {{ envelope: import('./entry.js').Envelope, uid: string, size: number }} Stub
  */
 
 const PAGE_SIZE = 100;
-/** A private page contains whole photos, because a stub cannot be decrypted. */
-const PRIVATE_PAGE_SIZE = 25;
-const PAGE_TIMEOUT_MS = 60_000;
-const PAYLOAD_TIMEOUT_MS = 600_000;
+const STALL_MS = 60_000;
 /** Pages without a readable message that one call skips. */
 const EMPTY_PAGES_MAX = 20;
 const PROBES_MAX = 60;
 /** The end of a payload, which contains the name and the caption of a file (spec/chat.md). */
 const TRAILER_BYTES = 1024 + 12_288;
+
+/** Aborts a request that makes no progress. */
+export class Watchdog extends AbortController {
+  #timer = 0;
+
+  constructor(ms = STALL_MS) {
+    super();
+    this.restart(ms);
+  }
+
+  restart(ms = STALL_MS) {
+    this.stop();
+    this.#timer = setTimeout(() => this.abort(), ms);
+  }
+
+  stop() {
+    clearTimeout(this.#timer);
+  }
+}
 
 export class ArchiveError extends Error {
   /** @param {number} status The HTTP status, or 0 without a usable response. */
@@ -48,7 +70,7 @@ function parseTime(time) {
 }
 
 /** @param {string} base64 */
-function decodeBase64(base64) {
+export function decodeBase64(base64) {
   const text = atob(base64);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
@@ -58,7 +80,7 @@ function decodeBase64(base64) {
 export class Archive {
   #url;
   #key;
-  #decrypt;
+  #keys;
   #fetch;
   /** @type {Map<string, string>} Where a call that has found only unreadable messages ended. */
   #skipped = new Map();
@@ -67,19 +89,19 @@ export class Archive {
    * @param {object} options
    * @param {string} options.url The result of `messagesUrl()`.
    * @param {string} options.key
-   * @param {Decrypt} [options.decrypt] For a private channel.
+   * @param {GetKeys} [options.keys] For a private channel.
    * @param {typeof fetch} [options.fetch]
    */
-  constructor({ url, key, decrypt, fetch: send = (...request) => fetch(...request) }) {
+  constructor({ url, key, keys, fetch: send = (...request) => fetch(...request) }) {
     this.#url = url;
     this.#key = key;
-    this.#decrypt = decrypt;
+    this.#keys = keys;
     this.#fetch = send;
   }
 
   /** The server cannot search encrypted messages, and must not learn the search words. */
   get canSearch() {
-    return this.#decrypt === undefined;
+    return this.#keys === undefined;
   }
 
   /**
@@ -174,18 +196,36 @@ export class Archive {
 
   /**
    * @param {Entry} entry
-   * @returns {Promise<Payload>}
+   * @param {(bytes: number) => void} [progress]
+   * @returns {Promise<{ data: Payload, name?: string, clock?: number }>} A private message also has its sender and time.
    */
-  async payload(entry) {
-    const bytes = await this.#get(`/${serverIdOf(entry)}`, PAYLOAD_TIMEOUT_MS);
-    if (this.#decrypt === undefined) {
+  async payload(entry, progress) {
+    const bytes = await this.#get(`/${serverIdOf(entry)}`, { progress });
+    if (this.#keys === undefined) {
       if (bytes.length !== entry.size) throw new ArchiveError(0); // for example, a login page
       const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-      return entry.kind === 'text' ? decoder.decode(bytes) : bytes;
+      return { data: entry.kind === 'text' ? decoder.decode(bytes) : bytes };
     }
-    const opened = await this.#decrypt(bytes);
+    const opened = await (await this.#keys()).open(bytes);
     if (opened?.id !== entry.id) throw new ArchiveError(0);
-    return opened.data;
+    return opened;
+  }
+
+  /**
+   * Returns the entry for a stub of a private channel (D4.7).
+   *
+   * @param {Stub} stub
+   * @param {number} [timeout] In milliseconds.
+   */
+  async placeholder({ envelope, uid: claim, size }, timeout) {
+    const head = await this.#get(`/${envelope.id}`, { range: '0-15', timeout }).catch((error) => {
+      if (!isGone(error)) throw error;
+    });
+    if (head && head.length !== 16 && head.length !== size) throw new ArchiveError(0);
+    const id = head ? privateIdOf(head) : envelope.id;
+    const uid = (await (await this.#keys?.())?.openName(claim)) ?? undefined;
+    const time = Math.floor(envelope.ts / 1000);
+    return Object.assign(newEntry({ id, envelope, uid, time, size, expired: !head }), { claim });
   }
 
   /**
@@ -194,8 +234,8 @@ export class Archive {
    * @param {Entry} entry
    */
   trailer(entry) {
-    const range = `bytes=${Math.max(0, entry.size - TRAILER_BYTES)}-`;
-    return this.#get(`/${serverIdOf(entry)}`, PAGE_TIMEOUT_MS, { Range: range });
+    const range = `${Math.max(0, entry.size - TRAILER_BYTES)}-`;
+    return this.#get(`/${serverIdOf(entry)}`, { range });
   }
 
   /**
@@ -203,11 +243,10 @@ export class Archive {
    * @returns {Promise<Page>}
    */
   async #page(query) {
-    const defaults = this.canSearch
-      ? { last: String(PAGE_SIZE), stubs: String(INLINE_BYTES_MAX) }
-      : { last: String(PRIVATE_PAGE_SIZE) };
+    const stubs = this.canSearch ? INLINE_BYTES_MAX : PRIVATE_INLINE_BYTES_MAX;
+    const defaults = { last: String(PAGE_SIZE), stubs: String(stubs) };
     const parameters = new URLSearchParams(Object.entries({ ...defaults, ...query }));
-    const text = new TextDecoder().decode(await this.#get(`?${parameters}`, PAGE_TIMEOUT_MS));
+    const text = new TextDecoder().decode(await this.#get(`?${parameters}`));
     try {
       const lines = text
         .trimEnd()
@@ -232,13 +271,27 @@ export class Archive {
       throw new TypeError('The line is malformed.');
     }
     const data = payload ?? (base64 === undefined ? null : decodeBase64(base64));
-    let fields = { id, uid, data, time: Math.floor(envelope.ts / 1000) };
-    if (this.#decrypt !== undefined) {
-      const opened = data === null ? null : await this.#decrypt(data);
+    let entry;
+    if (this.#keys === undefined) {
+      entry = newEntry({
+        id,
+        uid,
+        data,
+        time: Math.floor(envelope.ts / 1000),
+        envelope,
+        size,
+        kind,
+        expired,
+      });
+    } else if (data === null) {
+      if (expired || kind === 'text') return null;
+      entry = await this.placeholder({ envelope, uid, size });
+      if (entry.payloadState === 'gone') return null;
+    } else {
+      const opened = await (await this.#keys()).open(data);
       if (opened === null) return null;
-      fields = { id: opened.id, uid: opened.name, data: opened.data, time: opened.clock };
+      entry = newEntry({ ...opened, uid: opened.name, time: opened.clock, envelope });
     }
-    const entry = newEntry({ ...fields, envelope, size, kind, expired });
     entry.hole = true;
     if (gap === true) entry.gap = 'lost';
     return entry;
@@ -249,25 +302,49 @@ export class Archive {
    * response, because a deletion could not reach that cache.
    *
    * @param {string} rest
-   * @param {number} timeout In milliseconds.
-   * @param {Record<string, string>} [fields]
+   * @param {{ range?: string, timeout?: number, progress?: (bytes: number) => void }} [options]
    */
-  async #get(rest, timeout, fields = {}) {
-    const headers =
-      this.#key === '' ? fields : { ...fields, Authorization: authorizationOf(this.#key) };
-    const control = new AbortController();
-    const timer = setTimeout(() => control.abort(), timeout);
+  async #get(rest, { range, timeout, progress } = {}) {
+    const headers = {
+      ...(range && { Range: `bytes=${range}` }),
+      ...(this.#key !== '' && { Authorization: authorizationOf(this.#key) }),
+    };
+    const watchdog = new Watchdog(timeout);
     try {
-      const { signal } = control;
-      const request = { headers, signal, redirect: /** @type {const} */ ('error') };
+      const request = {
+        headers,
+        signal: watchdog.signal,
+        redirect: /** @type {const} */ ('error'),
+      };
       const response = await this.#fetch(this.#url + rest, { ...request, cache: 'no-store' });
-      const bytes = new Uint8Array(await response.arrayBuffer());
+      const bytes = await readBody(response, (length) => {
+        watchdog.restart(timeout);
+        progress?.(length);
+      });
       if (!response.ok) throw new ArchiveError(response.status);
       return bytes;
     } catch (error) {
       throw error instanceof ArchiveError ? error : new ArchiveError(0);
     } finally {
-      clearTimeout(timer);
+      watchdog.stop();
     }
   }
+}
+
+/**
+ * @param {Response} response
+ * @param {(bytes: number) => void} progress
+ */
+async function readBody(response, progress) {
+  const reader = response.body?.getReader();
+  const pieces = [];
+  let length = 0;
+  for (let piece; (piece = (await reader?.read())?.value);) {
+    pieces.push({ piece, at: length });
+    length += piece.length;
+    progress(length);
+  }
+  const bytes = new Uint8Array(length);
+  for (const { piece, at } of pieces) bytes.set(piece, at);
+  return bytes;
 }

@@ -18,13 +18,16 @@ import { Viewport } from './viewport.js';
  *
  * @typedef {object} Options
  * @property {(entry: Entry) => boolean} isFull Whether a history that starts there was full.
- * @property {import('./archive.js').Decrypt} [decrypt] For a private channel.
- * @property {typeof fetch} [fetch]
+ * @property {import('./archive.js').GetKeys} [keys] For a private channel.
+ * @property {typeof fetch} fetch
+ * @property {import('./upload.js').Post} post
  *
- * @typedef {import('./session.js').Listener & { changed(): void, copyFailed(): void }} Listener
+ * @typedef {import('./session.js').Listener & { changed(): void, copyFailed(): void, uploaded(despiteCancel: boolean): void }} Listener
  */
 
 const NOTES_MAX = 200;
+/** Later messages wait this long for the ID of a private stub. */
+const PLACEHOLDER_MS = 3000;
 
 export class ChatModel {
   /** Pending while the copy is being read. */
@@ -37,6 +40,8 @@ export class ChatModel {
   #session = null;
   /** @type {ChannelCopy | null} */
   #copy = null;
+  /** @type {() => Archive | null} */
+  #openArchive = () => null;
 
   /**
    * @param {Options} options
@@ -55,7 +60,7 @@ export class ChatModel {
     });
     this.conversation = new Conversation(listener);
     this.history = new History(this.conversation);
-    this.outbox = new Outbox(this.conversation);
+    this.outbox = new Outbox(this.conversation, listener);
     const { conversation, history, outbox } = this;
     conversation.messages.reactions.waiting = () =>
       outbox.items.filter((item) => !hasFailed(item)).map(({ entry }) => entry);
@@ -135,29 +140,46 @@ export class ChatModel {
    *
    * @param {string} url
    * @param {string} channel
-   * @returns {import('../mles.js').Options}
+   * @returns {import('../private.js').PrivateOptions}
    */
   clientOptions(url, channel) {
     const common = { position: this.conversation.position, allDeletions: true };
     // Without an HTTP address, the page can only show what the replay contains.
     if (messagesUrl(url, channel) === null) return { ...common, catchUp: false };
-    return { ...common, ...replayOptions(this.#options.decrypt !== undefined) };
+    if (this.#options.keys === undefined) return { ...common, ...replayOptions(false) };
+    return {
+      ...common,
+      ...replayOptions(true),
+      describeStub: async (stub) => this.#openArchive()?.placeholder(stub, PLACEHOLDER_MS),
+    };
   }
 
   /**
-   * @param {Client} client A new client with the options of `clientOptions()`.
+   * @param {Client & { uid?: string }} client A new client with the options of `clientOptions()`.
    * @param {string} channel
    */
   use(client, channel) {
     const { conversation, history, outbox } = this;
-    const { decrypt, fetch, isFull } = this.#options;
+    const { keys, fetch, post, isFull } = this.#options;
     const url = messagesUrl(client.url, channel);
     const openArchive = () =>
-      url === null ? null : new Archive({ url, key: client.key, decrypt, fetch });
+      url === null ? null : new Archive({ url, key: client.key, keys, fetch });
+    this.#openArchive = openArchive;
+    const address = () => {
+      if (url === null || client.keep === undefined) return null;
+      const [uid, device] = [client.uid ?? client.name, client.device ?? ''].map(
+        encodeURIComponent,
+      );
+      return {
+        url: url.replace(/messages$/, `upload?uid=${uid}&device=${device}`),
+        key: client.key,
+      };
+    };
+    const uploadRoute = { address, fetch, post, keys };
     const { replayLimit } = this.clientOptions(client.url, channel);
-    const isPrivate = decrypt !== undefined;
+    const isPrivate = keys !== undefined;
     const parts = { conversation, history, outbox, isPrivate, replayLimit, openArchive, isFull };
-    this.#session = new Session(client, parts, this.#listener);
+    this.#session = new Session(client, { ...parts, uploadRoute }, this.#listener);
   }
 
   /** Waits for the copy, and takes over the messages that other windows have left in it. */

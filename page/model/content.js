@@ -69,11 +69,16 @@ export function fileNameOf(data) {
  * @param {Set<string>} names
  * @returns {Content}
  */
-function read({ data, uid }, names) {
+function read({ data, uid, caption }, names) {
   // If a uid only begins like that of a bridge, the page shows the uid and not the claimed name.
   const isFalseBridge = uid !== undefined && !isSender(uid) && bridgeOf(uid) === null;
   const sender = isSender(uid) || isFalseBridge ? (uid ?? null) : null;
-  if (data === null) return { type: 'stub', name: sender };
+  if (data === null)
+    return {
+      type: 'stub',
+      name: sender,
+      ...(caption && { alert: caption, mentions: findMentions(caption.text) }),
+    };
   if (typeof data !== 'string') {
     const content = readBinary(data, uid);
     return { ...content, name: sender ?? content.name };

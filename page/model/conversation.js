@@ -250,7 +250,8 @@ export class Conversation {
    */
   notePayload(entry) {
     this.#scrub(entry);
-    this.messages.note(entry);
+    forgetContent(entry);
+    this.#note(entry);
     this.trim();
   }
 
@@ -339,11 +340,21 @@ export class Conversation {
   #note(entry) {
     if (this.overdue.has(entry.id)) entry.unstored ??= this.overdue.get(entry.id);
     this.messages.note(entry);
+    const { claim } = entry;
+    if (claim && (this.#knownNames.has(claim) || claim === this.messages.member.name))
+      entry.uid ??= claim;
     if (entry.uid !== undefined) this.#noteName(entry.uid);
   }
 
   /** @param {string} name */
   #noteName(name) {
+    if (this.#knownNames.has(name)) return;
+    // A placeholder shows only a name that a member has used (D4.7).
+    for (const entry of this.timeline.entries) {
+      if (entry.claim !== name) continue;
+      entry.uid ??= name;
+      forgetContent(entry);
+    }
     this.#knownNames.add(name);
     if (this.#knownNames.size > KNOWN_NAMES_MAX) this.#knownNames.delete([...this.#knownNames][0]);
   }

@@ -35,7 +35,14 @@ const STORES = ['channels', 'entries', 'payloads', 'outbox'];
 const OPEN_TIMEOUT_MS = 10_000;
 /** The share of a limit that may be written between two checks of the limits. */
 const CHECK_SHARE = 0.02;
-const MEMORY_FIELDS = ['isDetached', 'isBridged', 'isLive', 'payloadState', 'outgoing'];
+const MEMORY_FIELDS = [
+  'isDetached',
+  'isBridged',
+  'isLive',
+  'payloadState',
+  'loadedBytes',
+  'outgoing',
+];
 
 /**
  * @template T
@@ -446,7 +453,9 @@ async function readBackwards(store, range, count) {
  */
 function combine(stored, record) {
   const kept = { order: stored.order, hole: stored.hole && record.hole };
-  if (stored.isDeleted) return { ...stored, ...kept };
+  // A private stub says less than the opened message, and nothing in it is authenticated.
+  const isUnopened = record.claim !== undefined && stored.claim === undefined && !record.isDeleted;
+  if (stored.isDeleted || isUnopened) return { ...stored, ...kept };
   const fileName = record.isDeleted ? undefined : (record.fileName ?? stored.fileName);
   return { ...stored, ...record, ...kept, fileName };
 }

@@ -35,6 +35,9 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  * @property {string} [sent] The sender's number for the message (E3.3).
  * @property {string} [key] The key that an own message had in the outbox.
  * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
+ * @property {import('../alerts.js').Alert} [caption] Known before the payload is loaded.
+ * @property {string} [claim] The sender that the server names for an unopened private message.
+ * @property {string} [uploadToken] Permits the deletion of an own upload.
  * @property {boolean} [isRepeat] An earlier entry has the same `sent`.
  * @property {boolean} [isDeleted]
  * @property {'message' | 'change'} [unstored] The server may not have stored this message, or the
@@ -50,6 +53,7 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
  * @property {boolean} [isBridged] The preceding entries are unreachable, so older ones are shown.
  * @property {boolean} [isLive] The entry arrived while the page was connected.
  * @property {'loading' | 'failed' | 'gone'} [payloadState]
+ * @property {number} [loadedBytes] While the payload is loading.
  * @property {Outgoing} [outgoing]
  */
 
@@ -57,6 +61,9 @@ import { isSender, readReference, readText, writeReference, writeText } from '..
 
 /** A larger payload is loaded only when it becomes visible. */
 export const INLINE_BYTES_MAX = 4096;
+
+/** The same on a private channel, where each stub costs a request. */
+export const PRIVATE_INLINE_BYTES_MAX = 16_384;
 
 let localCount = 0;
 
@@ -79,6 +86,10 @@ export function splitId(id) {
  */
 export const serverIdOf = ({ server, number }) =>
   server === '' ? undefined : `${server}.${number}`;
+
+/** @param {Uint8Array} frame At least the first 16 bytes of a private message (D4.3). */
+export const privateIdOf = (frame) =>
+  Array.from(frame.subarray(0, 16), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /** @param {Entry} entry */
 export const hasId = ({ id }) => !id.startsWith('local-');
@@ -170,7 +181,7 @@ export function scrub(entry, deletions) {
   if (entry.isDeleted) return false;
   if (deletions.has(serverIdOf(entry))) {
     Object.assign(entry, { data: null, size: 0, fileName: undefined, isDeleted: true });
-    entry.outgoing = entry.payloadState = undefined;
+    entry.outgoing = entry.payloadState = entry.caption = undefined;
     return true;
   }
   if (entry.role === 'takeBack' || !deletions.has(entry.target)) return false;

@@ -32,8 +32,14 @@ export class History {
   archive = null;
   /** The last request for entries has failed, and the page waits for `retry()`. */
   hasFailed = false;
+  /** @type {Entry[]} The result of `loadTexts()`, which outlasts the limits of the timeline. */
+  texts = [];
 
+  /** @type {Entry | undefined} The newest entry at that time. */
+  #lastLoaded;
   #conversation;
+  /** Counts the holes, because a page cannot close one that has opened after its request. */
+  #holes = 0;
   /** @type {WeakSet<Entry>} Large payloads that were looked for in the copy, and named. */
   #inspected = new WeakSet();
   /** @type {Promise<unknown>} */
@@ -62,6 +68,7 @@ export class History {
 
   /** The connection has skipped messages, which may contain edits. */
   noteHole() {
+    this.#holes += 1;
     this.#amendmentSearches.clear();
   }
 
@@ -93,8 +100,9 @@ export class History {
     return this.#enqueue(async () => {
       const timeline = this.#timeline;
       if (timeline.hasHoleAtEnd && this.archive !== null) {
+        const holes = this.#holes;
         this.#take(await this.archive.before('now'));
-        timeline.hasHoleAtEnd = false;
+        if (holes === this.#holes) timeline.hasHoleAtEnd = false;
       }
       await this.#locateMark();
       for (;;) {
@@ -179,12 +187,15 @@ export class History {
       if (stored === undefined && !isWanted && entry.fileName === undefined) {
         const archive = this.#server();
         const trailer = archive.canSearch ? await archive.trailer(entry) : new Uint8Array();
-        entry.fileName = (readCaptioned(trailer) ?? readFile(trailer))?.fileName;
+        const captioned = readCaptioned(trailer);
+        entry.fileName = (captioned ?? readFile(trailer))?.fileName;
+        entry.caption = captioned?.caption;
+        if (['min', 'low'].includes(entry.caption?.priority ?? '')) entry.isQuiet = true;
       }
-      const data = stored ?? (isWanted ? await this.#server().payload(entry) : undefined);
+      const data = stored ?? (isWanted ? await this.#download(entry) : undefined);
       this.#inspected.add(entry);
       entry.payloadState = undefined;
-      if (entry.isDeleted) entry.fileName = undefined;
+      if (entry.isDeleted) entry.fileName = entry.caption = undefined;
       else if (data !== undefined) setPayload(entry, data);
       if (stored === undefined) conversation.save([entry]);
       conversation.notePayload(entry);
@@ -192,6 +203,44 @@ export class History {
       entry.payloadState = isGone(error) ? 'gone' : 'failed';
     }
     conversation.changed();
+  }
+
+  /** @param {Entry} entry */
+  async #download(entry) {
+    const progress = (/** @type {number} */ bytes) => (entry.loadedBytes = bytes);
+    const loading = this.#server().payload(entry, progress);
+    const { data, name, clock } = await loading.finally(() => delete entry.loadedBytes);
+    if (name !== undefined) Object.assign(entry, { uid: name, time: clock, claim: undefined });
+    return data;
+  }
+
+  /**
+   * Loads all entries without their large payloads, for the search of a private channel.
+   *
+   * @param {(count: number) => boolean} progress Returns whether to continue.
+   * @returns {Promise<boolean>} False after a failure.
+   */
+  loadTexts(progress) {
+    const timeline = this.#timeline;
+    const lastDetached = () => timeline.entries.filter(({ isDetached }) => isDetached).at(-1);
+    return this.#enqueue(async () => {
+      for (let entry; (entry = lastDetached());) {
+        if (!progress(timeline.entries.length)) return;
+        await this.#older(entry);
+        if (entry.isDetached && (entry.hole || !entry.start)) throw new Error('The page is empty.');
+      }
+      this.texts = timeline.entries.filter(({ kind }) => kind === 'text');
+      this.#lastLoaded = timeline.last;
+    });
+  }
+
+  /** Whether `texts` and the newest entries in memory contain all texts of the channel. */
+  get hasAllTexts() {
+    const timeline = this.#timeline;
+    return (
+      timeline.indexOf(this.#lastLoaded) >=
+      Math.max(0, timeline.runStart(timeline.entries.length - 1))
+    );
   }
 
   /**

@@ -13,7 +13,6 @@ import { Reactions } from './reactions.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
- * @typedef {import('./entry.js').Outgoing} Outgoing
  * @typedef {import('./content.js').Content} Content
  * @typedef {{ name: string, names: Set<string> }} Member The user, and the names on the channel.
  * @typedef {{ id: string, author: string | null, text: string, isReachable: boolean }} Quote
@@ -114,9 +113,12 @@ export class Message {
     return this.name === null || this.via === null ? this.name : this.name + t('via', this.via);
   }
 
-  /** @returns {(string | Outgoing)[]} What `delete()` of the client needs for each version. */
+  /** @returns {import('../deletion.js').Target[]} What `delete()` of the client needs for each version. */
   get targets() {
-    return this.versions.flatMap((entry) => entry.outgoing ?? serverIdOf(entry) ?? []);
+    return this.versions.flatMap((entry) => {
+      const [id, { outgoing, uploadToken }] = [serverIdOf(entry), entry];
+      return outgoing ?? (id && uploadToken ? { id, uploadToken } : id) ?? [];
+    });
   }
 
   /** The title and the text, or a description of the message. */

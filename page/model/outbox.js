@@ -6,7 +6,9 @@
 // guarantee to a page that was closed: it stores the messages, and a later page looks for them in
 // the history before it sends them.
 
-import { newEntry, serverIdOf, sizeOf } from './entry.js';
+import { decodeBase64 } from './archive.js';
+import { newEntry, privateIdOf, serverIdOf, sizeOf } from './entry.js';
+import { Uploads, ticketFor } from './uploads.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -23,10 +25,12 @@ import { newEntry, serverIdOf, sizeOf } from './entry.js';
  *   server. Null only if no connection has taken the message.
  * @property {boolean} wasTried A connection has taken the message.
  * @property {string} [sealed] The encrypted message, which must not be encrypted again (D3.1).
+ * @property {import('./upload.js').Ticket} [ticket] Set if the message is sent as an upload.
  *
  * @typedef {object} ItemState
  * @property {Entry} entry Shows the message in the conversation.
  * @property {Outgoing} [outgoing] Set while the client has the message.
+ * @property {import('./upload.js').Upload} [upload]
  * @property {boolean} [mustVerify] Another page may have sent the message.
  * @property {boolean} [isDoubtful] The history cannot tell whether the message has arrived.
  * @property {boolean} [isStored] Undefined while the copy is storing the item.
@@ -45,9 +49,13 @@ const VERIFIABLE_BYTES_MAX = 2 ** 20;
 
 /**
  * @param {Item} item
- * @returns {import('../mles.js').Sending}
+ * @returns {import('../mles.js').Sending | 'cancelling'}
  */
-export function stateOf({ outgoing, isDoubtful, wasTried }) {
+export function stateOf({ outgoing, isDoubtful, wasTried, ticket, upload }) {
+  if (ticket !== undefined && wasTried && !isDoubtful) {
+    if (ticket.isCancelled) return 'cancelling';
+    return typeof upload?.progress === 'number' ? 'sent' : 'checking';
+  }
   return outgoing?.state ?? (isDoubtful ? 'doubt' : wasTried ? 'checking' : 'pending');
 }
 
@@ -89,7 +97,7 @@ export function storedItems({ outbox, unsure, unsent, name }) {
 const newKey = () => `own-${crypto.getRandomValues(new Uint32Array(3)).join('-')}`;
 
 /** @type {(item: Item) => StoredItem} */
-const toStored = ({ key, time, name, data, after, wasTried, sealed }) => ({
+const toStored = ({ key, time, name, data, after, wasTried, sealed, ticket }) => ({
   key,
   time,
   name,
@@ -97,16 +105,21 @@ const toStored = ({ key, time, name, data, after, wasTried, sealed }) => ({
   after,
   wasTried,
   sealed,
+  ticket: ticket && { ...ticket },
 });
 
 /**
- * Whether an entry is the message of an item. A stub has only its size to compare.
+ * Whether an entry is the message of an item. A stub has only its size or its private ID to compare.
  *
  * @param {Entry} entry
  * @param {Item} item
  */
-function isSameMessage(entry, { key, name, data }) {
+function isSameMessage(entry, { key, name, data, sealed = '' }) {
   if (entry.key !== undefined) return entry.key === key;
+  if (entry.claim !== undefined) {
+    const head = sealed.slice(0, 24).replaceAll('-', '+').replaceAll('_', '/');
+    return entry.id === privateIdOf(decodeBase64(head));
+  }
   if (entry.uid !== undefined && entry.uid !== name) return false;
   const other = entry.data;
   if (other === null) return entry.size === sizeOf(data) && !entry.isDeleted;
@@ -124,8 +137,19 @@ export class Outbox {
   #client = null;
   #conversation;
 
-  /** @param {import('./conversation.js').Conversation} conversation */
-  constructor(conversation) {
+  /**
+   * @param {import('./conversation.js').Conversation} conversation
+   * @param {{ uploaded(despiteCancel: boolean): void }} listener
+   */
+  constructor(conversation, listener) {
+    /** @type {import('./uploads.js').Owner} */
+    const owner = {
+      items: () => this.items,
+      store: (item) => this.#store(item),
+      remove: (item) => this.remove(item),
+      handOver: () => this.#handOver(),
+    };
+    this.uploads = new Uploads(conversation, owner, listener);
     this.#conversation = conversation;
   }
 
@@ -142,7 +166,9 @@ export class Outbox {
 
   /** Whether closing the page would lose a message. */
   get isAtRisk() {
-    return this.items.some((item) => !item.isStored && stateOf(item) === 'pending');
+    return this.items.some(
+      (item) => !item.isStored && (item.ticket || stateOf(item) === 'pending'),
+    );
   }
 
   /** Whether a message waits for the history, and not for the client. */
@@ -167,6 +193,7 @@ export class Outbox {
     const after = this.#newest;
     const time = Math.max(Date.now(), (this.items.at(-1)?.time ?? 0) + 1);
     const item = this.#insert({ key: newKey(), time, name, data, after, wasTried: false });
+    item.ticket = ticketFor(data);
     this.#handOver();
     if (this.items.includes(item) && !item.wasTried) this.#store(item);
     this.#conversation.changed();
@@ -181,10 +208,11 @@ export class Outbox {
   restore(stored) {
     for (const given of stored) {
       const known = this.items.find(({ key }) => key === given.key);
-      if (known?.outgoing !== undefined) continue;
+      if ((known?.outgoing ?? known?.upload) !== undefined) continue;
       const item = known ?? this.#insert(given);
       if (given.wasTried && !item.wasTried) [item.wasTried, item.after] = [true, given.after];
       item.sealed ??= given.sealed;
+      if (!item.ticket?.isCancelled) item.ticket = given.ticket;
       if (known === undefined || this.#client === null) item.mustVerify = true;
     }
     this.items.sort((a, b) => a.time - b.time);
@@ -220,9 +248,10 @@ export class Outbox {
 
   /** The client is gone. Its successor, or another window, has to verify the messages. */
   detach() {
+    this.uploads.stop();
     for (const item of this.items) {
       this.#noteSealed(item);
-      Object.assign(item, { outgoing: undefined, mustVerify: true });
+      Object.assign(item, { outgoing: undefined, upload: undefined, mustVerify: true });
     }
     this.#client = null;
   }
@@ -239,7 +268,8 @@ export class Outbox {
     for (const item of this.items.filter(({ mustVerify }) => mustVerify)) {
       item.mustVerify = item.isDoubtful = false;
       const { after } = item;
-      if (after === null) continue;
+      if (item.ticket !== undefined) this.uploads.verify(item);
+      if (after === null || item.ticket !== undefined) continue;
       const at = run.findIndex((entry) => after.id !== undefined && serverIdOf(entry) === after.id);
       const later = run.filter((it, place) =>
         at === -1 ? it.ts === 0 || it.ts > after.ts : place > at,
@@ -311,6 +341,7 @@ export class Outbox {
   resend(item) {
     if (item.outgoing !== undefined) return this.#client?.resend(item.outgoing);
     item.isDoubtful = item.wasTried = false;
+    if (item.ticket !== undefined) item.ticket.isCancelled = false;
     this.#handOver();
     this.#conversation.changed();
   }
@@ -322,6 +353,10 @@ export class Outbox {
    */
   cancel(item) {
     const { outgoing } = item;
+    if (item.ticket !== undefined && !item.isDoubtful) {
+      this.uploads.cancel(item);
+      return true;
+    }
     if (outgoing !== undefined && !hasFailed(item) && !this.#client?.cancel(outgoing)) return false;
     this.remove(item);
     return true;
@@ -349,7 +384,8 @@ export class Outbox {
     for (const item of [...this.items]) {
       if (this.#client === null || item.mustVerify) return;
       if (item.outgoing !== undefined || item.isDoubtful) continue;
-      item.outgoing = this.#client.send(item.data, item.sealed);
+      if (item.ticket !== undefined) this.uploads.offer(item);
+      else item.outgoing = this.#client.send(item.data, item.sealed);
       this.noteState(item);
     }
   }

@@ -29,14 +29,16 @@ export class Search {
   isRunning = false;
   /** The server could not be searched for some channel. */
   hasFailed = false;
-  /** Some channel is private, and has messages that this device has not loaded. */
-  skipsPrivate = false;
+  /** @type {number | null} The messages that `loadPrivate()` has loaded, while it runs. */
+  loadedCount = null;
 
   #query;
   #find;
   #changed;
   #isStopped = false;
   #limit = 0;
+  /** @type {Set<C>} */
+  #skipped = new Set();
   /** @type {Map<C, { found: Map<string, Entry>, next: string | null, hasMoreStored: boolean }>} */
   #states = new Map();
 
@@ -52,6 +54,11 @@ export class Search {
     for (const channel of channels) {
       this.#states.set(channel, { found: new Map(), next: 'now', hasMoreStored: false });
     }
+  }
+
+  /** Some channel is private, and has messages that this device has not loaded. */
+  get skipsPrivate() {
+    return this.#skipped.size > 0;
   }
 
   /** Whether another call of `run()` may find older messages. */
@@ -86,12 +93,33 @@ export class Search {
     this.#changed();
     for (const channel of this.#states.keys()) {
       if (this.#isStopped) return;
-      await this.#searchCopy(channel);
-      await this.#searchServer(channel).catch(() => (this.hasFailed = true));
+      const isOnDevice = await this.#searchCopy(channel);
+      await this.#searchServer(channel, isOnDevice).catch(() => (this.hasFailed = true));
       if (!this.#isStopped) this.#changed();
     }
     this.isRunning = false;
     if (!this.#isStopped) this.#changed();
+  }
+
+  /** Downloads the texts of the private channels, and searches them. */
+  async loadPrivate() {
+    if (this.isRunning) return;
+    this.isRunning = true;
+    let hasFailed = false;
+    for (const { model } of this.#skipped) {
+      const before = this.loadedCount ?? 0;
+      const isLoaded = await model.history.loadTexts((count) => {
+        this.loadedCount = before + count;
+        if (!this.#isStopped) this.#changed();
+        return !this.#isStopped;
+      });
+      hasFailed ||= !isLoaded;
+      model.conversation.trim();
+    }
+    [this.isRunning, this.loadedCount] = [false, null];
+    await this.run();
+    this.hasFailed ||= hasFailed;
+    this.#changed();
   }
 
   stop() {
@@ -120,15 +148,23 @@ export class Search {
     return excerpt === null ? null : { channel, message, excerpt };
   }
 
-  /** @param {C} channel */
+  /**
+   * @param {C} channel
+   * @returns {Promise<boolean>} Whether the device has all texts of the searched period.
+   */
   async #searchCopy(channel) {
-    const { conversation } = channel.model;
+    const { conversation, history } = channel.model;
     const state = this.#states.get(channel);
-    if (state === undefined) return;
-    let count = 0;
+    if (state === undefined) return false;
+    for (const entry of history.texts) {
+      if (this.#match(channel, entry) !== null) state.found.set(entry.id, entry);
+    }
+    let [count, hasHole, hasStart] = [0, false, false];
     await conversation.fromCopy((copy) =>
       copy.scan((entry) => {
         conversation.messages.note(entry);
+        hasHole ||= entry.hole && !hasStart;
+        hasStart ||= entry.start !== undefined;
         if (this.#match(channel, entry) !== null) {
           state.found.set(entry.id, entry);
           count += 1;
@@ -137,10 +173,15 @@ export class Search {
       }),
     );
     state.hasMoreStored = count >= this.#limit;
+    return history.hasAllTexts || (!hasHole && (hasStart || state.hasMoreStored));
   }
 
-  /** @param {C} channel */
-  async #searchServer(channel) {
+  /**
+   * @param {C} channel
+   * @param {boolean} isOnDevice
+   */
+  async #searchServer(channel, isOnDevice) {
+    this.#skipped.delete(channel);
     const { conversation, history } = channel.model;
     const { archive } = history;
     const state = this.#states.get(channel);
@@ -148,7 +189,10 @@ export class Search {
     if (state === undefined) return;
     if (!loaded.some(({ isDetached }) => isDetached)) return void (state.next = null);
     if (archive === null) throw new Error('The client is not on the channel.');
-    if (!archive.canSearch) return void (this.skipsPrivate = true);
+    if (!archive.canSearch) {
+      if (!isOnDevice) this.#skipped.add(channel);
+      return;
+    }
     let count = 0;
     for (let requests = 0; requests < REQUESTS_MAX && count < STEP; requests += 1) {
       if (state.next === null || this.#isStopped) return;

@@ -3,7 +3,7 @@
 // Connects a client to a conversation and an outbox.
 
 import { isProgram } from '../text.js';
-import { INLINE_BYTES_MAX, newEntry } from './entry.js';
+import { INLINE_BYTES_MAX, PRIVATE_INLINE_BYTES_MAX, newEntry } from './entry.js';
 import { covers } from './reading.js';
 
 /**
@@ -20,6 +20,7 @@ import { covers } from './reading.js';
  * @property {boolean} isPrivate
  * @property {number | undefined} replayLimit
  * @property {() => import('./archive.js').Archive | null} openArchive
+ * @property {import('./upload.js').Route} uploadRoute
  * @property {(entry: Entry) => boolean} isFull Whether a history that starts there was full.
  *
  * @typedef {object} Listener
@@ -32,10 +33,13 @@ import { covers } from './reading.js';
 /**
  * The client's options that limit each replay to the newest messages.
  *
- * @param {boolean} isPrivate A private replay contains whole photos (D4.2).
+ * @param {boolean} isPrivate
  */
-export const replayOptions = (isPrivate) =>
-  isPrivate ? { replayLimit: 25 } : { replayLimit: 50, stubs: INLINE_BYTES_MAX };
+export const replayOptions = (isPrivate) => ({
+  replayLimit: 50,
+  stubs: isPrivate ? PRIVATE_INLINE_BYTES_MAX : INLINE_BYTES_MAX,
+  liveStubs: true,
+});
 
 /** A healthy server commits once a second (V7.2). */
 const REPORT_DUE_MS = 2000;
@@ -192,15 +196,18 @@ export class Session {
     if (turn !== this.#turn) return;
     conversation.isCatchingUp = false;
     this.isSettled = true;
+    outbox.uploads.resume(this.#parts.uploadRoute);
     outbox.verify(this.#parts.isFull, this.#client.rights !== 'write');
     this.#listener.settled();
   }
 
-  /** @param {MessageEvent & { arrived?: When, isLate?: boolean }} event */
+  /** @param {MessageEvent & { arrived?: When, isLate?: boolean, description?: Entry | null }} event */
   #message(event) {
-    const { conversation, isPrivate } = this.#parts;
+    const { conversation, outbox, isPrivate } = this.#parts;
+    if (outbox.uploads.claim(event.envelope)) return;
+    if (event.description === null) return this.#skip(event);
     const { when, arrived = when, isLate = false } = event;
-    const entry = newEntry(event);
+    const entry = event.description ?? newEntry(event);
     // The client drops a repeated message only if it has received the first one itself (E4.1).
     const { sent } = entry;
     if (sent && conversation.timeline.entries.some((it) => it.sent === sent)) return;
@@ -217,7 +224,22 @@ export class Session {
     if (author !== null) this.#listener.active(author, 'wrote', entry.time);
     if (entry.role === 'correction' || entry.role === 'takeBack') this.#listener.amended();
     const isRecent = (arrived === 'missed' && !wasRead) || when === 'live';
-    if (isRecent && conversation.messages.isNews(entry)) this.#listener.news(entry);
+    if (isRecent) this.#announce(entry);
+  }
+
+  /** @param {Entry} entry A new stub is loaded first, because its caption decides about a notification. */
+  async #announce(entry) {
+    const { conversation, history } = this.#parts;
+    if (entry.isLive && entry.data === null) await history.loadPayload(entry);
+    if (conversation.messages.isNews(entry)) this.#listener.news(entry);
+  }
+
+  /** @param {MessageEvent} stub Its private ID has not arrived in time, so a page has to supply it. */
+  #skip({ when }) {
+    const { conversation, history } = this.#parts;
+    conversation.timeline.hasHoleAtEnd = true;
+    history.noteHole();
+    if (when === 'live') history.catchUp();
   }
 
   /**
@@ -225,7 +247,8 @@ export class Session {
    *
    * @param {Entry} entry
    */
-  #noteTime({ time, ts }) {
+  #noteTime({ time, ts, claim }) {
+    if (claim !== undefined) return;
     const plausible = Math.min(time ?? -Infinity, ts === 0 ? Date.now() : ts / 1000);
     this.#newestTime.now = Math.max(this.#newestTime.now, plausible);
   }

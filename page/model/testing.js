@@ -2,9 +2,11 @@
 //
 // For the tests of the model: a server, a device's copy and a page, all in memory.
 
+import { Buffer } from 'node:buffer';
 import { setMaxListeners } from 'node:events';
 
 import { Client } from '../mles.js';
+import { Keys, PrivateClient } from '../private.js';
 import { ChatModel } from './chat-model.js';
 import { INLINE_BYTES_MAX, compareEntries } from './entry.js';
 
@@ -18,6 +20,9 @@ export async function settle() {
   for (let turn = 0; turn < 3; turn += 1) await new Promise(globalThis.setImmediate);
 }
 
+const kindOf = (data) => (typeof data === 'string' ? 'text' : 'binary');
+const fieldOf = (data) =>
+  typeof data === 'string' ? { payload: data } : { base64: Buffer.from(data).toString('base64') };
 const timeOf = (ts) =>
   new Date(Math.floor(ts / 1000)).toISOString().replace('Z', `${ts % 1000}`.padStart(3, '0') + 'Z');
 const tsOf = (time) => Date.parse(time.replace(/\d{3}Z/, 'Z')) * 1000 + Number(time.slice(-4, -1));
@@ -27,6 +32,9 @@ export class FakeServer {
   messages = [];
   deleted = [];
   requests = [];
+  posts = [];
+  /** By their tokens. Null on a server that does not support them. */
+  uploads = new Map();
   sockets = new Set();
   ts = START;
   isDown = false;
@@ -50,7 +58,8 @@ export class FakeServer {
     const message = { id: `${SERVER}.${number}`, number, ts: (this.ts += step), uid, data, sent };
     this.messages.push(message);
     if (this.messages.length > this.limit) this.#lost = this.messages.shift().number;
-    for (const socket of this.sockets) if (socket !== from) socket.deliver(this.#frame(message));
+    for (const socket of this.sockets)
+      if (socket !== from) socket.deliver(this.#frame(message, socket.liveStubs));
     return message;
   }
 
@@ -74,11 +83,15 @@ export class FakeServer {
   }
 
   #frame({ id, ts, uid, data, sent }, stubs = Infinity) {
-    const stub = data.length > stubs ? { size: data.length, kind: 'text' } : null;
-    return `${JSON.stringify({ uid, ts, at: id, sent, ...stub })}\n${stub ? '' : data}`;
+    const stub = data.length > stubs ? { size: data.length, kind: kindOf(data) } : null;
+    const envelope = `${JSON.stringify({ uid, ts, at: id, sent, ...stub })}\n`;
+    if (stub) return envelope;
+    return typeof data === 'string'
+      ? envelope + data
+      : Buffer.concat([Buffer.from(envelope), data]);
   }
 
-  #join(socket, { uid, entries, live, since = '', sent, last, start, stubs, notices }) {
+  #join(socket, { uid, entries, live, since = '', sent, last, start, stubs, notices, live_stubs }) {
     const seen = Number(since.split('.')[1] ?? 0);
     const newest = this.messages.slice(-last);
     const isLimited = this.messages.length >= last;
@@ -87,7 +100,7 @@ export class FakeServer {
     const keep = this.limit === Infinity ? '1y' : 'off';
     const stored = this.hasReports || undefined;
     const answer = { accepted, start: start ?? newest[0]?.ts ?? 0, keep, gap, stored };
-    Object.assign(socket, { uid, token: entries });
+    Object.assign(socket, { uid, token: entries, liveStubs: live_stubs && 65_536 });
     socket.deliver(entries);
     socket.deliver(`${JSON.stringify(answer)}\n`);
     if (this.deleted.length > parseInt(notices || '0', 16))
@@ -107,18 +120,40 @@ export class FakeServer {
     if (this.mode === 'accept') socket.deliver(`${JSON.stringify({ uid, ts, at, accepted })}\n`);
   }
 
-  fetch = async (address) => {
+  /** A POST of an upload stays in `posts` until the test ends it. */
+  post = (address, { headers, signal }, body, progress) =>
+    new Promise((resolve, reject) => {
+      const upload = this.uploads.get(headers['Mles-Token']);
+      const accept = () => {
+        if (upload.state !== 'open') return;
+        upload.state = 'accepted';
+        this.publish(body, { uid: new URL(address).searchParams.get('uid'), sent: upload.sent });
+      };
+      const respond = (status) =>
+        resolve(Response.json({ id: this.messages.at(-1)?.id }, { status }));
+      signal.addEventListener('abort', reject);
+      this.posts.push({ accept, respond, cut: reject, progress, signal, body });
+    });
+
+  #upload(method, token) {
+    if (this.uploads === null) return new Response('', { status: 404 });
+    const upload = this.uploads.get(token) ?? { state: 'open', sent: `${token.slice(16)}.1` };
+    if (method === 'DELETE' && upload.state === 'open') upload.state = 'cancelled';
+    this.uploads.set(token, upload);
+    return Response.json(upload);
+  }
+
+  fetch = async (address, { method, headers }) => {
     if (this.isDown) throw new TypeError('offline');
     const { pathname, searchParams: query } = new URL(address);
     this.requests.push(address);
-    const respond = (status, text = '') => ({
-      status,
-      ok: status === 200,
-      arrayBuffer: async () => new TextEncoder().encode(text).buffer,
-    });
+    const respond = (status, text = '') => new Response(text, { status });
     const find = (id) => this.messages.find((it) => it.id === id);
+    if (pathname.endsWith('/upload')) return this.#upload(method, headers['Mles-Token']);
+    const [from = 0, to = Infinity] = headers.Range?.match(/\d+/g).map(Number) ?? [];
     const [, id] = pathname.split('/messages/');
-    if (id !== undefined) return find(id) ? respond(200, find(id).data) : respond(410);
+    if (id !== undefined)
+      return find(id) ? respond(200, find(id).data.slice(from, to + 1)) : respond(410);
     const before = query.get('before');
     if (before.startsWith(SERVER) && !find(before)) return respond(404);
     const isTime = before.endsWith('Z');
@@ -130,8 +165,8 @@ export class FakeServer {
     const all = this.messages.filter((it) => it.ts < end && matches(it));
     const page = all.slice(-query.get('last'));
     const lines = page.map(({ id, ts, uid, data, sent }) => ({
-      ...{ id, uid, time: timeOf(ts), kind: 'text', sent },
-      ...(data.length > query.get('stubs') ? { size: data.length } : { payload: data }),
+      ...{ id, uid, time: timeOf(ts), kind: kindOf(data), sent },
+      ...(data.length > query.get('stubs') ? { size: data.length } : fieldOf(data)),
       gap: this.#lost > 0 && id === this.messages[0].id,
     }));
     const next = page.length < all.length ? `${page[0].ts}-${page[0].id}` : null;
@@ -230,14 +265,16 @@ export class FakeCopy {
 export class Page {
   news = [];
   hasCopyFailed = false;
+  wasTooLate = false;
 
-  constructor(server, { copy = null, record = {} } = {}) {
-    Object.assign(this, { server, copy });
+  constructor(server, { copy = null, record = {}, secret } = {}) {
+    Object.assign(this, { server, copy, secret });
     const isFull = ({ start }) => start !== undefined && start.messages >= server.limit;
     this.model = new ChatModel(
-      { isFull, fetch: server.fetch },
+      { isFull, fetch: server.fetch, post: server.post, keys: secret && (() => Keys.of(secret)) },
       {
         ...{ changed() {}, active() {}, amended() {}, settled() {} },
+        uploaded: (despiteCancel) => (this.wasTooLate ||= despiteCancel),
         news: ({ data }) => this.news.push(data),
         copyFailed: () => (this.hasCopyFailed = true),
       },
@@ -265,8 +302,10 @@ export class Page {
     await model.prepare();
     if (model.needsClient) {
       const [url, clock] = ['wss://example.org', { after: () => () => {} }];
-      const options = model.clientOptions(url, 'c');
-      this.client = new Client(url, { name: 'alice', channel: 'c', WebSocket, clock, ...options });
+      const options = { name: 'alice', WebSocket, clock, ...model.clientOptions(url, 'c') };
+      this.client = this.secret
+        ? new PrivateClient(`${url}#secret=${this.secret}`, options)
+        : new Client(url, { ...options, channel: 'c' });
       model.use(this.client, 'c');
     }
     model.acquire(this.client);
@@ -278,10 +317,11 @@ export class Page {
   async reopen(meanwhile = () => {}) {
     await settle();
     this.client?.close();
+    this.model.outbox.uploads.stop();
     const record = { readMark: this.model.conversation.reading.mark };
     if (this.copy === null) record.outbox = this.model.outbox.storedTexts;
     meanwhile();
-    return Page.open(this.server, { copy: this.copy, record });
+    return Page.open(this.server, { copy: this.copy, record, secret: this.secret });
   }
 
   get unread() {

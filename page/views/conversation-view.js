@@ -67,7 +67,8 @@ const list = new RowList(root, sizeObserver, {
   cancel({ item }) {
     if (item !== undefined && channel?.model.outbox.cancel(item)) draw();
   },
-  progressOf: (outgoing) => channel?.client.progressOf(outgoing) ?? 0,
+  progressOf: ({ outgoing, upload }) =>
+    (outgoing ? channel?.client.progressOf(outgoing) : upload?.progress) ?? 0,
 });
 
 const isFollowing = () => channel?.model.viewport.anchor === null;

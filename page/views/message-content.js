@@ -8,6 +8,7 @@ import { button, element, icon, make } from '../dom.js';
 import { PIXELS_MAX, scaled, sizeOf } from '../files.js';
 import { parseFormatting } from '../formatting.js';
 import { isReaction } from '../model/entry.js';
+import { AUTOMATIC_BYTES_MAX } from '../model/history.js';
 import { isVoiceMessage } from '../model/messages.js';
 import { t } from '../strings.js';
 import { bytesText, isEmoji, shortName } from '../text.js';
@@ -25,6 +26,7 @@ import { drawAlertFoot, drawAlertHead } from './alert-parts.js';
 const TEXT_MAX = 1024 * 1024; // characters that are shown
 const LONG_TEXT = 5000; // characters from which a text has its own scroll bar
 const PREVIEW_PIXELS = 384;
+export const PROGRESS_MS = 250;
 
 /** Media types by file extension. A player runs no scripts, whatever the file contains. */
 const PLAYABLE = new Map([
@@ -85,6 +87,7 @@ export class MessageContent {
 
   /** @type {string[]} */
   #urls = [];
+  #progressTimer = 0;
   #actions;
 
   /**
@@ -103,6 +106,7 @@ export class MessageContent {
 
   /** Releases the memory of images and files. */
   release() {
+    clearInterval(this.#progressTimer);
     for (const url of this.#urls.splice(0)) URL.revokeObjectURL(url);
   }
 
@@ -125,12 +129,27 @@ export class MessageContent {
   }
 
   /** @param {Message} message */
-  #placeholder({ source: { payloadState, size, kind, fileName }, summary }) {
+  #placeholder({ source, summary }) {
+    const { payloadState, size, kind, fileName } = source;
     const notes = { loading: 'payloadLoading', failed: 'payloadFailed', gone: 'payloadGone' };
     const note = payloadState ? t(notes[payloadState]) : t('payloadLoad', bytesText(size));
-    const isPicture = kind === 'binary' && !fileName && payloadState !== 'gone';
+    const isPicture =
+      kind === 'binary' && !fileName && size <= AUTOMATIC_BYTES_MAX && payloadState !== 'gone';
     const className = isPicture ? 'file stub tall' : 'file stub';
-    const made = button(className, this.#actions.load, icon('paper'), drawWords(summary, note));
+    const made = button(
+      className,
+      this.#actions.load,
+      icon('paper'),
+      drawWords(source.caption ? fileName || t('notLoaded') : summary, note),
+    );
+    if (payloadState === 'loading') {
+      const words = made.querySelector('small');
+      words.setAttribute('aria-live', 'off');
+      this.#progressTimer = setInterval(() => {
+        if (source.loadedBytes)
+          words.textContent = t('progress', bytesText(source.loadedBytes), bytesText(size));
+      }, PROGRESS_MS);
+    }
     made.disabled = payloadState === 'gone';
     this.style = 'saved';
     return made;

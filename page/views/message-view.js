@@ -7,7 +7,7 @@ import { stateOf } from '../model/outbox.js';
 import { parts, t } from '../strings.js';
 import { bytesText } from '../text.js';
 import { changeDetector, quoteParts } from './elements.js';
-import { MessageContent } from './message-content.js';
+import { MessageContent, PROGRESS_MS } from './message-content.js';
 import { ReactionsView } from './reactions-view.js';
 
 /**
@@ -23,10 +23,9 @@ import { ReactionsView } from './reactions-view.js';
  * @property {(view: MessageView) => void} loadWhenVisible
  * @property {(row: MessageRow) => void} resend
  * @property {(row: MessageRow) => void} cancel
- * @property {(outgoing: import('../model/entry.js').Outgoing) => number} progressOf
+ * @property {(item: import('../model/outbox.js').Item) => number} progressOf
  */
 
-const PROGRESS_MS = 250;
 const UNSTORED_NOTES = { message: 'unstored', change: 'changeUnstored' };
 const CLOCK = /** @type {const} */ ({ hour: 'numeric', minute: '2-digit' });
 const FORMATS = {
@@ -198,9 +197,14 @@ export class MessageView {
   /** @param {MessageRow} row */
   #drawSending({ message: { entry }, item }) {
     const note = entry.unstored && UNSTORED_NOTES[entry.unstored];
-    const state = item === undefined ? (note ?? entry.outgoing?.state) : stateOf(item);
+    const last = entry.uploadToken === undefined ? entry.outgoing?.state : 'sent';
+    const state = item === undefined ? (note ?? last) : stateOf(item);
     const isAtRisk = item?.isStored === false;
-    if (!this.#hasChanged.sending(state, isAtRisk, item === undefined) || state === undefined)
+    const isUpload = item?.ticket !== undefined;
+    if (
+      !this.#hasChanged.sending(state, isAtRisk, isUpload, item === undefined) ||
+      state === undefined
+    )
       return;
     const line = this.#sending;
     const action = (/** @type {'resend' | 'cancel'} */ name, /** @type {string} */ key) =>
@@ -215,22 +219,23 @@ export class MessageView {
     line.textContent = state === 'sent' ? '' : t(key, bytesText(entry.size));
     if (state === 'doubt') action('resend', 'sendAgain');
     if (item === undefined) return;
-    if (state === 'pending') action('cancel', 'cancel');
+    if (state === 'sent' && entry.kind === 'binary') this.#drawProgress(item);
+    if (state === 'pending' || (isUpload && ['sent', 'checking'].includes(state)))
+      action('cancel', 'cancel');
     if (state === 'doubt' || state === 'large') action('cancel', 'discard');
-    if (state === 'sent' && entry.kind === 'binary' && item.outgoing)
-      this.#drawProgress(item.outgoing);
   }
 
-  /** @param {import('../model/entry.js').Outgoing} outgoing */
-  #drawProgress(outgoing) {
-    const [bar, words] = [make('progress', { max: outgoing.size }), element('span')];
+  /** @param {import('../model/outbox.js').Item} item */
+  #drawProgress(item) {
+    const { size } = item.entry;
+    const [bar, words] = [make('progress', { max: size }), element('span')];
     words.setAttribute('aria-hidden', 'true');
     this.#sending.append(label(bar, t('waits')), words);
     this.#progressTimer = setInterval(() => {
-      const bytes = this.#actions.progressOf(outgoing);
+      const bytes = this.#actions.progressOf(item);
       if (bytes === 0) return;
       bar.value = bytes;
-      words.textContent = t('progress', bytesText(bytes), bytesText(outgoing.size));
+      words.textContent = t('progress', bytesText(bytes), bytesText(size));
     }, PROGRESS_MS);
   }
 }

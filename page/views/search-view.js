@@ -39,6 +39,10 @@ function drawResult({ channel, message, excerpt: [before, match, after] }) {
 }
 
 function draw() {
+  if (search?.loadedCount) {
+    byId('search-private').hidden = true;
+    return setText(byId('found-count'), t('searchLoading', search.loadedCount));
+  }
   const results = search?.results ?? [];
   const focused = /** @type {HTMLElement | null} */ (document.activeElement);
   rows = new Map(
@@ -52,6 +56,7 @@ function draw() {
   const isBusy = timer !== 0 || search?.isRunning === true;
   const hasMore = search?.hasMore === true || results.length > shownMax;
   byId('search-older').hidden = isBusy || !hasMore;
+  byId('search-private').hidden = isBusy || !search?.skipsPrivate;
   if (focused !== document.activeElement) (focused?.offsetParent ? focused : field).focus();
   const sentences = [
     isBusy ? t('searching') : t(hasMore ? 'foundMany' : 'found', results.length),
@@ -92,4 +97,8 @@ byId('search-older').addEventListener('click', () => {
   shownMax += RESULTS_STEP;
   /** @type {HTMLElement | null} */ (byId('found').querySelector('li:last-child button'))?.focus();
   search?.run();
+});
+byId('search-private').addEventListener('click', () => {
+  field.focus();
+  search?.loadPrivate();
 });

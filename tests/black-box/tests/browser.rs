@@ -110,6 +110,7 @@ black_box::suite! {
     formatting_stays_text,
     a_voice_message,
     a_large_video,
+    a_file_above_the_default_limit_is_uploaded_and_loaded_on_request,
     two_channels,
     the_list_on_a_phone,
     what_an_earlier_page_has_stored,

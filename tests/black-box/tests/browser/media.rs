@@ -1,6 +1,6 @@
 //! Formatting, voice messages and videos.
 
-use black_box::{Binary, Browser, Message, Server};
+use black_box::{Binary, Browser, Message, Server, TempDir};
 
 use super::replies::{ENTER, ESCAPE, press};
 use super::user::{ALICE_JOINED, alice_alone, assert_clean, is_shown, join, say};
@@ -85,4 +85,33 @@ pub(super) fn a_large_video(binary: &Binary) {
     tab.type_into(".stub", ENTER);
     tab.wait_for("document.body.dataset.player === 'true'");
     tab.expect("document.querySelector('a.file').download", "holiday.mp4");
+}
+
+/// V1.6, Q6.3
+pub(super) fn a_file_above_the_default_limit_is_uploaded_and_loaded_on_request(binary: &Binary) {
+    let folder = TempDir::new();
+    let history = folder.path().join("history.db");
+    let line = format!(
+        "--max-message 20MiB --keep 1y --history-file {}",
+        history.display()
+    );
+    let server = Server::start(binary, &line);
+    let [alice, bob] = ["alice", "bob"].map(|name| {
+        let tab = Browser::start().open();
+        join(&tab, &server, name, "");
+        tab
+    });
+    alice.type_into("#file", &folder.file("clip.bin", vec![1; 17 << 20]));
+    alice.wait_for("document.getElementById('attached').textContent === 'clip.bin17.0 MiB'");
+    say(&alice, "look");
+    bob.wait_for("document.querySelector('.stub')?.textContent === 'clip.binLoad (17.0 MiB)'");
+    bob.expect(
+        "document.querySelector('.message .content').textContent",
+        "look",
+    );
+    alice.wait_for("document.querySelectorAll('[data-mark=arrived]').length === 2");
+    bob.type_into(".stub", ENTER);
+    for tab in [alice, bob] {
+        tab.wait_for("document.querySelector('a.file')?.download === 'clip.bin'");
+    }
 }

@@ -10,6 +10,7 @@ black_box::shared!(
     pages_and_searches_reach_beyond_the_window,
     a_channel_that_is_not_kept_is_paged_from_its_window,
     a_payload_is_served_in_ranges,
+    huge_uploads_that_end_together_are_all_kept,
     an_upload_is_accepted_once_even_after_a_restart,
     only_authors_and_moderators_delete,
     a_guest_sees_nothing_before_its_time,
@@ -327,4 +328,21 @@ fn an_upload_is_accepted_once_even_after_a_restart(binary: &Binary) {
         column(&pages(&server, ALICE, "family", ""), "base64"),
         ["Y2xpcA==", "-"]
     );
+}
+
+fn huge_uploads_that_end_together_are_all_kept(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = &site.start("--keep 1y --max-message 100MiB");
+    let requests = ["a", "b", "c", "d"].map(|token| {
+        request(
+            ALICE,
+            &format!("POST family/upload?uid=alice\nMles-Token: {token}"),
+            &vec![0; 33 << 20],
+        )
+    });
+    std::thread::scope(|scope| {
+        for upload in requests {
+            scope.spawn(move || assert_eq!(server.request(upload).status, 200));
+        }
+    });
 }

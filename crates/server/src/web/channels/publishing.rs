@@ -152,6 +152,10 @@ impl Channels {
         let length = frame.payload.len();
         let outcome = match &self.history {
             Some(history) => {
+                let turn = self.uploads.turn_to_submit(length as u64);
+                if turn.is_some() {
+                    history.wait_for_room(&caller.channel, Some(length as u64)); // V4.7
+                }
                 unless_rejected(request.client, history.publish(caller.clone(), frame))?
             }
             None => self.submit_as_call(request, caller.clone(), frame)?,

@@ -22,6 +22,7 @@ pub(super) struct Uploads {
     max_message: u64,
     budget: IncomingBudget,
     parser: Mutex<()>,
+    submitter: Mutex<()>,
 }
 
 /// Whether the client should learn of a refusal before it sends its body.
@@ -36,6 +37,7 @@ impl Uploads {
             max_message: config.max_message as u64,
             budget: shared.unwrap_or_else(|| IncomingBudget::new(session_budget(config))),
             parser: Mutex::default(),
+            submitter: Mutex::default(),
         }
     }
 
@@ -50,6 +52,11 @@ impl Uploads {
         let turn = (length as u64 > SMALL).then(|| lock(&self.parser))?;
         count(reservation, length + length.min(JSON_MAX), inbox);
         Some(turn)
+    }
+
+    /// Huge bodies that end together would overflow the archive's backlog, so they take turns.
+    pub(super) fn turn_to_submit(&self, length: u64) -> Option<MutexGuard<'_, ()>> {
+        (length > HUGE).then(|| lock(&self.submitter))
     }
 
     pub(super) fn check_length(&self, length: u64) -> Result<(), Response> {
@@ -166,6 +173,9 @@ fn read_piece(body: &mut dyn Read, bytes: &mut Vec<u8>, most: u64) -> Result<boo
 
 /// Bytes of a body that need no place in the budget: `--filelimit` bounds the number of connections.
 const SMALL: u64 = 16 * 1024;
+
+/// The archive's backlog has room for four bodies of this size.
+const HUGE: u64 = 16 << 20;
 
 /// Bytes between two updates of the budget.
 const PIECE: u64 = 64 * 1024;

@@ -46,6 +46,13 @@ export class Watchdog extends AbortController {
   }
 }
 
+/**
+ * A browser opens few connections, so a request without a response may only wait for other downloads.
+ *
+ * @type {Set<Watchdog>}
+ */
+const unanswered = new Set();
+
 export class ArchiveError extends Error {
   /** @param {number} status The HTTP status, or 0 without a usable response. */
   constructor(status) {
@@ -310,6 +317,7 @@ export class Archive {
       ...(this.#key !== '' && { Authorization: authorizationOf(this.#key) }),
     };
     const watchdog = new Watchdog(timeout);
+    if (timeout === undefined) unanswered.add(watchdog);
     try {
       const request = {
         headers,
@@ -317,8 +325,10 @@ export class Archive {
         redirect: /** @type {const} */ ('error'),
       };
       const response = await this.#fetch(this.#url + rest, { ...request, cache: 'no-store' });
+      unanswered.delete(watchdog);
       const bytes = await readBody(response, (length) => {
         watchdog.restart(timeout);
+        for (const other of unanswered) other.restart();
         progress?.(length);
       });
       if (!response.ok) throw new ArchiveError(response.status);
@@ -326,6 +336,7 @@ export class Archive {
     } catch (error) {
       throw error instanceof ArchiveError ? error : new ArchiveError(0);
     } finally {
+      unanswered.delete(watchdog);
       watchdog.stop();
     }
   }

@@ -200,7 +200,7 @@ test('a new device searches a private channel after it has loaded the texts', as
   assert.ok(!server.requests.join().includes('passport'));
 });
 
-test('a download fails only when it makes no progress', async (t) => {
+test('a download, and a request behind it, fail only when it makes no progress', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let stream;
   const fetch = async (_, { signal }) => {
@@ -208,11 +208,15 @@ test('a download fails only when it makes no progress', async (t) => {
     return new Response(new globalThis.ReadableStream({ start: (given) => (stream = given) }));
   };
   const loading = new Archive({ url: '', key: '', fetch }).before('now');
+  let queued;
+  const wait = (_, { signal }) => new Promise(() => (queued = signal));
+  new Archive({ url: '', key: '', fetch: wait }).before('now');
   for (let count = 0; count < 20; count += 1) {
     t.mock.timers.tick(50_000);
     stream.enqueue(Uint8Array.of(32));
     await settle();
   }
+  assert.equal(queued.aborted, false);
   t.mock.timers.tick(60_000);
   await assert.rejects(loading, { status: 0 });
 });

@@ -27,6 +27,8 @@ pub(crate) struct Comparison<'a> {
     pub(crate) has_joined_before: bool,
     /// Whether this run of this node has accepted that announcement.
     pub(crate) has_joined_here: bool,
+    /// Whether the node knows of every message that a forgotten channel has had.
+    pub(crate) remembers_losses: bool,
 }
 
 impl Comparison<'_> {
@@ -127,7 +129,8 @@ impl Comparison<'_> {
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
             || channel.history.losses.iter().any(|mark| mark.id() == id);
         let deletion = self.deletions.find(&channel.name, id);
-        let is_deleted = deletion.is_some_and(|it| it.newest >= channel.known_from);
+        let is_deleted =
+            deletion.is_some_and(|it| it.newest >= channel.known_from || self.remembers_losses);
         (!is_seen && !is_deleted).then_some(id) // V2.3
     }
 

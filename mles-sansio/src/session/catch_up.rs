@@ -221,8 +221,16 @@ impl Sessions {
                 .numbering
                 .as_mut()
                 .and_then(|numbering| numbering.awaits_receipt.take());
-            if awaited.is_some_and(|id| !channel.history.iter().any(|record| record.id() == id))
-                && awaited != catch_up.last_receipt
+            let is_passed = |id| {
+                catch_up
+                    .plan
+                    .since
+                    .as_ref()
+                    .is_some_and(|since| since.covers(id))
+            };
+            if awaited.is_some_and(|id| {
+                is_passed(id) || !channel.history.iter().any(|record| record.id() == id)
+            }) && awaited != catch_up.last_receipt
             {
                 self.mark_lagging(cx, conn, LagCause::HistoryBudget);
                 return Some(());

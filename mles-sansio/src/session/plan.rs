@@ -197,6 +197,10 @@ impl Plan {
             has_last: self.last().is_some(),
             has_start: self.last().is_some() || self.start().is_some(),
             expired_before: self.expired_before,
+            remembers_losses: cx.config.store_history
+                && !cx.config.peering.takes_peers()
+                && cx.channels.forgotten.is_inherited
+                && cx.channels.forgotten.earlier.is_none(),
             has_joined_before: joined.is_some(),
             has_joined_here: joined.is_some_and(|it| it.origin == cx.node_id),
         }

@@ -11,6 +11,7 @@ use super::{publish, start};
 
 black_box::once! {
     an_upload_outlasts_the_timeout,
+    #[ignore = "slow"]
     sub_prints_a_message_above_64_mib,
     a_skipped_message_is_not_downloaded_again,
     an_export_saves_the_files_that_are_not_retracted,

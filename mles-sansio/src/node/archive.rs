@@ -61,6 +61,7 @@ impl Node {
             Input::RepairLater => self.peering.links.repeat_repairs(&self.cx),
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
             Input::EnableReports => self.cx.reports_storage = true,
+            Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),
             Input::EnableFeeds => self.cx.serves_feeds = true,
             Input::RestoreTime { trusted, newest } => {
                 let newest = newest.max(self.cx.channels.latest_date);

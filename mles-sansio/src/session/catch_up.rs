@@ -14,7 +14,9 @@ use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
 use crate::context::Context;
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
+use budget::{Account, Budget};
 
+mod budget;
 mod frames;
 
 /// Time for the archive to make progress.
@@ -23,19 +25,20 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limit on unanswered requests. Each answer may be as large as a message.
 const FETCHES_MAX: usize = 2;
 
-/// No batch is fetched while sockets have yet to take this many bytes.
-const UNSENT_MAX: u64 = 32 << 20;
-
 /// What all catch-ups of a node share.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct CatchUps {
     /// Sessions that wait for their turn. Some may have ended.
     queue: VecDeque<ConnId>,
+    /// This many sessions at the front of the queue have found no room since memory was last freed.
+    passed_over: usize,
+    /// The account that has just freed memory for which sessions were waiting. Other accounts go first.
+    had_turn: Option<Account>,
     fetches: usize,
     /// The deadlines of unanswered requests whose sessions have ended. They still count, because the
     /// archive still works on them.
     pub(super) orphans: BTreeMap<ConnId, Instant>,
-    unsent: u64,
+    budget: Budget,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -64,6 +67,8 @@ pub(super) enum Stage {
     Fetching {
         deadline: Instant,
         losses: Vec<EntryId>,
+        /// What the request counts in the budget.
+        bytes: u64,
     },
     Sending {
         deadline: Instant,
@@ -102,20 +107,46 @@ impl Sessions {
     /// Starts the fetches of waiting sessions, as far as the limits allow.
     #[inline]
     pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
-        while !self.catch_ups.queue.is_empty()
+        if let Some(account) = self.catch_ups.had_turn.take() {
+            self.move_to_back(account);
+        }
+        while let Some(&conn) = self.catch_ups.queue.get(self.catch_ups.passed_over)
             && self.catch_ups.fetches + self.catch_ups.orphans.len() < FETCHES_MAX
-            && self.catch_ups.unsent < UNSENT_MAX
-            && let Some(conn) = self.catch_ups.queue.pop_front()
         {
-            self.start_fetch(cx, conn);
+            let account = self.session(conn).map(Account::of);
+            if account.is_none_or(|account| self.catch_ups.budget.has_room(account)) {
+                self.catch_ups.queue.remove(self.catch_ups.passed_over);
+                self.start_fetch(cx, conn);
+            } else {
+                self.catch_ups.passed_over += 1;
+            }
         }
     }
 
+    fn move_to_back(&mut self, account: Account) {
+        let mut queue = core::mem::take(&mut self.catch_ups.queue);
+        let has_account = |conn: &ConnId| self.session(*conn).map(Account::of) == Some(account);
+        queue.make_contiguous().sort_by_cached_key(has_account);
+        self.catch_ups.queue = queue;
+    }
+
+    pub(crate) fn limit_catch_ups(&mut self, bytes: u64) {
+        self.catch_ups.budget.limit = bytes.max(1);
+        self.catch_ups.passed_over = 0;
+    }
+
     fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
+        let bytes = self.catch_ups.budget.fetch_cost();
         let session = self.session_mut(conn)?;
         let (fetch, losses) = session.next_fetch(cx, conn)?;
         let deadline = cx.now.mono + FETCH_TIMEOUT;
-        session.catch_up_mut()?.stage = Stage::Fetching { deadline, losses };
+        session.catch_up_mut()?.stage = Stage::Fetching {
+            deadline,
+            losses,
+            bytes,
+        };
+        let account = Account::of(session);
+        self.catch_ups.budget.charge(account, bytes);
         self.catch_ups.fetches += 1;
         cx.out.timers.arm(deadline, Timer::History(conn));
         cx.emit_history(history::Output::Fetch(Box::new(fetch)));
@@ -141,6 +172,7 @@ impl Sessions {
     pub(crate) fn abandon_fetches(&mut self, cx: &mut Context, conn: ConnId) {
         self.catch_ups.forget_orphan(cx, conn);
         let queued = core::mem::take(&mut self.catch_ups.queue);
+        self.catch_ups.passed_over = 0;
         for conn in [conn].into_iter().chain(queued) {
             let fetched = Fetched::failed(FetchId(Purpose::CatchUp(conn)));
             self.send_batch(cx, conn, fetched, &[]); // V4.3
@@ -254,7 +286,9 @@ impl Sessions {
             let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
             let deadline = cx.now.mono + cx.config.replay_timeout;
             catch_up.stage = Stage::Sending { deadline, bytes };
-            self.catch_ups.unsent += bytes;
+            if let Some(account) = self.session(conn).map(Account::of) {
+                self.catch_ups.budget.charge(account, bytes);
+            }
             cx.out.timers.arm(deadline, Timer::Replay(conn)); // V4.3
             let frames = frames.into();
             cx.out.emit(Output::Replay { conn, frames });
@@ -308,6 +342,13 @@ impl CatchUps {
         }
     }
 
+    fn free(&mut self, session: &Session, bytes: u64) {
+        self.budget.release(Account::of(session), bytes);
+        if core::mem::take(&mut self.passed_over) > 0 {
+            self.had_turn = Some(Account::of(session));
+        }
+    }
+
     /// Takes a session's catch-up, and frees its timer and its share of the limits.
     fn release(
         &mut self,
@@ -323,12 +364,15 @@ impl CatchUps {
         };
         match catch_up.stage {
             Stage::Queued => {}
-            Stage::Fetching { deadline, .. } => {
+            Stage::Fetching {
+                deadline, bytes, ..
+            } => {
+                self.free(session, bytes);
                 self.fetches -= 1;
                 cx.out.timers.disarm(deadline, Timer::History(conn));
             }
             Stage::Sending { deadline, bytes } => {
-                self.unsent -= bytes;
+                self.free(session, bytes);
                 cx.out.timers.disarm(deadline, Timer::Replay(conn));
             }
         }

@@ -1,9 +1,11 @@
 //! Replays that start in the archive (spec: V4.3, V4.6).
 
-use mles_sansio::history::{Progress, Retention, Stub};
+use mles_sansio::access::Channels;
+use mles_sansio::history::{Input, Progress, Retention, Retentions, Stub};
 use serde_json::json;
 
 use super::harness::{A, B, SECOND, Server, config, erase, id, record};
+use super::store::ROOM;
 use crate::common::{lost, replayed, text};
 
 /// Five messages are archived, and a client asks for all. The test answers for the archive.
@@ -163,6 +165,33 @@ fn each_batch_has_the_time_of_a_replay() {
     assert_eq!(server.world.node.stats().lagging, 0);
     server.wait(SECOND);
     assert_eq!(server.world.node.stats().lagging, 1);
+}
+
+#[test]
+fn slow_readers_leave_room_for_another_channel() {
+    let mut server = Server::disabled(config(2));
+    let rules = [ROOM, "quiet"].map(|name| (Channels::One(name.into()), Retention::Forever));
+    server.step(Input::Enable(Retentions::new(rules.to_vec()).into()));
+    // A batch has two messages, so two batches take more than half of the limit.
+    server.step(Input::LimitCatchUps(7000));
+    server.post(&vec!["m".repeat(1000); 7].join(" "));
+    let slow = [(); 5].map(|()| {
+        server.stalled.insert(server.next_conn());
+        server.join(json!({"start": 1}))
+    });
+    let served = slow.map(|conn| !server.take(conn).is_empty());
+    assert_eq!(served, [true, true, false, false, false]);
+    // Only the archive can tell whether it has this id.
+    let quiet = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
+    assert!(server.take(quiet).starts_with("answer"));
+
+    // If there is no room at all, the channels take turns.
+    server.step(Input::LimitCatchUps(1));
+    let late = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
+    server.step(lost(slow[0]));
+    assert_eq!(server.take(late), "");
+    server.step(lost(slow[1]));
+    assert!(server.take(late).starts_with("answer"));
 }
 
 #[test]

@@ -40,6 +40,11 @@ pub struct Page {
 impl<A: Queries> View<A> {
     /// Walks backwards until the page is full, or the search has done its share of work.
     pub fn page(&self, request: PageRequest<'_>) -> Result<Page, A::Error> {
+        self.page_within(request, PAGE_BYTES)
+    }
+
+    /// The same with a lower limit on the payloads. A page still contains at least one message.
+    pub fn page_within(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, A::Error> {
         let mut page = Page::default();
         let (mut examined, mut examined_bytes, mut oldest) = (0, 0, None);
         // The time of the message before the page.
@@ -55,7 +60,7 @@ impl<A: Queries> View<A> {
                 0
             };
             let is_full = page.messages.len() == request.last
-                || page.bytes > 0 && page.bytes + bytes > PAGE_BYTES;
+                || page.bytes > 0 && page.bytes + bytes > limit.min(PAGE_BYTES);
             let is_exhausted = examined >= SEARCH_MESSAGES || examined_bytes > SEARCH_BYTES;
             if oldest.is_some() && (is_full || is_exhausted && request.search.is_some()) {
                 (page.next, previous) = (oldest, message.record.ts);

@@ -1,0 +1,71 @@
+//! Divides the memory for catch-ups among channels.
+//!
+//! A channel may fetch more only while it uses clearly less than what is still free. Its slow
+//! readers therefore leave room for another channel.
+
+use alloc::collections::BTreeMap;
+
+use crate::api::GroupId;
+use crate::session::Session;
+
+/// Feeds share one account, because any number of them may read the same channel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Account {
+    Channel(GroupId),
+    Feeds,
+}
+
+impl Account {
+    pub(super) fn of(session: &Session) -> Self {
+        match session.feed {
+            Some(_) => Self::Feeds,
+            None => Self::Channel(session.group),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Budget {
+    pub(super) limit: u64,
+    total: u64,
+    used: BTreeMap<Account, u64>,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self {
+            limit: 56 << 20,
+            total: 0,
+            used: BTreeMap::new(),
+        }
+    }
+}
+
+impl Budget {
+    /// What an unanswered request counts: its answer may be as large as a message.
+    pub(super) fn fetch_cost(&self) -> u64 {
+        self.limit / 4
+    }
+
+    pub(super) fn has_room(&self, account: Account) -> bool {
+        let margin = self
+            .used
+            .get(&account)
+            .map_or(0, |used| used + self.fetch_cost());
+        self.total + margin < self.limit
+    }
+
+    pub(super) fn charge(&mut self, account: Account, bytes: u64) {
+        self.total += bytes;
+        *self.used.entry(account).or_default() += bytes;
+    }
+
+    pub(super) fn release(&mut self, account: Account, bytes: u64) {
+        self.total -= bytes;
+        let used = self.used.entry(account).or_default();
+        *used -= bytes;
+        if *used == 0 {
+            self.used.remove(&account);
+        }
+    }
+}

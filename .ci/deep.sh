@@ -139,6 +139,12 @@ soak() {
     tests --test servers -- --ignored soak::
 }
 
+# With the packaged build, because the code of a debug build takes much of a small limit.
+memory_limit() {
+    cargo build --profile dist --locked --package runtime-smol
+    $venv/bin/python -B tests/memory/run.py target/dist/mles
+}
+
 # It counts the messages that come twice, and so those that a killed server had not passed on: more on a busy machine.
 failover() {
     apt haproxy haproxy

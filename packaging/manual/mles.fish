@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= replica= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= replica= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= memory= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -67,6 +67,7 @@ complete -c mles -n "__fish_mles_needs_command" -l header-timeout -d 'Time limit
 complete -c mles -n "__fish_mles_needs_command" -l ping-interval -d 'Time after which the server pings a silent client' -r
 complete -c mles -n "__fish_mles_needs_command" -l probe-timeout -d 'Time limit for a member to answer a ping when another client wants to join with the same name' -r
 complete -c mles -n "__fish_mles_needs_command" -l stop-timeout -d 'Time limit for clients to read their queued messages when the server stops or restarts' -r
+complete -c mles -n "__fish_mles_needs_command" -l memory -d 'Maximum memory of the server' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-sessions -d 'Maximum number of concurrent sessions' -r
 complete -c mles -n "__fish_mles_needs_command" -s f -l filelimit -d 'Maximum number of concurrent connections that have not joined a channel' -r
 complete -c mles -n "__fish_mles_needs_command" -l rate-limit -d 'Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network' -r

@@ -41,6 +41,7 @@ pub struct Connections<S> {
     batch: Batch,
     /// Bytes read in the current iteration, with the cost of their events.
     read_cost: usize,
+    read_budget: usize,
     /// Sessions that have to run, although their socket reports nothing.
     queue: Vec<ConnId>,
     /// Those that had no turn to read in this iteration. They are first in the next one.
@@ -107,6 +108,7 @@ impl<S: Socket> Connections<S> {
             outbound: Outbound::new(limits),
             batch: Batch::default(),
             read_cost: 0,
+            read_budget: READ_BUDGET,
             queue: Vec::new(),
             delayed: Vec::new(),
             incoming: IncomingBudget::new(limits.budget),
@@ -119,6 +121,11 @@ impl<S: Socket> Connections<S> {
     /// Counts incomplete messages against the budget of the whole server, instead of one for this thread. Call it before
     /// the first session opens.
     pub fn share_budget(&mut self, incoming: IncomingBudget) {
+        if let Some(bytes) = incoming.outboxes() {
+            self.outbound.limit_memory(bytes);
+            self.read_budget = READ_BUDGET.min(bytes / 16);
+            self.tls_batch.waiting_max = self.tls_batch.waiting_max.min(bytes / 8);
+        }
         self.incoming = incoming;
     }
 
@@ -191,7 +198,7 @@ impl<S: Socket> Connections<S> {
                 self.report(Event::Heard { conn });
             }
         }
-        if self.read_cost < READ_BUDGET {
+        if self.read_cost < self.read_budget {
             self.read(conn);
         } else if let Some(session) = self.session(conn)
             && !std::mem::replace(&mut session.is_queued, true)
@@ -208,7 +215,7 @@ impl<S: Socket> Connections<S> {
     /// Takes the sessions that have to run now, although their socket reports nothing. If this iteration has read enough,
     /// they have to wait for the next one.
     pub fn take_queue(&mut self, queue: &mut Vec<ConnId>) {
-        if self.read_cost < READ_BUDGET {
+        if self.read_cost < self.read_budget {
             queue.append(&mut self.delayed);
             queue.append(&mut self.queue);
         }

@@ -45,11 +45,22 @@ struct UnitEnd {
 }
 
 /// Buffers of finished logs for reuse. One iteration may write to hundreds of logs.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct BufferPool {
     buffers: Vec<Vec<u8>>,
     /// Total capacity.
     bytes: usize,
+    pub(crate) limit: usize,
+}
+
+impl Default for BufferPool {
+    fn default() -> Self {
+        Self {
+            buffers: Vec::new(),
+            bytes: 0,
+            limit: POOL_MAX,
+        }
+    }
 }
 
 impl FrameLog {
@@ -160,6 +171,11 @@ impl FrameLog {
         }
     }
 
+    /// How many bytes of its unit precede `at`.
+    pub(crate) fn offset_in_unit(&self, at: u64) -> u64 {
+        at.saturating_sub(self.unit_start(self.first_unit(at)))
+    }
+
     /// The units for `conn` from `at` on. The first may be the rest of a unit.
     pub(crate) fn units_for(&self, at: u64, conn: ConnId) -> impl Iterator<Item = Range<u64>> {
         let mut start = at;
@@ -248,7 +264,7 @@ impl Data {
 
 impl BufferPool {
     fn keep(&mut self, mut buffer: Vec<u8>) {
-        if self.bytes + buffer.capacity() <= POOL_MAX {
+        if self.bytes + buffer.capacity() <= self.limit {
             self.bytes += buffer.capacity();
             buffer.clear();
             self.buffers.push(buffer);

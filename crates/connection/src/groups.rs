@@ -38,6 +38,8 @@ pub struct Groups {
     /// Bytes for all outboxes, and the bytes added since the last check.
     budget: u64,
     appended: u64,
+    /// Whether a frame in progress counts in full, even if it is left over from a replay.
+    is_strict: bool,
     outboxes: Vec<Option<Outbox>>,
     /// Index of a group in `groups`.
     group_indexes: BTreeMap<GroupId, usize>,
@@ -88,6 +90,7 @@ impl Groups {
             outbox_limit,
             budget,
             appended: 0,
+            is_strict: false,
             outboxes: Vec::new(),
             group_indexes: BTreeMap::new(),
             groups: Slab::new(),
@@ -310,13 +313,20 @@ impl Groups {
     /// Drops the queue, except the rest of a unit in progress and control frames (L3.5).
     fn drop_waiting(&mut self, conn: ConnId) {
         let rest = self.rest_of_unit(conn);
+        let sent = self.member(conn).map_or(0, |(_, membership, log)| {
+            log.offset_in_unit(membership.cursor)
+        });
         self.detach(conn);
         let Some(outbox) = self.unclosed_outbox(conn) else {
             return;
         };
         outbox.direct.drop_waiting();
         if !rest.is_empty() {
-            outbox.direct.push_rest(rest);
+            outbox.direct.push_rest(rest, sent);
+        }
+        let kept = outbox.direct.memory_bytes() + outbox.direct.pinned_bytes();
+        if self.is_strict {
+            self.appended += kept;
         }
     }
 
@@ -348,7 +358,7 @@ impl Groups {
             for unit in log.units_for(from, conn) {
                 let pieces = log.copy(unit.start, unit.end);
                 if unit.end == begun {
-                    outbox.direct.push_rest(pieces);
+                    outbox.direct.push_rest(pieces, log.offset_in_unit(from));
                 } else {
                     outbox.direct.push(pieces);
                 }

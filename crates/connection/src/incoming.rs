@@ -24,6 +24,8 @@ struct Ledger {
     /// Sessions and uploads are numbered independently, so reservations have numbers of their own.
     last_ticket: u64,
     is_closed: bool,
+    /// Present if the server has a memory limit: bytes for the outboxes of each thread that shares this budget.
+    outboxes: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -63,7 +65,21 @@ impl IncomingBudget {
             owners: BTreeMap::new(),
             last_ticket: 0,
             is_closed: false,
+            outboxes: None,
         })))
+    }
+
+    pub(crate) fn with_outboxes(self, bytes: usize) -> Self {
+        lock(&self.0).outboxes = Some(bytes);
+        self
+    }
+
+    pub(crate) fn outboxes(&self) -> Option<usize> {
+        lock(&self.0).outboxes
+    }
+
+    pub(crate) fn set_limit(&self, bytes: usize) {
+        lock(&self.0).sizes.limit = bytes;
     }
 
     /// An empty reservation for an upload. An eviction shuts down the reading side of `socket`, so that the upload's

@@ -27,3 +27,15 @@ pub fn write_sent(sent: Option<mles_sansio::Sent>, out: &mut String) {
         let _ = write!(out, r#","sent":"{sent}""#);
     }
 }
+
+/// The budget of a server with a memory limit. Each thread that shares it gets `outboxes` bytes for its outboxes, and
+/// about a quarter of that for its other buffers.
+#[must_use]
+pub fn limited_budget(incoming: usize, outboxes: usize) -> IncomingBudget {
+    IncomingBudget::new(incoming).with_outboxes(outboxes)
+}
+
+/// Changes the size of the budget. It takes effect when the next message grows.
+pub fn resize_budget(budget: &IncomingBudget, bytes: usize) {
+    budget.set_limit(bytes);
+}

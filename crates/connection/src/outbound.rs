@@ -114,6 +114,10 @@ impl Outbound {
         }
     }
 
+    pub(crate) fn limit_memory(&mut self, bytes: usize) {
+        self.groups.limit_memory(bytes);
+    }
+
     /// Adds a session.
     pub fn open(&mut self, conn: ConnId) {
         self.groups.open(conn);

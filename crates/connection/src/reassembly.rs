@@ -9,7 +9,7 @@ use mles_sansio::ConnId;
 /// others.
 #[derive(Debug)]
 pub struct ReassemblyBudget {
-    limit: usize,
+    pub(crate) limit: usize,
     bytes: usize,
     messages: BTreeMap<ConnId, Message>,
     /// Connections whose message was dropped. Their later input does not count.

@@ -8,11 +8,22 @@ use crate::transport::{Socket, Transport};
 use crate::upgrade::TLS_BUFFER;
 
 /// The buffer of a thread.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct TlsBatch {
     records: Records,
     /// Memory of encrypted bytes of all connections that wait for their sockets.
     pub(crate) waiting: usize,
+    pub(crate) waiting_max: usize,
+}
+
+impl Default for TlsBatch {
+    fn default() -> Self {
+        Self {
+            records: Records::default(),
+            waiting: 0,
+            waiting_max: WAITING_MAX,
+        }
+    }
 }
 
 /// The output of one connection. It is flushed in the end, or its socket is full.
@@ -27,7 +38,7 @@ impl TlsBatch {
     pub(crate) fn sink<'a, S>(&'a mut self, transport: &'a mut Transport<S>) -> Sink<'a, S> {
         // An error of TLS may have left some of another connection.
         self.records.used = 0;
-        let room = WAITING_MAX.saturating_sub(self.waiting) / 4;
+        let room = self.waiting_max.saturating_sub(self.waiting) / 4;
         Sink {
             transport,
             records: &mut self.records,

@@ -44,6 +44,7 @@ mod inbox;
 #[doc(hidden)]
 pub mod internal;
 pub mod keys;
+mod memory;
 pub mod observe;
 pub mod peers;
 pub mod program;

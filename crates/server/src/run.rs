@@ -21,6 +21,7 @@ use crate::history::Recorder;
 use crate::history::remote::wire::Signer;
 use crate::inbox::Inbox;
 use crate::keys::KeysWatch;
+use crate::memory;
 use crate::observe::metrics::Meter;
 use crate::peers::dialer::Dialer;
 use crate::program::handover;
@@ -66,6 +67,15 @@ impl Server {
     /// One line that says what to do.
     pub fn new(settings: impl Into<Settings>) -> Result<Self, String> {
         mles_allocator::return_large_buffers();
+        let settings: Settings = settings.into();
+        if settings.memory.is_some() {
+            mles_allocator::keep_little_free_memory(settings.config.io_threads() + 1);
+        }
+        if let Some(warning) =
+            memory::group_limit().and_then(|limit| memory::warning(&settings, limit))
+        {
+            tracing::warn!("{warning}");
+        }
         let signals = Some(receive_signals()?);
         handover::enable();
         Ok(Self {
@@ -97,7 +107,10 @@ impl Server {
         });
         let web = Some(web.map_or_else(|| Web::start(&ready.config, &admission.health), Ok)?);
         let threads = ready.config.io_threads().into();
-        let incoming = IncomingBudget::new(session_budget(&ready.config).saturating_mul(threads));
+        let incoming = match settings.budgets {
+            Some(budgets) => budgets.connections(),
+            None => IncomingBudget::new(session_budget(&ready.config).saturating_mul(threads)),
+        };
         Ok(Self {
             signals: None,
             keys,
@@ -167,10 +180,14 @@ impl Server {
             enable_features(&mut ready.node, &settings, keys.as_mut());
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
+        if let Some((writer, budgets)) = history.writer.as_ref().zip(settings.budgets) {
+            writer.queue.limit_memory(budgets, incoming.clone());
+        }
         let http_senders = Arc::<HttpSenders>::default();
         if let Some(web) = &web {
             let mut channels = Channels::new(&ready.config, inbox.clone(), Some(incoming.clone()));
             channels.history = (!is_released).then(|| history.share(inbox));
+            channels.responses.limit = settings.budgets.map(memory::Budgets::responses);
             channels.senders = http_senders.clone();
             channels.ntfy = settings.ntfy.then(|| ready.node.config().clone());
             channels.signer = ready.node.config().peering.key.as_ref().map(Signer::new);
@@ -293,6 +310,11 @@ fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysW
         .into_iter()
         .chain(rules.map(Input::SetRules))
         .chain(alarms)
+        .chain(
+            settings
+                .budgets
+                .map(|budgets| history::Input::LimitCatchUps(budgets.catch_ups()).into()),
+        )
         .chain(handover::take_blocks())
     {
         node.step(now, input).for_each(drop);

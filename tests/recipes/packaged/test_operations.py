@@ -99,6 +99,7 @@ class Settings(FamilyServer):
     def test_a_small_machine_limits_messages_to_one_mebibyte(self) -> None:
         [settings] = blocks("operations.md", "Memory")
         _, check = blocks("operations.md", "Change settings")
+        shell("sudo sed -i '/^memory = /d' /etc/mles/mles.toml")
         configure(settings)
         shell(check)
         shell("truncate -s 1M file")

@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 use mles_sansio::ConnId;
 
-use super::Groups;
+use super::{Groups, Outbox};
 
 /// What was dropped to stay within the budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,12 @@ enum MemoryOwner {
 }
 
 impl Groups {
+    /// Sets the budget of a server with a memory limit.
+    pub(crate) fn limit_memory(&mut self, bytes: usize) {
+        (self.budget, self.is_strict) = (bytes as u64, true);
+        self.pool.limit = self.pool.limit.min(bytes / 16);
+    }
+
     /// Drops the largest logs and queues until the budget is met. Call it after a delivery.
     ///
     /// It checks only after an eighth of the budget was added, so the budget may be exceeded by that much. In a log,
@@ -38,8 +44,13 @@ impl Groups {
             let bytes = group.log.memory_bytes() as u64;
             (bytes, MemoryOwner::Log(group_index))
         });
+        let is_strict = self.is_strict;
+        let cost = |outbox: &Outbox| match is_strict {
+            true => outbox.direct.memory_bytes() + outbox.direct.pinned_bytes(),
+            false => outbox.direct.memory_bytes(),
+        };
         let outboxes = self.outboxes.iter().flatten();
-        let own = outboxes.map(|it| (it.direct.memory_bytes(), MemoryOwner::Direct(it.conn)));
+        let own = outboxes.map(|it| (cost(it), MemoryOwner::Direct(it.conn)));
         let mut owners: BinaryHeap<_> = logs.chain(own).filter(|(bytes, _)| *bytes > 0).collect();
         let mut total: u64 = owners.iter().map(|(bytes, _)| bytes).sum();
         while total > self.budget
@@ -56,7 +67,7 @@ impl Groups {
                         self.overrun(conn);
                         evictions.push(Eviction::Overrun(conn));
                         // The rest of a frame in progress moves to the connection's queue.
-                        let own = self.outbox(conn).map_or(0, |r| r.direct.memory_bytes());
+                        let own = self.outbox(conn).map_or(0, |outbox| cost(outbox));
                         total += own;
                         owners.push((own, MemoryOwner::Direct(conn)));
                     }
@@ -161,6 +172,19 @@ mod tests {
         );
         assert!(groups.next(ConnId(0)).is_empty());
         assert_eq!(groups.log_bytes(), 0);
+    }
+
+    /// L3.10
+    #[test]
+    fn under_a_memory_limit_the_rest_of_a_replayed_frame_counts_in_full() {
+        let mut groups = table(0, &[(0, 1), (1, 2)]);
+        groups.limit_memory(512 * KIB);
+        for (conn, size) in [(ConnId(0), 400 * KIB), (ConnId(1), 200 * KIB)] {
+            assert!(!groups.replay(conn, [Frame::binary(vec![7; size])].into()));
+            groups.advance(conn, size - 1);
+            groups.discard(conn);
+        }
+        assert_eq!(groups.enforce_budget(), [Eviction::Dropped(ConnId(0))]);
     }
 
     /// Little was added since the last check. Replays belong to the history, not to an outbox (L3.6).

@@ -28,6 +28,8 @@ pub(super) struct DirectQueue {
     items: VecDeque<Item>,
     /// The first item is the rest of a unit.
     begun: bool,
+    /// Bytes of that unit that are sent. They stay in memory with its rest.
+    sent: u32,
     /// Bytes of complete units: they count towards the outbox. Replays don't.
     waiting: u64,
 }
@@ -88,6 +90,11 @@ impl DirectQueue {
         self.items.iter().map(length).sum()
     }
 
+    /// Bytes that are sent, but cannot be freed yet.
+    pub(super) fn pinned_bytes(&self) -> u64 {
+        if self.begun { self.sent.into() } else { 0 }
+    }
+
     /// Number of complete units, at most two.
     pub(super) fn units_up_to_two(&self) -> usize {
         let last = |item: &&Item| matches!(item, Item::Piece { last: true, .. });
@@ -109,7 +116,8 @@ impl DirectQueue {
     }
 
     /// Queues the rest of a unit that is partly sent.
-    pub(super) fn push_rest(&mut self, pieces: impl IntoIterator<Item = Bytes>) {
+    pub(super) fn push_rest(&mut self, pieces: impl IntoIterator<Item = Bytes>, sent: u64) {
+        self.sent = u32::try_from(sent).unwrap_or(u32::MAX);
         debug_assert!(self.is_empty(), "only the first unit can have begun");
         self.begun = self.append(pieces) > 0;
     }
@@ -167,7 +175,9 @@ impl DirectQueue {
             }
             match self.items.front_mut() {
                 Some(Item::Piece { bytes, last }) => {
-                    taken -= bytes.split_to(taken.min(bytes.len())).len();
+                    let sent = bytes.split_to(taken.min(bytes.len())).len();
+                    taken -= sent;
+                    self.sent = self.sent.saturating_add(sent as u32);
                     if bytes.is_empty() {
                         self.begun = !*last;
                         self.items.pop_front();
@@ -190,6 +200,7 @@ impl DirectQueue {
 
     /// The first unit no longer counts as waiting.
     fn begin(&mut self) {
+        self.sent = 0;
         for item in &self.items {
             let Item::Piece { bytes, last } = item else {
                 return;
@@ -210,9 +221,9 @@ impl DirectQueue {
                 self.items.iter().position(last).map_or(0, |last| last + 1)
             }
             Some(Item::Replay(replay)) if replay.offset > 0 => {
-                let rest = replay.rest_of_frame();
+                let (rest, sent) = (replay.rest_of_frame(), replay.offset as u64);
                 self.items.clear();
-                self.push_rest(rest);
+                self.push_rest(rest, sent);
                 self.items.len()
             }
             Some(_) | None => 0,

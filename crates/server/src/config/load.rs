@@ -17,7 +17,8 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 12] = [
+pub(super) const NOT_IN_CONFIG: [&str; 13] = [
+    "memory",
     "public-url",
     "keep",
     "keep-bytes",
@@ -98,6 +99,8 @@ impl Settings {
     ) -> Result<(Settings, Check, bool), Exit> {
         let options = cli::read(args)?;
         let mut check = Check::of_server(&options, env);
+        let memory = check.optional_number("memory");
+        let budgets = memory.and_then(|memory| check.fit_into(memory));
         let certificates = check.certificates();
         let self_signed = check.self_signed();
         let acme = check.acme();
@@ -145,6 +148,8 @@ impl Settings {
         check.ports(&config);
         let settings = Settings {
             archive: check.archive(&mut config, env),
+            memory,
+            budgets,
             control: check.path("control"),
             send_rate: check.send_rate(),
             stop_timeout: check.duration("stop-timeout"),

@@ -18,6 +18,7 @@ use super::variables::variable_warnings;
 use crate::acme::config::AcmeConfig;
 use crate::history::config::ArchiveSettings;
 use crate::keys::config::KeySource;
+use crate::memory::Budgets;
 use crate::peers::config::Peering;
 use crate::tls::reload::CertificateFiles;
 use crate::web::config::WebConfig;
@@ -42,6 +43,10 @@ pub struct Settings {
     pub ntfy: bool,
     /// Which channels must have regular messages.
     pub expectations: Option<Expectations>,
+    /// The limit of `--memory`, in bytes.
+    pub(crate) memory: Option<u64>,
+    /// What follows from that limit.
+    pub(crate) budgets: Option<Budgets>,
     /// The address of the chat page in links, if the operator has given one.
     pub(crate) public_url: Option<String>,
     /// The configuration file, if the settings come from one.
@@ -63,6 +68,8 @@ impl From<Config> for Settings {
             private_channels: 0,
             ntfy: false,
             expectations: None,
+            memory: None,
+            budgets: None,
             public_url: None,
             file: None,
             history_file_warning: None,

@@ -9,7 +9,7 @@ use super::kind::{ANY, TIMEOUT};
 use super::units::{GIB, KIB, MIB};
 
 /// A setting that the option `--KEY`, the variable `MLES_KEY` and the key in the configuration file can give.
-pub(super) struct Setting {
+pub(crate) struct Setting {
     pub(super) key: &'static str,
     /// The short form of the option.
     pub(super) short: Option<char>,
@@ -254,6 +254,12 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "stop-timeout": Number(Time, 100..=60_000), default: "750ms";
     }
     "Limits" {
+        /// Maximum memory of the server. All buffers follow from this limit. At the limit, the server slows or refuses
+        /// the clients that cause the load. The defaults of `max-message`, `history-bytes`, `outbox`, `max-sessions`,
+        /// `filelimit`, `threads` and `compression-cache` shrink to fit. If the values that you give do not fit, the
+        /// server does not start.
+        "memory": Number(Bytes, crate::memory::MEMORY_MIN..=1024 * GIB), example: &["1GiB"];
+
         /// Maximum number of concurrent sessions. At this limit, the server refuses new sessions.
         "max-sessions": Number(Count("N"), 1..=10_000_000),
             default: "80% of the file descriptor limit", example: &["10000"];
@@ -279,8 +285,8 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// rate=.
         "send-rate": Text("RATE", 1), default: "none", example: &["120/m,256MiB/h"];
 
-        /// Number of threads that serve connections. Each thread after the second raises the memory limit for messages
-        /// by four times `max-message`.
+        /// Number of threads that serve connections. Without `memory`, each thread after the second raises the memory
+        /// limit for messages by four times `max-message`.
         "threads": Number(Count("N"), 1..=THREADS_MAX as u64), default: "one per core",
             example: &["2"];
     }
@@ -401,7 +407,7 @@ pub(super) fn with_variables() -> impl Iterator<Item = &'static Setting> {
 }
 
 /// The setting of a key that the code names.
-pub(super) fn get(key: &str) -> &'static Setting {
+pub(crate) fn get(key: &str) -> &'static Setting {
     let found = with_variables().find(|setting| setting.key == key);
     found.expect("a key of the table")
 }
@@ -413,7 +419,7 @@ impl Setting {
     }
 
     /// The default, if it is a number.
-    pub(super) fn default_number(&self) -> Option<u64> {
+    pub(crate) fn default_number(&self) -> Option<u64> {
         match &self.kind {
             Number(unit, range) => unit.parse(self.default, range).ok(),
             Switch | File(_) | Directory | Text(..) => None,

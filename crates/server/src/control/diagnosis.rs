@@ -1,7 +1,6 @@
 //! Collects the figures of `mles status`, and finds the server's problems.
 
 use std::collections::HashMap;
-use std::fs;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -120,7 +119,7 @@ impl Operator {
         status.sessions = metrics.node.stats.sessions;
         status.max_sessions = metrics.limits.max_sessions.into();
         status.memory_bytes = metrics.process.map(|it| it.resident);
-        status.memory_limit_bytes = memory_limit();
+        status.memory_limit_bytes = crate::memory::group_limit();
         if is_nearly_full(status.sessions, status.max_sessions) {
             let text = "More than 90 % of the sessions are in use. Raise --max-sessions, or the limit on open files.";
             status.warn("sessions_high", text);
@@ -346,14 +345,6 @@ fn block_status((filter, remaining): (&Filter, Duration)) -> BlockStatus {
 
 fn is_nearly_full(used: u64, limit: u64) -> bool {
     u128::from(used) * 10 > u128::from(limit) * 9
-}
-
-/// The limit of this process's control group, with cgroups v2.
-fn memory_limit() -> Option<u64> {
-    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
-    let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
-    let limit = fs::read_to_string(format!("/sys/fs/cgroup{group}/memory.max")).ok()?;
-    limit.trim().parse().ok()
 }
 
 fn shown(path: &Path) -> String {

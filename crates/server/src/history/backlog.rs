@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 use std::time::{Duration, Instant};
 
+use mles_connection::incoming::IncomingBudget;
+use mles_connection::internal::resize_budget;
 use mles_sansio::history::{Backlog as Level, Loss};
 use mles_sansio::{DateCorrection, Name, NodeId};
 
@@ -11,12 +13,12 @@ use crate::history::platform::Scale;
 use crate::history::queue::Stored;
 use crate::history::queue::correct;
 use crate::history::waiter::Waiter;
+use crate::memory::Budgets;
 
 /// The cost in bytes at which all senders are paused (V4.7).
 const FULL: u64 = 32 << 20;
 
-/// Above [`FULL`], there is still room for a channel with at most [`QUIET`] bytes in the backlog.
-const QUIET_LIMIT: u64 = 40 << 20;
+/// Above [`FULL`], there is a quarter more room for a channel with at most this many bytes in the backlog.
 const QUIET: u64 = 64 << 10;
 
 /// Above [`FULL`], there is also room for what paused senders had already sent.
@@ -34,6 +36,8 @@ pub(crate) const MISSED_MAX: usize = 65_536;
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
     pub(crate) scale: Scale,
+    /// With `--memory`, these replace the limits above.
+    pub(crate) memory: Option<(Budgets, IncomingBudget)>,
     lines: BTreeMap<Name, Line>,
     /// The channel that had the last turn.
     served: Option<Name>,
@@ -108,11 +112,8 @@ impl Backlog {
     /// Queues a message, or records that it is missing. `is_local`: pausing can stop its sender.
     pub(crate) fn push(&mut self, now: Instant, stored: Stored, is_local: bool) {
         let cost = stored.record.cost();
-        if self.cost >= self.scale.of(FULL)
-            && self.cost
-                >= self
-                    .scale
-                    .of(self.limit_for(now, &stored.channel, cost, is_local))
+        if self.cost >= self.full()
+            && self.cost >= self.limit_for(now, &stored.channel, cost, is_local)
         {
             let (record, key) = (
                 &stored.record,
@@ -147,13 +148,32 @@ impl Backlog {
 
     fn limit_for(&self, now: Instant, channel: &str, cost: u64, is_local: bool) -> u64 {
         let queued = self.lines.get(channel).map_or(0, |line| line.cost);
-        match (
-            is_local && !self.has_failed(now),
-            queued + cost <= self.scale.of(QUIET),
-        ) {
-            (true, _) => LOCAL_LIMIT,
-            (false, true) => QUIET_LIMIT,
-            (false, false) => FULL,
+        let (is_working, is_quiet) = (!self.has_failed(now), queued + cost <= self.scale.of(QUIET));
+        match &self.memory {
+            // A link may send several MiB before it is paused, which would overflow a small backlog.
+            Some((budgets, _)) if is_working => {
+                let under_way = self.full().max(budgets.incoming(0) as u64);
+                self.full() + under_way * if is_local || is_quiet { 2 } else { 1 }
+            }
+            None if is_working && is_local => self.scale.of(LOCAL_LIMIT),
+            Some(_) | None if is_quiet => self.full() + self.full() / 4,
+            Some(_) | None => self.full(),
+        }
+    }
+
+    /// The cost at which all senders are paused.
+    pub(crate) fn full(&self) -> u64 {
+        self.memory
+            .as_ref()
+            .map_or(self.scale.of(FULL), |(budgets, _)| budgets.backlog())
+    }
+
+    /// A pause takes effect only after a sender's message. Under a memory limit, a large message that would find no
+    /// room here is therefore refused while it arrives, so that its sender tries again (M4.6).
+    pub(crate) fn limit_arrivals(&self, now: Instant) {
+        if let Some((budgets, incoming)) = &self.memory {
+            let waiting = if self.has_failed(now) { 0 } else { self.cost };
+            resize_budget(incoming, budgets.incoming(waiting));
         }
     }
 
@@ -288,7 +308,7 @@ impl Backlog {
     }
 
     pub(crate) fn level(&self, now: Instant) -> Level {
-        Level::of(self.cost, self.scale.of(FULL), self.has_failed(now))
+        Level::of(self.cost, self.full(), self.has_failed(now))
     }
 }
 

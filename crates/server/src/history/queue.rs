@@ -9,11 +9,13 @@ use crate::Node;
 use crate::history::platform::Machine;
 use crate::history::waiter::Waiter;
 use mles_common::io::thread::lock;
+use mles_connection::incoming::IncomingBudget;
 use mles_sansio::history::{Backlog as Level, Input};
 use mles_sansio::{BATCH, Name, NodeId, StoredAt};
 
 use crate::history::backlog::{Backlog, WriterState};
 use crate::inbox::Inbox;
+use crate::memory::Budgets;
 use group::Group;
 
 mod group;
@@ -73,6 +75,11 @@ impl Queue {
         }
     }
 
+    /// Applies `--memory`.
+    pub(crate) fn limit_memory(&self, budgets: Budgets, incoming: IncomingBudget) {
+        lock(&self.state).backlog.memory = Some((budgets, incoming));
+    }
+
     /// Queues a batch for the writer. `own` is the node's id. Returns since when the oldest entry waits.
     pub(crate) fn put(&self, batch: &mut Batch, own: NodeId) -> Option<Instant> {
         let now = self.machine.now();
@@ -117,7 +124,7 @@ impl Queue {
     /// much more than the window, and a flood on one channel causes few writes.
     pub(crate) fn thin(&self, node: &Node) {
         let state = &mut *lock(&self.state);
-        let [least, most] = [THIN_MIN, THIN_MAX].map(|bytes| state.backlog.scale.of(bytes));
+        let (least, most) = (state.backlog.scale.of(THIN_MIN), state.backlog.full() / 4);
         if state.cost < state.thinned_cost + state.thinned_cost.clamp(least, most) {
             return;
         }
@@ -374,6 +381,7 @@ impl Queue {
 
     /// The lock keeps the messages to the node in order.
     fn announce_level(&self, now: Instant, state: &mut State) {
+        state.backlog.limit_arrivals(now);
         let level = state.backlog.level(now);
         if std::mem::replace(&mut state.level, level) != level {
             let since = state.raised_at.unwrap_or(now);
@@ -462,9 +470,9 @@ fn wait<'a>(on: &Condvar, state: MutexGuard<'a, State>, most: Duration) -> Mutex
 /// With entries of this cost in bytes, the writer does not wait for the interval between commits.
 pub(crate) const COST_HIGH: u64 = 4 << 20;
 
-/// The queue is thinned when its cost has doubled, or has grown by these limits, in bytes.
+/// The queue is thinned when its cost has doubled, or has grown by a quarter of a full backlog. It must have grown by
+/// at least this many bytes.
 const THIN_MIN: u64 = 256 << 10;
-const THIN_MAX: u64 = 8 << 20;
 
 /// A request with a body of at most this many bytes waits only for a full backlog.
 const SMALL_BODY: u64 = 64 << 10;

@@ -8,7 +8,7 @@ use mles_sansio::internal::{Coverage, Page, Queries, View, Visitor};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
 
-use super::shared::{Commit, FileReader, Found, History, Position, Unavailable};
+use super::shared::{Commit, FileReader, Found, History, Payload, Position, Unavailable};
 use super::submission::COMMIT_TIMEOUT;
 
 /// Time between two questions to the archive server whether it has stored a deletion.
@@ -140,6 +140,19 @@ impl Reading<'_> {
         match &self.view.archive {
             Some(archive) if !apart.is_empty() => archive.reader.load(&archive.channel, &mut apart),
             Some(_) | None => Ok(()),
+        }
+    }
+
+    /// The file in which this server's archive has the payload of a message.
+    pub(crate) fn stored_file(&self, id: EntryId) -> Option<std::fs::File> {
+        let archive = self
+            .view
+            .archive
+            .as_ref()
+            .filter(|_| self.history.remote.is_none())?;
+        match archive.reader.open_payload(&archive.channel, id).ok()?? {
+            Payload::File(file) => Some(file),
+            Payload::Bytes(_) => None,
         }
     }
 

@@ -47,6 +47,7 @@ mod publishing;
 mod query;
 mod raw_json;
 mod reading;
+mod responses;
 mod search;
 mod target;
 mod uploads;
@@ -76,7 +77,7 @@ pub(crate) struct Channels {
     pub(crate) ntfy: Option<mles_sansio::Config>,
     /// Checks the requests of servers with `--archive-server`. `None` without a peer key.
     pub(crate) signer: Option<Signer>,
-    pages: page::Budget,
+    pub(crate) responses: responses::Budget,
     uploads: Uploads,
     /// In bytes.
     max_message: usize,
@@ -98,7 +99,7 @@ impl Channels {
             senders: Arc::default(),
             ntfy: None,
             signer: None,
-            pages: page::Budget::default(),
+            responses: responses::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
         }

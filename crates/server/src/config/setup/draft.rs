@@ -14,7 +14,8 @@ use crate::config::kind::Kind;
 use crate::config::layer::Env;
 use crate::config::server::Settings;
 use crate::config::settings;
-use crate::{encoded_text, keys};
+use crate::config::units::show_size;
+use crate::{encoded_text, keys, memory};
 
 const HEADING: &str = "# Settings of the Mles server. mles --help lists all settings, and mles restart applies changes.\n";
 
@@ -93,6 +94,14 @@ impl<'a> Draft<'a> {
             "120/m,256MiB/h",
             "Slow down a key that sends more than this, such as a looping script.",
         );
+        // On an existing server, a limit could shrink the history, or refuse messages that clients rely on.
+        if self.before.is_empty() && !self.is_given("memory") {
+            self.add("memory", show_size(memory::for_new_server()), "Use at most this much memory. The largest message and the number of sessions follow from it.");
+            // Variables may ask for more.
+            if self.settings().is_err() {
+                self.added.pop();
+            }
+        }
         if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
             self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");
             // An existing server may already have its history in the data directory.

@@ -107,3 +107,31 @@ fn take(queue: &Queue) -> super::Waiting {
     let now = Instant::now();
     queue.take(now, now, None, false).unwrap()
 }
+
+/// M4.6, V4.7
+#[test]
+fn under_a_memory_limit_an_overfull_backlog_refuses_only_large_messages() {
+    const MESSAGE: usize = 4 << 20;
+    let budgets = crate::memory::Budgets {
+        share: MESSAGE as u64,
+    };
+    let (queue, incoming) = (Queue::default(), budgets.connections());
+    queue.limit_memory(budgets, incoming.clone());
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let admits = |bytes| {
+        let socket = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let upload = incoming.for_upload(socket.into());
+        upload.resize(bytes, true).is_empty() && upload.check().is_ok()
+    };
+    let kept = (1..=3).map(|number| stored(number, MESSAGE)).collect();
+    queue.put(
+        &mut Batch {
+            kept,
+            ..Batch::default()
+        },
+        mles_sansio::NodeId(1),
+    );
+    assert!(!queue.is_overflowing() && !admits(MESSAGE) && admits(100_000));
+    queue.set_writer(super::WriterState::Failed);
+    assert!(admits(MESSAGE), "a failed disk must not stop the delivery");
+}

@@ -6,6 +6,7 @@ use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Kind};
 
 use super::reading::unavailable;
+use super::responses::{Budget, SMALL};
 use super::{Channels, rejected};
 use crate::history::reading::Reading;
 use crate::history::shared::{Found, Payload, Unavailable};
@@ -33,10 +34,12 @@ impl Channels {
                 let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
                 deleted(request, reading.delete(&message.record, token))
             }
-            (Found::Message(message), _) => match Download::of(&reading, *message)? {
-                Some(download) => download.respond(request.head),
-                None => Ok(gone()),
-            },
+            (Found::Message(message), _) => {
+                match Download::of(&reading, *message, &self.responses)? {
+                    Some(download) => download.respond(request.head),
+                    None => Ok(gone()),
+                }
+            }
             // The first request may have got 202, so this one waits for the file too.
             (Found::Gone { .. }, "DELETE") if reading.view.deleted_at(id).is_some() => {
                 deleted(request, reading.finish_deletion(id, &[]))
@@ -57,10 +60,20 @@ pub(super) struct Download {
 
 impl Download {
     /// Returns `None` if the payload has expired.
-    pub(super) fn of(reading: &Reading<'_>, message: Archived) -> Result<Option<Self>, Response> {
+    pub(super) fn of(
+        reading: &Reading<'_>,
+        message: Archived,
+        budget: &Budget,
+    ) -> Result<Option<Self>, Response> {
         let (id, frame) = (message.record.id(), message.record.entry.frame);
+        let in_memory = |bytes| budget.hold(bytes).map(Body::Bytes).map_err(unavailable);
+        let length = frame.payload.len() as u64;
+        let prefers_file = budget.limit.is_some() && length > SMALL;
         let body = match message.stub.zip(reading.view.archive.as_ref()) {
-            None => Body::Bytes(frame.payload),
+            None => match prefers_file.then(|| reading.stored_file(id)).flatten() {
+                Some(file) => Body::File { file, length },
+                None => in_memory(frame.payload)?,
+            },
             Some((stub, archive)) => {
                 let payload = archive
                     .reader
@@ -69,7 +82,7 @@ impl Download {
                 let length = stub.size;
                 match payload.filter(|_| !stub.is_expired) {
                     Some(Payload::File(file)) => Body::File { file, length },
-                    Some(Payload::Bytes(bytes)) => Body::Bytes(bytes),
+                    Some(Payload::Bytes(bytes)) => in_memory(bytes)?,
                     None => return Ok(None),
                 }
             }

@@ -1,10 +1,7 @@
 //! Pages of older messages, and search (spec: V6.1, V6.2).
 
 use std::fmt::Write;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use bytes::Bytes;
 use data_encoding::BASE64;
 use mles_connection::internal::write_sent;
 use mles_connection::json;
@@ -16,25 +13,8 @@ use mles_sansio::{Kind, Record};
 use super::Channels;
 use super::query::{self, Before, PageQuery};
 use super::reading::unavailable;
-use crate::history::shared::{Position, Unavailable};
+use crate::history::shared::Position;
 use crate::web::message::{Body, Request, Response};
-
-/// No further large page is made while clients have yet to read this many bytes of pages.
-const UNSENT_MAX: u64 = 32 << 20;
-
-/// A page with at most this many bytes of payloads is never refused.
-const SMALL_PAGE: u64 = 64 << 10;
-
-/// The bytes of the pages that are being made or sent.
-#[derive(Debug, Default)]
-pub(super) struct Budget(Arc<AtomicU64>);
-
-/// The text of a page. It counts in the budget until it is dropped.
-struct Text {
-    text: String,
-    counted: u64,
-    budget: Arc<AtomicU64>,
-}
 
 impl Channels {
     pub(super) fn page(
@@ -55,30 +35,36 @@ impl Channels {
             .search
             .as_ref()
             .map(|search| |record: &Record| search.matches(record));
-        let selected = reading.view.page(PageRequest {
+        let wanted = PageRequest {
             before,
             last: query.last,
             stubs: query.stubs,
             search: matches.as_ref().map(|matches| matches as _),
-        });
+        };
+        let selected = reading
+            .view
+            .page_within(wanted, self.responses.page_bytes());
         let mut selected = selected.map_err(unavailable)?;
-        let mut page = self.pages.reserve(selected.bytes).map_err(unavailable)?;
+        let page = self
+            .responses
+            .reserve(selected.bytes)
+            .map_err(unavailable)?;
         reading
             .load(&mut selected, query.stubs)
             .map_err(unavailable)?;
+        let mut text = String::new();
         for message in selected.messages {
-            write_line(&message, &mut page.text);
+            write_line(&message, &mut text);
         }
         let _ = match selected.next {
-            Some(next) => writeln!(page.text, r#"{{"next":"{}"}}"#, query::cursor(next)),
-            None => writeln!(page.text, r#"{{"next":null}}"#),
+            Some(next) => writeln!(text, r#"{{"next":"{}"}}"#, query::cursor(next)),
+            None => writeln!(text, r#"{{"next":null}}"#),
         };
-        page.count(page.text.len() as u64);
         Ok(Response::new(200)
             .with("Content-Type", "application/x-ndjson; charset=utf-8")
             .with("Cache-Control", "no-store")
             .with("X-Content-Type-Options", "nosniff")
-            .body(Body::Bytes(Bytes::from_owner(page))))
+            .body(Body::Bytes(page.finish(text.into()))))
     }
 }
 
@@ -100,43 +86,4 @@ fn write_line(message: &Archived, out: &mut String) {
         }
     }
     json::end_message(true, message.follows_hole, out);
-}
-
-impl Budget {
-    /// Starts a page with this many bytes of payloads.
-    fn reserve(&self, payloads: u64) -> Result<Text, Unavailable> {
-        let mut text = Text {
-            text: String::new(),
-            counted: 0,
-            budget: self.0.clone(),
-        };
-        // The payloads, and their text in Base64.
-        let before = text.count(payloads * 7 / 3);
-        match payloads > SMALL_PAGE && before >= UNSENT_MAX {
-            true => Err(Unavailable::Busy),
-            false => Ok(text),
-        }
-    }
-}
-
-impl Text {
-    /// Changes what the text counts. Returns what the others count.
-    fn count(&mut self, bytes: u64) -> u64 {
-        let former = std::mem::replace(&mut self.counted, bytes);
-        let before = self.budget.fetch_add(bytes, Ordering::Relaxed);
-        self.budget.fetch_sub(former, Ordering::Relaxed);
-        before - former
-    }
-}
-
-impl AsRef<[u8]> for Text {
-    fn as_ref(&self) -> &[u8] {
-        self.text.as_bytes()
-    }
-}
-
-impl Drop for Text {
-    fn drop(&mut self) {
-        self.count(0);
-    }
 }

@@ -30,7 +30,7 @@ impl Channels {
             return Err(GONE);
         };
         let kind = message.record.frame.kind;
-        let mut download = Download::of(&reading, *message)?.ok_or(GONE)?;
+        let mut download = Download::of(&reading, *message, &self.responses)?.ok_or(GONE)?;
         if kind == Kind::Binary {
             let failed = |error: io::Error| unavailable(Unavailable::Failed(error.to_string()));
             remove_trailer(&mut download).map_err(failed)?;

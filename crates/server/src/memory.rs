@@ -1,0 +1,157 @@
+//! `--memory`: one limit from which all budgets follow.
+//!
+//! The program, the connections, the history and the website's cache have their costs. The remaining memory is divided
+//! into equal *shares*, each of which holds at least the largest message:
+//!
+//! | use | shares | at the limit |
+//! |---|---|---|
+//! | arriving messages | 2 | the slowest sender gets 4004 or 503 |
+//! | outboxes and buffers | 2.5 for each I/O thread | the slowest readers are disconnected |
+//! | messages that wait for the archive | 1 | senders are paused, and any excess reduces the first row |
+//! | catch-ups from the archive | 3.5, and 1 for the last answer | the sessions wait |
+//! | pages and downloads | 1, and 2 for the last page | 503 |
+//! | short-lived copies, and the catch-up of a peer | 1.5 | |
+//!
+//! `tests/memory/run.py` fills all of them at once. Add each new buffer that grows with load to both places.
+
+use std::fs;
+use std::path::Path;
+
+use mles_connection::incoming::IncomingBudget;
+use mles_connection::internal::limited_budget;
+
+use crate::config::Settings;
+use crate::config::units::{KIB, MIB, show_size};
+
+mod config;
+#[cfg(test)]
+mod tests;
+
+/// Code, the caches of SQLite, and the part of the archive's backlog that a small share lacks.
+const PROGRAM: u64 = 20 * MIB;
+/// The stack and the fixed buffers of an I/O thread.
+const THREAD: u64 = MIB;
+/// A session whose socket is full.
+const SESSION: u64 = 48 * KIB;
+/// An HTTP connection with its thread.
+const REQUEST: u64 = 160 * KIB;
+
+/// The settings that take memory apart from the shares.
+#[derive(Clone, Copy, Debug)]
+struct Demand {
+    threads: u64,
+    sessions: u64,
+    requests: u64,
+    history: u64,
+    cache: u64,
+}
+
+impl Demand {
+    fn fixed(self) -> u64 {
+        // A slow disk holds on to messages that the history has evicted, and a slow client to such files of the cache.
+        PROGRAM
+            + self.threads * THREAD
+            + self.sessions * SESSION
+            + self.requests * REQUEST
+            + 2 * (self.history + self.cache)
+    }
+
+    fn half_shares(self) -> u64 {
+        24 + 5 * self.threads
+    }
+
+    fn share_of(self, memory: u64) -> u64 {
+        2 * memory.saturating_sub(self.fixed()) / self.half_shares()
+    }
+
+    /// The memory that leaves shares of this size.
+    fn total(self, share: u64) -> u64 {
+        (self.fixed() + (share * self.half_shares()).div_ceil(2)).next_multiple_of(MIB)
+    }
+}
+
+/// The budgets that have no setting of their own, in bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Budgets {
+    pub(crate) share: u64,
+}
+
+impl Budgets {
+    /// For arriving messages, and for the outboxes of each thread (M4.6, L3.10).
+    pub(crate) fn connections(self) -> IncomingBudget {
+        limited_budget(self.incoming(0), 2 * self.share as usize)
+    }
+
+    /// For arriving messages, while this many bytes wait for the archive. Small messages always have room.
+    pub(crate) fn incoming(self, backlog: u64) -> usize {
+        let excess = backlog.saturating_sub(self.backlog());
+        (2 * self.share).saturating_sub(excess).max(256 * KIB) as usize
+    }
+
+    /// With less than 4 MiB, senders would be paused before the writer has a full transaction.
+    pub(crate) fn backlog(self) -> u64 {
+        self.share.clamp(4 * MIB, 32 * MIB)
+    }
+
+    pub(crate) fn catch_ups(self) -> u64 {
+        self.share * 7 / 2
+    }
+
+    pub(crate) fn responses(self) -> u64 {
+        self.share
+    }
+}
+
+/// Warns if the kernel would kill the server at `limit`, before the budgets are full.
+pub(crate) fn warning(settings: &Settings, limit: u64) -> Option<String> {
+    let config = &settings.config;
+    let demand = Demand {
+        threads: config.io_threads().into(),
+        sessions: config.max_sessions.unwrap_or(0).into(),
+        requests: config.filelimit.into(),
+        history: config.history_bytes,
+        cache: u64::from(config.web.compression_cache) * MIB,
+    };
+    let needed = settings
+        .memory
+        .unwrap_or_else(|| demand.total(config.max_message as u64));
+    let advice = match suggestion(limit - limit / 8) {
+        Some(memory) => format!("set --memory {}, or raise that limit", show_size(memory)),
+        None => "raise that limit".to_owned(),
+    };
+    (needed > limit).then(|| {
+        let [needed, limit] = [needed, limit / MIB * MIB].map(show_size);
+        format!("under load, the server can use about {needed} of memory, but its control group allows {limit}: {advice}")
+    })
+}
+
+/// A round value for `--memory`, unless too little is available.
+fn suggestion(available: u64) -> Option<u64> {
+    Some(available - available % (16 * MIB)).filter(|memory| *memory >= MEMORY_MIN)
+}
+
+pub(crate) const MEMORY_MIN: u64 = 64 * MIB;
+
+/// The limit for a new server: half of this machine's memory, or what the default size of messages needs.
+pub(crate) fn for_new_server() -> u64 {
+    let info = fs::read_to_string("/proc/meminfo").unwrap_or_default();
+    let total = info
+        .strip_prefix("MemTotal:")
+        .and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok());
+    let limits = [
+        total.map(|total| total * KIB / 2),
+        group_limit().map(|limit| limit - limit / 8),
+    ];
+    suggestion(limits.into_iter().flatten().fold(512 * MIB, u64::min)).unwrap_or(MEMORY_MIN)
+}
+
+/// The lowest limit of this process's control group and its parents, with cgroups v2.
+pub(crate) fn group_limit() -> Option<u64> {
+    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
+    let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
+    let limits = Path::new(group).ancestors().filter_map(|group| {
+        let limit = fs::read_to_string(format!("/sys/fs/cgroup{}/memory.max", group.display()));
+        limit.ok()?.trim().parse().ok()
+    });
+    limits.min()
+}

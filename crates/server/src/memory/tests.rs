@@ -1,0 +1,84 @@
+use super::*;
+use crate::config::Exit;
+
+fn load(line: &str) -> Result<Settings, Exit> {
+    let args = ["mles"].into_iter().chain(line.split_whitespace());
+    Settings::load(args.map(Into::into), &|_| None, &|_| Vec::new())
+}
+
+/// M4.6, L3.10
+#[test]
+fn the_budgets_fit_and_hold_the_largest_message() {
+    for memory in [64, 96, 256, 512, 4096] {
+        for threads in [1, 4, 16] {
+            let settings = load(&format!("--memory {memory}MiB --threads {threads}")).unwrap();
+            let (config, budgets) = (settings.config, settings.budgets.unwrap());
+            assert!(budgets.incoming(0) >= 2 * config.max_message);
+            let in_transit = (1 + threads) * budgets.incoming(0) as u64;
+            let of_archive = budgets.backlog() + budgets.catch_ups() + budgets.responses();
+            let sessions = u64::from(config.max_sessions.unwrap()) * SESSION;
+            assert!(
+                PROGRAM + in_transit + of_archive + sessions + config.history_bytes < memory * MIB
+            );
+        }
+    }
+}
+
+#[test]
+fn the_limit_of_the_package_allows_messages_of_the_default_size() {
+    assert_eq!(
+        load("--memory 512MiB --threads 2")
+            .unwrap()
+            .config
+            .max_message,
+        16 << 20
+    );
+}
+
+#[test]
+fn defaults_make_room_for_an_explicit_setting() {
+    let [plain, tight] = ["", "--max-message 14MiB"]
+        .map(|line| load(&format!("--memory 256MiB {line}")).unwrap().config);
+    assert_eq!(tight.max_message, 14 << 20);
+    assert!(tight.history_bytes < plain.history_bytes);
+}
+
+#[test]
+fn a_conflict_names_both_settings_and_a_limit_that_works() {
+    for other in [
+        "--max-message 16MiB",
+        "--history-bytes 64MiB",
+        "--max-sessions 9000",
+        "--threads 64",
+    ] {
+        let error = load(&format!("--memory 96MiB {other}")).unwrap_err().stderr;
+        assert!(
+            error.contains("--memory: 96MiB") && error.contains(other),
+            "{error}"
+        );
+        let (needed, _) = error
+            .split_once("at least ")
+            .unwrap()
+            .1
+            .split_once(',')
+            .unwrap();
+        load(&format!("--memory {needed} {other}")).unwrap();
+    }
+}
+
+#[test]
+fn a_wrong_value_is_reported_once() {
+    let error = load("--memory 96MiB --max-message much")
+        .unwrap_err()
+        .stderr;
+    assert_eq!(error.matches("--max-message").count(), 1, "{error}");
+}
+
+#[test]
+fn budgets_above_the_control_group_cause_a_warning() {
+    let warns = |line, limit| warning(&load(line).unwrap(), limit * MIB).is_some();
+    assert!(warns("--threads 2", 400));
+    assert!(!warns("--threads 2", 600));
+    assert!(!warns("--memory 256MiB", 400));
+    assert!(warns("--memory 512MiB", 400));
+}

@@ -1,0 +1,99 @@
+//! The memory budget for pages and downloads that clients have yet to read.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use bytes::Bytes;
+
+use crate::history::shared::Unavailable;
+
+/// No further large page is made while clients have yet to read this many bytes.
+const UNSENT_MAX: u64 = 32 << 20;
+
+/// A response with at most this many bytes of payloads is never refused.
+pub(super) const SMALL: u64 = 64 << 10;
+
+#[derive(Debug, Default)]
+pub(crate) struct Budget {
+    /// With `--memory`, this replaces [`UNSENT_MAX`], and downloads count too.
+    pub(crate) limit: Option<u64>,
+    used: Arc<AtomicU64>,
+}
+
+/// A response's body. It counts in the budget until it is dropped.
+pub(super) struct Counted {
+    body: Bytes,
+    counted: u64,
+    used: Arc<AtomicU64>,
+}
+
+impl Budget {
+    /// The limit on the payloads of one page, so that several pages fit.
+    pub(super) fn page_bytes(&self) -> u64 {
+        self.limit.map_or(u64::MAX, |limit| limit / 8)
+    }
+
+    /// Starts a response with this many bytes of payloads.
+    pub(super) fn reserve(&self, payloads: u64) -> Result<Counted, Unavailable> {
+        // The payloads, and their text in Base64.
+        let counted = payloads * 7 / 3;
+        let before = self.used.fetch_add(counted, Ordering::Relaxed);
+        let response = Counted {
+            body: Bytes::new(),
+            counted,
+            used: self.used.clone(),
+        };
+        match payloads > SMALL && before >= self.limit.unwrap_or(UNSENT_MAX) {
+            true => Err(Unavailable::Busy),
+            false => Ok(response),
+        }
+    }
+
+    /// Counts a download, which keeps its payload in memory even after the history has evicted it.
+    pub(super) fn hold(&self, body: Bytes) -> Result<Bytes, Unavailable> {
+        match self.limit {
+            Some(_) => Ok(self.reserve(body.len() as u64)?.finish(body)),
+            None => Ok(body),
+        }
+    }
+}
+
+impl Counted {
+    /// Replaces the estimate by the size of the body.
+    pub(super) fn finish(mut self, body: Bytes) -> Bytes {
+        self.used.fetch_add(body.len() as u64, Ordering::Relaxed);
+        self.used.fetch_sub(self.counted, Ordering::Relaxed);
+        (self.counted, self.body) = (body.len() as u64, body);
+        Bytes::from_owner(self)
+    }
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.body
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        self.used.fetch_sub(self.counted, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unread_download_keeps_out_only_large_responses() {
+        let budget = Budget {
+            limit: Some(1 << 20),
+            ..Budget::default()
+        };
+        let hold = |bytes| budget.hold(vec![0; bytes].into());
+        let unread = hold(1 << 20).unwrap();
+        assert!(hold(100_000).is_err() && hold(1000).is_ok());
+        drop(unread);
+        assert!(hold(100_000).is_ok());
+    }
+}

@@ -19,6 +19,10 @@ pub(super) fn cases() -> Vec<Case> {
         case("E4.2/client-continues", continues)
             .title("after a reconnect, a client sends exactly the messages that the server lacks")
             .lasts(reconnects),
+        case("E4.2/client-lost-receipts", lost_receipts)
+            .title("a client continues with message K + 1 after it has lost several receipts")
+            .wrong("The client lets the answer confirm only one message.")
+            .lasts(reconnects),
         case("E4.2/client-lost-twice", lost_twice)
             .title("a client sends a message a third time if the second attempt is lost too")
             .lasts(|_| Duration::from_secs(4)),
@@ -124,6 +128,26 @@ fn continues(client: &mut ClientTest) -> Judged {
         }
     }
     server.take_line(client, &mut member, "the end").map(drop)
+}
+
+fn lost_receipts(client: &mut ClientTest) -> Judged {
+    let (mut server, mut member) = (Server::new(), start_counting(client)?);
+    server.join(&mut member)?;
+    client.give("first")?;
+    member.sends("first").map_err(Stop::on_the_way)?;
+    server.accept(&mut member, Message::text("first"));
+    client.give("second")?;
+    if member.sends("second").is_err() {
+        let why = "the client does not send its next message while a receipt is missing";
+        return Err(Stop::Skip(why.into()));
+    }
+    server.accept(&mut member, Message::text("second"));
+
+    // The replay has no receipts, so K alone confirms both messages.
+    server.evict();
+    let mut member = reconnect(client, member)?;
+    server.join(&mut member)?;
+    server.take_line(client, &mut member, "third").map(drop)
 }
 
 fn lost_twice(client: &mut ClientTest) -> Judged {

@@ -69,6 +69,10 @@ pub(super) fn mutants() -> Vec<Mutant> {
             })
         })
         .noticed_by("E4.2/client-lost-twice"),
+        mutant("lets K confirm only one message", || {
+            replaces(Down, r#"{"accepted":2"#, r#"{"accepted":1"#)
+        })
+        .noticed_by("E4.2/client-lost-receipts"),
         mutant("ignores K", || {
             replaces(Down, r#"{"accepted":1}"#, r#"{"accepted":0}"#)
         })

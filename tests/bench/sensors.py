@@ -88,7 +88,9 @@ def main() -> None:
                 (archived,) = file.execute("SELECT count(*) FROM archived").fetchone()
             if archived != FILLERS + (options.warm_up + options.minutes) * SENSORS:
                 sys.exit(f"{program} has archived only {archived} messages")
-            print(f"{program}: {count * 1440 / options.minutes / 1e9:.2f} GB a day, {count / counts[0]:.2f} x the first")
+            print(
+                f"{program}: {count * 1440 / options.minutes / 1e9:.2f} GB a day, {count / counts[0]:.2f} x the first"
+            )
 
 
 if __name__ == "__main__":

@@ -55,7 +55,7 @@ const MARK: &str = "end of the replay";
 
 const STEP: Duration = Duration::from_millis(20);
 
-fn device(id: &str) -> Value {
+pub(super) fn device(id: &str) -> Value {
     json!({"device": id, "person": PERSON})
 }
 
@@ -93,7 +93,7 @@ fn ask(test: &ServerTest, channel: &str, uids: &[&str]) -> Judged<(Session, Valu
     Ok((session, answer.unwrap_or_default()["owners"].clone()))
 }
 
-fn has_devices(test: &ServerTest) -> Judged {
+pub(super) fn has_devices(test: &ServerTest) -> Judged {
     let why = "the server does not have devices: it does not answer owners";
     test.has_entries().map_err(|_| Stop::Skip(why.into()))?;
     test.members_live()?;

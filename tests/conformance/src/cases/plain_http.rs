@@ -8,6 +8,7 @@ mod keys;
 pub(crate) mod member;
 mod publishing;
 mod reading;
+mod uploads;
 mod watchers;
 
 use crate::case::{Case, Judged, Stop, case};
@@ -22,6 +23,7 @@ pub(super) fn cases() -> Vec<Case> {
         content::cases(),
         watchers::cases(),
         reading::cases(),
+        uploads::cases(),
     ]
     .concat()
 }

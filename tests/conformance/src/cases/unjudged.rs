@@ -4,8 +4,6 @@ const CLOCKS: &str = "the tester cannot set the server's clock";
 
 const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no further channels and does not pair";
 
-const UPLOADS: &str = "uploads are optional, and the tester has no step that detects them";
-
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -129,9 +127,6 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "V1.6",
         "a server may always send the whole message, and the tester cannot make its archive slow",
     ),
-    ("Q6.1", UPLOADS),
-    ("Q6.2", UPLOADS),
-    ("Q6.3", UPLOADS),
     ("V8.1", CLOCKS),
     ("V8.2", CLOCKS),
     ("V8.3", CLOCKS),

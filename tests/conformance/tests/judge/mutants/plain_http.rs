@@ -13,6 +13,7 @@ pub(super) fn mutants() -> Vec<Mutant> {
         content(),
         watchers(),
         reading(),
+        uploads(),
     ]
     .concat()
 }
@@ -378,5 +379,18 @@ fn reading() -> Vec<Mutant> {
         })
         .noticed_by("Q5.3"),
         set_wrong("takes a reader above its limit", "max-sessions=7").noticed_by("Q5.4"),
+    ]
+}
+
+fn uploads() -> Vec<Mutant> {
+    vec![
+        mutant("confirms an upload that is no longer open", || {
+            changes_status(409, 200)
+        })
+        .noticed_by("Q6.1 Q6.2"),
+        mutant("sends an upload back to its device", || {
+            retargets("&device=phone", "")
+        })
+        .noticed_by("Q6.3"),
     ]
 }

@@ -130,18 +130,24 @@ impl Sessions {
         line.items.push_back(item);
     }
 
-    /// Asks the archive about a new line, and limits a long one. Call it after each entry's [`Output::Store`].
+    /// Asks the archive about a new line, and limits the memory of all lines. Call it after each entry's
+    /// [`Output::Store`].
     pub(crate) fn review_line(&mut self, cx: &mut Context, group: GroupId) {
-        let Some(line) = self.lines.get_mut(&group) else {
-            return;
-        };
-        if !core::mem::replace(&mut line.has_asked, true)
+        while let Some(line) = self.lines.get(&group)
+            && self.cost_of_lines() - line.items[0].cost() > cx.config.history_bytes
+        {
+            self.advance_line(cx, group);
+        }
+        if let Some(line) = self.lines.get_mut(&group)
+            && !core::mem::replace(&mut line.has_asked, true)
             && let Some((record, deadline)) = line.awaited()
         {
             ask_archive(cx, group, record, deadline);
-        } else if line.cost - line.items[0].cost() > cx.config.history_bytes {
-            self.advance_line(cx, group);
         }
+    }
+
+    fn cost_of_lines(&self) -> u64 {
+        self.lines.values().map(|line| line.cost).sum()
     }
 
     /// Takes the archive's answer about the message with the number `seq`. It may confirm later ones too.

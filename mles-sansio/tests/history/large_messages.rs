@@ -1,12 +1,13 @@
 //! Stubs of live messages, and uploads.
 
-use mles_sansio::access::Rights;
-use mles_sansio::history::{self, Fetched, Progress, Retention, Stub};
+use mles_sansio::access::{Channels, Rights};
+use mles_sansio::history::{self, Fetched, Progress, Retention, Retentions, Stub};
 use mles_sansio::publish::{Caller, Upload, UploadState};
 use mles_sansio::{Frame, Input};
 use serde_json::json;
 
 use super::harness::{A, SECOND, Server, caller, config, erase, record, rule};
+use super::store::ROOM;
 use crate::common::text;
 
 fn file() -> String {
@@ -102,6 +103,22 @@ fn the_wait_ends_when_too_much_is_behind_it() {
     let conn = join(&mut server, true);
     server.hold_fetches();
     server.post(&format!("{0} {0} {0}", file()));
+    assert_eq!(take(&mut server, conn), "file");
+}
+
+#[test]
+fn all_channels_share_the_limit_on_waiting_messages() {
+    let mut config = config(10);
+    config.history_bytes = 100_000;
+    let mut server = Server::disabled(config);
+    let rules = [ROOM, "other"].map(|name| (Channels::One(name.into()), Retention::Forever));
+    server.step(history::Input::Enable(Retentions::new(rules.into()).into()));
+    let conn = join(&mut server, true);
+    server.join(json!({"channel": "other", "live_stubs": true}));
+    server.hold_fetches();
+    let (caller, frame) = (Caller::new("other".into()), Frame::text(file().repeat(2)));
+    server.step(Input::Publish { caller, frame });
+    server.post(&file());
     assert_eq!(take(&mut server, conn), "file");
 }
 

@@ -52,6 +52,11 @@ pub(crate) struct RemoteArchive {
 /// A payload that counts towards [`DOWNLOADS_MAX`] until it is dropped.
 struct Download(Bytes, Arc<AtomicU64>);
 
+/// A video takes at most half of the limit, so that one slow reader does not block all others.
+fn download_cost(payload: &[u8]) -> u64 {
+    (payload.len() as u64).min(DOWNLOADS_MAX / 2)
+}
+
 impl AsRef<[u8]> for Download {
     fn as_ref(&self) -> &[u8] {
         &self.0
@@ -60,7 +65,7 @@ impl AsRef<[u8]> for Download {
 
 impl Drop for Download {
     fn drop(&mut self) {
-        self.1.fetch_sub(self.0.len() as u64, Ordering::Relaxed);
+        self.1.fetch_sub(download_cost(&self.0), Ordering::Relaxed);
     }
 }
 
@@ -202,7 +207,7 @@ impl FileReader for RemoteArchive {
         Ok(self.payload(channel, id)?.map(|message| {
             let payload = message.record.entry.frame.payload;
             self.downloads
-                .fetch_add(payload.len() as u64, Ordering::Relaxed);
+                .fetch_add(download_cost(&payload), Ordering::Relaxed);
             Payload::Bytes(Bytes::from_owner(Download(payload, self.downloads.clone())))
         }))
     }

@@ -12,6 +12,8 @@ black_box::pairs!(
 
 black_box::suite!(an_archive_server_needs_its_settings);
 
+black_box::shared!(one_slow_download_does_not_block_the_archive_server,);
+
 mod with_database {
     use super::*;
 
@@ -136,6 +138,23 @@ fn a_server_reads_the_archive_of_its_peer(pair: &Pair) {
     client.send(header.to_string());
     let [_token, answer] = [client.recv(), client.recv()].map(Message::into_text);
     assert!(answer.unwrap().contains(r#""gap":true"#));
+}
+
+fn one_slow_download_does_not_block_the_archive_server(binary: &Binary) {
+    let (sites, limit) = ([binary; 2].map(Site::new), "--max-message 40MiB");
+    let archive = sites[0].launch(OPTIONS).line(limit).below(&[]).start();
+    let ids = [100_000, 32 << 20].map(|size| post(&archive, ALICE, "family", photo("cat", size)));
+    let texts = post_all(&archive, "text", 3);
+    wait_for_ids(&archive, &[&ids[..], &texts[..]].concat());
+    let reader = linked(
+        reader_of(&archive, &sites[1])
+            .line(limit)
+            .below(&[&archive]),
+    );
+    let [small, large] = ids.map(|id| request(BOB, &format!("GET family/messages/{id}"), b""));
+    let mut slow = reader.narrow_tls();
+    assert_eq!(black_box::upgrade(&mut slow, &large).status, 200);
+    assert_eq!(reader.request(small).status, 200);
 }
 
 fn servers_behind_a_balancer_share_one_archive(pair: &Pair) {
